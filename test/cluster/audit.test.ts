@@ -1,52 +1,25 @@
-import { readFileSync } from 'node:fs'
 import path from 'node:path'
-import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { parse, stringify } from 'yaml'
-import { PIN_ANNOTATION } from '#shared/policy/pin-scope.ts'
-import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
 import { AUDIT_RESOURCES } from '#shared/tools/fleet/audit/resources.ts'
 import type { SignersReport } from '#shared/tools/fleet/signers/report.ts'
 import { blockUnder, readPage } from '#test/docs/pages.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
-import { Random } from '#test/generator/random.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
-import { SEED } from '#test/runner/random.ts'
 import { KUBECONFIG_SAYS } from '#test/sentences/logins.ts'
 import { SYNC_SAYS } from '#test/sentences/sync.ts'
+import { testProcedures } from './parts/audit/procedures.ts'
+import { audit, deleteWorkloads, idOf, read, start } from './parts/audit/setup.ts'
+import { testWhatIf } from './parts/audit/what-if.ts'
 import { type ControlPlane, startControlPlane } from './parts/control-plane.ts'
-import { openGuide } from './parts/guide.ts'
 import { Namespace } from './parts/namespace.ts'
-import { imagesOf, ownedBy, pod, workload } from './parts/objects.ts'
-import { DENIED, exception, trusting, UNSIGNED } from './parts/policies.ts'
+import { ownedBy, pod, workload } from './parts/objects.ts'
 import type { Image } from './parts/registry.ts'
 import { defineRollouts, ROLLOUT } from './parts/rollouts.ts'
 import { describeCluster, images, ns, stage } from './parts/suite.ts'
-import { createMix, MEMBERS, toPatch, wakeMix } from './parts/workload-mix.ts'
 import { succeeded, Workspace } from './parts/workspace.ts'
 
 const CONTROLLER = 'system:serviceaccount:kube-system:countersign-controller'
-
-const read = ({ folder }: Workspace, name: string) => readFileSync(path.join(folder, name), 'utf8')
-const idOf = ({ pinned }: Image) => pinned.replace(':1@', '@')
-
-/** Gives the namespace's pending Pods this `imageID`, as a kubelet would. */
-async function start(namespace: Namespace, count: number, imageID: string): Promise<void> {
-  await vi.waitFor(async () => expect(await namespace.list('Pod')).toHaveLength(count), 60_000)
-  const status = { name: 'app', image: 'other:1', imageID, ready: true, restartCount: 0 }
-  await namespace.runPods({ phase: 'Running', containerStatuses: [status] })
-}
-
-async function audit(line: string) {
-  const { code, stdout, stderr } = await stage.project.shell(`${line} -o json`)
-  expect(stdout, stderr).not.toBe('')
-  const report: AuditReport = JSON.parse(stdout)
-  const found = report.clusters.map(({ workloads }) =>
-    workloads.flatMap(({ kind, name, findings }) =>
-      findings.map(({ type, pods }) => `${kind} ${name} ${type} ${pods.length}`),
-    ),
-  )
-  return { code, report, found }
-}
 
 describeCluster('audit', () => {
   const second = new Workspace()
@@ -89,11 +62,6 @@ describeCluster('audit', () => {
       ],
     })
   })
-
-  async function deleteWorkloads(): Promise<void> {
-    await ns.kubectl('delete deploy,sts,ds,rc,rs,cronjobs,jobs,pods --all --force')
-    await vi.waitFor(async () => expect(await ns.list('Pod')).toEqual([]), 60_000)
-  }
 
   test('two clusters are judged by what runs, and those that cannot be read are named', async () => {
     const { signed, unsigned } = images
@@ -291,273 +259,6 @@ describeCluster('audit', () => {
     },
   )
 
-  test(
-    'once the what-if ends with 0, enforcing denies no Pod of any workload',
-    FULL_ONLY,
-    async () => {
-      const pushed = new Map([[images.signed.tag, images.signed]])
-      const pushUnsigned = async (name: string) => {
-        const image = await stage.registry.push(name)
-        pushed.set(image.tag, image)
-        return image.tag
-      }
-      const startPods = async () => {
-        await ns.atRest()
-        for (const { metadata, spec, status } of await ns.list('Pod')) {
-          if (status?.phase !== 'Pending') continue
-          const image = pushed.get(spec.containers?.[0]?.image ?? '') ?? images.signed
-          const container = {
-            name: 'app',
-            image: image.tag,
-            imageID: idOf(image),
-            ready: true,
-            restartCount: 0,
-          }
-          await stage.plane.api('PATCH', `${ns.pathOf('Pod')}/${metadata.name}/status`, {
-            status: { phase: 'Running', containerStatuses: [container] },
-          })
-        }
-      }
-      const exempt = new Set<string>()
-      // Without autogen, nothing but the Pod that a template would make shows a missing label.
-      const autogen = { podControllers: { controllers: [] } }
-      const listPolicies = (action: string) => [
-        stage.policy('signed', { validationActions: [action] }),
-        requireTeam('team', ['pods'], { spec: { validationActions: [action], autogen } }),
-        ...[...exempt].map((name) =>
-          exception(name, {
-            policyRefs: [{ kind: 'ValidatingPolicy', name: 'team' }],
-            matchConditions: [
-              { name: 'app', expression: `object.metadata.labels.app == '${name}'` },
-            ],
-          }),
-        ),
-      ]
-      await stage.install({ policies: listPolicies('Audit'), cluster: { context: 'prod-eu' } })
-      await stage.beforeWebhooks(async () => {
-        const changeTemplates = await createMix(ns, new Random(SEED), {
-          signed: images.signed.tag,
-          pushUnsigned,
-        })
-        await startPods()
-        await changeTemplates()
-      })
-
-      const fixed = new Set<string>()
-      await vi.waitFor(async () => {
-        await startPods()
-        const next = listPolicies('Deny').map((each) => stringify(each))
-        stage.workspace.write('policies-next/all.yaml', next.join('---\n'))
-        const { code, found, report } = await audit('countersign audit --policies policies-next')
-        const unsigned = new Set<string>()
-        for (const { name, findings } of report.clusters[0]?.workloads ?? []) {
-          for (const {
-            type,
-            policy,
-            images: [image],
-            template,
-          } of findings) {
-            if (type !== 'fail' && type !== 'cannot-restart') continue
-            fixed.add(name)
-            if (policy === 'signed') {
-              unsigned.add(`${image?.image.replace(/[:@][^/]*$/, '')}@${image?.digest}`)
-            } else if (template === undefined || template.kind === 'Job') exempt.add(name)
-            else {
-              const patch = toPatch(template.kind, { metadata: { labels: { team: 'a' } } })
-              await ns.kubectl(`patch ${template.kind} ${template.name} ${patch}`)
-            }
-          }
-        }
-        const sign = `COSIGN_PASSWORD= countersign sign ${[...unsigned].join(' ')} --key team.key`
-        if (unsigned.size > 0) succeeded(await stage.project.shell(sign))
-        expect(code, found.join()).toBe(0)
-      }, 120_000)
-
-      await stage.install({ policies: listPolicies('Deny'), cluster: { context: 'prod-eu' } })
-      const before = new Set((await ns.list('Pod')).map(({ metadata }) => metadata.uid))
-      const listDenials = () =>
-        ns.calls().flatMap(({ response }) => (response?.allowed === false ? [response] : []))
-      await wakeMix(ns)
-      const names = MEMBERS.map(({ name }) => name).sort()
-      await vi.waitFor(async () => {
-        const made = (await ns.list('Pod')).filter(({ metadata }) => !before.has(metadata.uid))
-        const owners = new Set(made.map(({ metadata }) => metadata.labels?.app))
-        if (listDenials().length === 0) expect([...owners].sort()).toEqual(names)
-      }, 60_000)
-      await ns.atRest()
-      expect(listDenials()).toEqual([])
-      expect([...fixed].sort()).toEqual(names)
-      const labels = { app: 'other', team: 'a' }
-      expect(await ns.refusal('create -f -', pod(images.unsigned.tag, { labels }))).toContain(
-        DENIED,
-      )
-      await deleteWorkloads()
-    },
-  )
-
-  const listWarnings = ({ clusters }: AuditReport) =>
-    clusters.flatMap(({ workloads }) => workloads.flatMap(({ warnings = [] }) => warnings))
-
-  test(
-    'a pinned digest is named when its last tag has gone, and cannot restart once it is deleted',
-    FULL_ONLY,
-    async () => {
-      const image = await stage.registry.push('lifecycle', { key: 'team' })
-      await stage.install({ policies: [stage.policy('signed')], cluster: { context: 'prod-eu' } })
-      await ns.create(workload('Deployment', image.tag))
-      await ns.create(workload('CronJob', image.tag, { name: 'nightly' }))
-      const annotations = { [PIN_ANNOTATION]: 'pods' }
-      await ns.create(workload('CronJob', image.tag, { name: 'by-tag', annotations }))
-      await start(ns, 1, idOf(image))
-      await stage.registry.push('lifecycle', { key: 'team' })
-
-      const untagged = await audit('countersign audit')
-      const warnings = listWarnings(untagged.report)
-      expect([untagged.code, untagged.found]).toEqual([0, [[]]])
-      expect(warnings.map(({ type }) => type)).toEqual(['untagged-digest', 'untagged-digest'])
-      const [, ...words] = warnings[0]?.fix.split('`')[1]?.split(' ') ?? []
-      succeeded(await stage.workspace.run('crane', words))
-      expect(listWarnings((await audit('countersign audit')).report)).toEqual([])
-
-      await stage.registry.remove(image)
-      const { code, found } = await audit('countersign audit')
-      expect([code, found]).toEqual([
-        1,
-        [['CronJob nightly cannot-restart 0', 'Deployment web cannot-restart 1']],
-      ])
-      await deleteWorkloads()
-    },
-  )
-
-  test(
-    "the what-if names an operator's tags, and its way out leaves the Pods as written",
-    FULL_ONLY,
-    async () => {
-      const vendor = await stage.registry.push('vendor')
-      const owner = { apiVersion: 'db.example.com/v1', kind: 'Database', name: 'db', uid: 'db' }
-      const operated = (image: string, name: string) =>
-        pod(image, { name, ownerReferences: [{ ...owner, controller: true }] })
-      const create = async (image: string, name: string) =>
-        imagesOf(await ns.create(operated(image, name)))[0]
-      const listPolicies = (action: string, exempt: string[]) => [
-        stage.policy('signed', { validationActions: [action] }),
-        exception('vendors', { images: exempt }),
-      ]
-      const install = (action: string, exempt: string[]) =>
-        stage.install({
-          policies: listPolicies(action, exempt),
-          cluster: { context: 'prod-eu', pin: 'pods' },
-          trialUntilDeny: true,
-        })
-      await install('Audit', [vendor.tag])
-      for (const [at, image] of [images.signed, vendor].entries()) {
-        expect(await create(image.tag, `db-${at}`)).toBe(image.tag)
-        await start(ns, at + 1, idOf(image))
-      }
-
-      const next = listPolicies('Deny', [vendor.tag]).map((each) => stringify(each))
-      stage.workspace.write('policies-next/all.yaml', next.join('---\n'))
-      const { code, report } = await audit('countersign audit --policies policies-next')
-      const advice = listWarnings(report).map(({ fix, exceptions }) => [
-        fix.split(' ')[1],
-        exceptions,
-      ])
-      expect([code, advice]).toEqual([
-        0,
-        [
-          [images.signed.pinned, undefined],
-          [vendor.pinned, ['default/vendors']],
-        ],
-      ])
-
-      await install('Deny', [vendor.tag, vendor.pinned])
-      expect(await create(vendor.tag, 'unchanged')).toBe(vendor.pinned)
-      await stage.registry.push('vendor')
-      for (const [at, { pinned }] of [images.signed, vendor].entries())
-        expect(await create(pinned, `changed-${at}`)).toBe(pinned)
-      expect(await ns.refusal('create -f -', operated(images.unsigned.tag, 'other'))).toContain(
-        DENIED,
-      )
-      await deleteWorkloads()
-    },
-  )
-
-  describe('the procedures of the manual', () => {
-    const open = (page: string) =>
-      openGuide(stage.project, page, {
-        'ghcr.io': stage.registry.host,
-        'shop/Deployment': `${ns.name}/Deployment`,
-      })
-    const propose = (policy: object) =>
-      stage.workspace.write('policies/all.yaml', stringify(policy))
-    const findImage = (text: string) => /^ {4}(\S+@sha256:\w+)$/m.exec(text)?.[1] ?? ''
-
-    /** Deletes the Deployment's Pod, and waits for the next. */
-    async function replacePod(): Promise<void> {
-      await ns.kubectl('delete pods --all --force')
-      await start(ns, 1, '')
-    }
-
-    test('from Audit to Deny', FULL_ONLY, async () => {
-      const run = open('deny.md')
-      const image = await stage.registry.push('legacy')
-      stage.workspace.write('image-signing.key', read(stage.workspace, 'team.key'))
-      await stage.install({ policies: [stage.policy('signed', { validationActions: ['Audit'] })] })
-      await ns.create(workload('Deployment', image.tag))
-      await start(ns, 1, idOf(image))
-
-      const denying = stage.policy('signed', { validationActions: ['Deny'] })
-      propose(denying)
-      const found = await run('List what would be denied', { exitCode: 1 })
-      await run('Sign the images that you trust', { image: findImage(found) })
-      await stage.project.countersign('audit --policies policies')
-
-      await stage.install({ policies: [denying] })
-      await stage.project.countersign('sync')
-      await replacePod()
-      expect(await ns.refusal('create -f -', pod(images.unsigned.tag))).toContain(DENIED)
-      await deleteWorkloads()
-    })
-
-    test('rotating a signing key', FULL_ONLY, async () => {
-      const run = open('rotating.md')
-      const keys = {
-        old: read(stage.workspace, 'team.pub'),
-        new: await stage.registry.newKey('new'),
-      }
-      const accepting = (...names: (keyof typeof keys)[]) =>
-        stage.policy('signed', {
-          attestors: names.map((name) => ({ ...trusting({ data: keys[name] })[0], name })),
-          validations: [
-            {
-              expression: `images.containers.all(image, verifyImageSignatures(image, [${names.map((name) => `attestors.${name}`)}]) > 0)`,
-              message: UNSIGNED,
-            },
-          ],
-        })
-      const image = await stage.registry.push('rotated', { key: 'team' })
-      await stage.install({ policies: [accepting('old', 'new')] })
-      await ns.create(workload('Deployment', image.tag))
-      await start(ns, 1, idOf(image))
-
-      await run('Count the images that need the old key')
-      propose(accepting('new'))
-      const found = await run('List those images', { exitCode: 1 })
-      await run('Sign them with the new key', { image: findImage(found) })
-      await run('Stop trusting the old key')
-      propose(accepting('old', 'new'))
-      const { code, report } = await audit('countersign audit')
-      expect([code, report.attestors]).toMatchObject([
-        0,
-        [
-          { policy: 'signed', attestor: 'old', images: 1, alone: 0 },
-          { policy: 'signed', attestor: 'new', images: 1, alone: 0 },
-        ],
-      ])
-
-      await stage.install({ policies: [accepting('new')] })
-      await replacePod()
-      expect(await ns.refusal('create -f -', pod(images.signed.tag))).toContain(DENIED)
-    })
-  })
+  testWhatIf()
+  testProcedures()
 })
