@@ -4,11 +4,12 @@ import type { Cli } from './common/io.ts'
 type Entry = readonly [summary: string, load: () => Promise<(cli: Cli) => Command>]
 
 /**
- * Every command under its heading in `--help`, everyday ones first. The summaries are kept here
- * because loading all commands takes longer than most of them run.
+ * Every command under its heading in `--help`. The first group follows a team's first week, as the
+ * pages in docs/start/ tell it. The summaries are kept here because loading all commands takes
+ * longer than most of them run.
  */
 export const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, Entry>>>> = {
-  Start: {
+  'Everyday commands, in the order of first use': {
     demo: [
       'Run admission scenarios on this machine',
       async () => (await import('./commands/demo/command.ts')).demoCommand,
@@ -17,12 +18,15 @@ export const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, Ent
       'Start a project with a config and a first policy',
       async () => (await import('./commands/init/command.ts')).initCommand,
     ],
-    dev: [
-      'Serve the webhooks on this machine while you edit',
-      async () => (await import('./commands/dev/command.ts')).devCommand,
+    trust: [
+      'Refresh Sigstore trusted roots',
+      async () => (await import('./commands/trust/command.ts')).trustCommand,
     ],
-  },
-  'Deploy and protect clusters': {
+    sign: ['Sign images', async () => (await import('./commands/sign/command.ts')).signCommand],
+    verify: [
+      'Verify an image and explain the result',
+      async () => (await import('./commands/verify/command.ts')).verifyCommand,
+    ],
     clusters: [
       'Add clusters from the kubeconfig, and remove them',
       async () => (await import('./commands/clusters/command.ts')).clustersCommand,
@@ -43,34 +47,23 @@ export const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, Ent
       'Check what runs in your clusters',
       async () => (await import('./commands/audit/command.ts')).auditCommand,
     ],
-    tokens: [
-      "Create, rotate and revoke a cluster's token",
-      async () => (await import('./commands/tokens/command.ts')).tokensCommand,
-    ],
-  },
-  'Sign and verify images': {
-    sign: ['Sign images', async () => (await import('./commands/sign/command.ts')).signCommand],
-    attest: [
-      'Sign a statement about images, such as an SBOM',
-      async () => (await import('./commands/sign/command.ts')).attestCommand,
-    ],
-    verify: [
-      'Verify an image and explain the result',
-      async () => (await import('./commands/verify/command.ts')).verifyCommand,
-    ],
-    'verify-bundle': [
-      'Verify a Sigstore bundle over a file, offline',
-      async () => (await import('./commands/verify-bundle.ts')).verifyBundleCommand,
-    ],
-    trust: [
-      'Refresh Sigstore trusted roots',
-      async () => (await import('./commands/trust/command.ts')).trustCommand,
-    ],
-  },
-  'Write policies': {
     lint: [
       'Check policies, exceptions and config',
       async () => (await import('./commands/lint/command.ts')).lintCommand,
+    ],
+    scan: [
+      'Check manifests against admission policies',
+      async () => (await import('./commands/scan/command.ts')).scanCommand,
+    ],
+    doctor: [
+      'Call a deployment as its cluster would',
+      async () => (await import('./commands/doctor/command.ts')).doctorCommand,
+    ],
+  },
+  'Write policies': {
+    dev: [
+      'Serve the webhooks on this machine while you edit',
+      async () => (await import('./commands/dev/command.ts')).devCommand,
     ],
     test: [
       "Run Kyverno's policy tests",
@@ -89,11 +82,7 @@ export const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, Ent
       async () => (await import('./commands/migrate/command.ts')).migrateCommand,
     ],
   },
-  'Check manifests': {
-    scan: [
-      'Check manifests against admission policies',
-      async () => (await import('./commands/scan/command.ts')).scanCommand,
-    ],
+  'Explain decisions': {
     simulate: [
       'Show what the API server would do with a manifest',
       async () => (await import('./commands/simulate/command.ts')).simulateCommand,
@@ -102,15 +91,29 @@ export const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, Ent
       'Write a page that runs the admission chain in a browser',
       async () => (await import('./commands/playground/command.ts')).playgroundCommand,
     ],
-  },
-  Troubleshoot: {
-    doctor: [
-      'Call a deployment as its cluster would',
-      async () => (await import('./commands/doctor/command.ts')).doctorCommand,
-    ],
     report: [
       'Turn logged decisions into reports',
       async () => (await import('./commands/report/command.ts')).reportCommand,
+    ],
+  },
+  'Attestations and signed files': {
+    attest: [
+      'Sign a statement about images, such as an SBOM',
+      async () => (await import('./commands/sign/command.ts')).attestCommand,
+    ],
+    'verify-bundle': [
+      'Verify a Sigstore bundle over a file, offline',
+      async () => (await import('./commands/verify-bundle.ts')).verifyBundleCommand,
+    ],
+  },
+  'Access to and from clusters': {
+    tokens: [
+      "Create, rotate and revoke a cluster's token",
+      async () => (await import('./commands/tokens/command.ts')).tokensCommand,
+    ],
+    rbac: [
+      'Print the account and rights for a login to a cluster',
+      async () => (await import('./commands/rbac.ts')).rbacCommand,
     ],
   },
   'Build and run the parts yourself': {
@@ -137,10 +140,6 @@ export const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, Ent
     webhooks: [
       'Generate the webhook configurations of a cluster',
       async () => (await import('./commands/webhooks/command.ts')).webhooksCommand,
-    ],
-    rbac: [
-      'Print the account and rights for a login to a cluster',
-      async () => (await import('./commands/rbac.ts')).rbacCommand,
     ],
   },
   Other: {

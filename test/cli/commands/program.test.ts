@@ -4,38 +4,42 @@ import { listErrors, printError } from '#cli/common/output/print.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { countersign, recorder } from '../harness.ts'
 
-const COMMANDS = [
+const EVERYDAY = [
   'demo',
   'init',
-  'dev',
+  'trust',
+  'sign',
+  'verify',
   'clusters',
   'deploy',
   'sync',
   'status',
   'audit',
-  'tokens',
-  'sign',
-  'attest',
-  'verify',
-  'verify-bundle',
-  'trust',
   'lint',
+  'scan',
+  'doctor',
+]
+
+const COMMANDS = [
+  ...EVERYDAY,
+  'dev',
   'test',
   'cel',
   'library',
   'migrate',
-  'scan',
   'simulate',
   'playground',
-  'doctor',
   'report',
+  'attest',
+  'verify-bundle',
+  'tokens',
+  'rbac',
   'build',
   'bundle',
   'serve',
   'chart-values',
   'controller',
   'webhooks',
-  'rbac',
   'completion',
 ]
 
@@ -54,6 +58,12 @@ describe('countersign --help', () => {
       expect(`${out}${err}`).toMatch(/rotate|--cluster/)
     },
   )
+
+  test("starts with the everyday commands, in the order of a team's first week", async () => {
+    const { out } = await countersign(['--help'])
+    const [, first = ''] = /^Options:\n.*?\n\nEveryday commands.*?:\n(.*?)\n\n/ms.exec(out) ?? []
+    expect(first.split('\n').map((line) => line.trim().split(' ')[0])).toEqual(EVERYDAY)
+  })
 
   test('lists every command', async () => {
     const { code, out, err } = await countersign(['--help'])
