@@ -233,6 +233,8 @@ built. The bundles hold names of secrets, never secrets: Lambda and Node find th
 environment and Workers in their bindings, unless the config lists them under \`secrets\`.
 requirements.json lists what each Lambda function needs.
 
+Exit codes: 0 built, 1 a budget is exceeded (--budgets), 2 bad input.
+
 Examples:
   $ countersign build
   $ countersign build --target aws

@@ -185,7 +185,8 @@ NDJSON: each line is an object, and each result is a line in the same order.
   out  {phase, type, value, cost, varCost, error}, phase ok, parse, check, program, eval, or input
        for an invalid request line. Values have their type: {int: "1"}, {list: [...]}
 
-Exit codes: 0 a value (NDJSON: every line was read), 1 an error of the expression, 2 bad input.
+Exit codes: 0 a value, 1 an error of the expression or of a variable, 2 bad input. With NDJSON: 0
+every line was answered, even with an error, 1 interrupted, 2 a line could not be used.
 
 Examples:
   $ countersign cel '1 + 1 == 2'

@@ -149,7 +149,8 @@ assigned, and deploys once more. It never changes another endpoint. It changes n
 \`countersign sync\` afterwards.
 
 Exit codes: 0 deployed, 1 the new version failed its check, 2 bad input, a tool failed, a version
-could not be called, a cluster could not be read, or the endpoint is still a placeholder.
+could not be called, a cluster could not be read, or the endpoint is still a placeholder. With
+deployCheck: warn, a version that fails its check is deployed, and gives 0.
 
 Examples:
   $ countersign deploy --target aws

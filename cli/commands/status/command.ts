@@ -80,8 +80,10 @@ outage, as of the last refresh, when the list expires, and which policies would 
 
 A cluster is reached by the kubeconfig context in clusters[].context, or else by its name.
 
-Exit codes: 0 every cluster is protected and up to date, 1 a cluster is not, 2 a cluster's status is
-unknown, or bad input. Audit mode, webhooks.forceIgnore and upcoming expiries are only notes.
+Exit codes: 0 every cluster is "protected", "audit-only" or "covers-nothing", 1 a cluster has
+the status "differs", "fails-closed" or "not-protected", 2 none has, but one is "unknown", or bad
+input. So a cluster that denies nothing can give 0: in JSON, check that its enforcement is "denies".
+webhooks.forceIgnore and upcoming expiries are only notes.
 
 Examples:
   $ countersign status

@@ -216,7 +216,7 @@ On a terminal, --remove asks first.
 
 Exit codes: 0 done, 1 drift (--check, the older token of a rotation, or webhooks that are static or
 come from Git) or, with --refresh-only, workloads missing from the verified list or a full sync
-needed, 2 a cluster or a refresh failed, or bad input.
+needed, 2 a cluster or a refresh failed, or bad input. With --dry-run, drift gives 0.
 
 Examples:
   $ countersign sync

@@ -162,7 +162,8 @@ Beside kyverno-test.yaml, which Kyverno has to read as well, there may be a coun
 Put an image with its signatures and attestations into a layout with --record, cosign save, or oras
 copy -r --to-oci-layout. A repository that has a layout is never fetched from its registry.
 
-Exit codes: 0 all tests passed, 1 a test failed or nothing was tested, 2 bad input.
+Exit codes: 0 all tests passed, 1 a test failed or could not run, or nothing was tested, 2 bad
+input.
 
 Examples:
   $ countersign test policies/tests

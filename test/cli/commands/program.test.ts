@@ -99,6 +99,20 @@ describe('countersign --help', () => {
     },
   )
 
+  test.each([
+    ['protected', 0],
+    ['audit-only', 0],
+    ['covers-nothing', 0],
+    ['differs', 1],
+    ['fails-closed', 1],
+    ['not-protected', 1],
+    ['unknown', 2],
+  ])('status --help says that %s exits with %i', async (status, code) => {
+    const { out } = await countersign(['status', '--help'])
+    const [, codes = ''] = /Exit codes: 0(.*?)\./s.exec(out) ?? []
+    expect(codes.split(/, [12] /)[code]).toContain(`"${status}"`)
+  })
+
   test.each(COMMANDS)('%s --help fits a 100-column terminal', async (name) => {
     const { out } = await countersign([name, '--help'])
     const wide = out.split('\n').filter((line) => line.length > 100 && !line.startsWith('  $ '))

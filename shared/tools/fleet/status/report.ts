@@ -9,8 +9,8 @@ import type { RecordedForecast } from '../verified-list/recorded-forecast.ts'
 /** What `countersign status -o json` prints. */
 export interface StatusReport {
   /**
-   * It is 0 if every cluster is protected and up to date, 1 if one is not, and 2 if that could not
-   * be determined.
+   * It is 1 if a problem has the level `fail`, else 2 if one is `unknown`, else 0. A cluster that
+   * denies nothing can give 0, which its `enforcement` shows.
    */
   exitCode: 0 | 1 | 2
   /** When the clusters were asked, RFC 3339. */
