@@ -171,6 +171,7 @@ Findings are listed by top owner, such as a Deployment or a CronJob:
   not-covered     the webhooks exclude it
   unknown         the result could not be determined
   skip            it is admitted only because of an exception
+A resource that the audit cannot list, such as Secrets, is "not audited" or "unknown".
 
 The audit warns of a pinned digest that no tag points to any more. With --policies, it also warns
 of an operator whose tags would be pinned to digests. A warning does not change the exit code.

@@ -5,6 +5,7 @@ import {
   describeNative,
   describeUnforeseen,
   describeWebhooks,
+  UNLISTED_LABELS,
 } from '#shared/tools/fleet/audit/blind-spots.ts'
 import { describeCovered, describeEnd } from '#shared/tools/fleet/audit/exceptions.ts'
 import { needsAction } from '#shared/tools/fleet/audit/exit-code.ts'
@@ -160,7 +161,7 @@ function printUnlisted(out: Printer, { unlisted = [] }: ClusterAudit): void {
   for (const same of grouped(unlisted, ({ type, message }) => `${type} ${message}`).values()) {
     const [{ type, message }] = same
     const resources = same.map(({ resource }) => resource).join(', ')
-    out.line('  ', [TYPES[type].style, type], ['bold', `  ${resources}`])
+    out.line('  ', [TYPES[type].style, UNLISTED_LABELS[type]], ['bold', `  ${resources}`])
     out.line(`    ${message}`)
     const policies = new Set(same.flatMap((each) => each.policies))
     out.line(['dim', `    Policies: ${nameFirst([...policies], out)}`])

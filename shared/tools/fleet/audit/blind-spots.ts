@@ -1,15 +1,24 @@
 import { counted } from '../../../numbers.ts'
 import { groupsOf } from '../../grouped.ts'
-import type { AuditReport, ClusterAudit } from './report.ts'
+import type { AuditReport, ClusterAudit, UnlistedResource } from './report.ts'
 
 // These functions describe what an audit could not see. All output formats share them.
+
+/**
+ * What people read for a resource that was not listed. The webhooks may well check its objects, and
+ * "not covered" is kept for what they leave out.
+ */
+export const UNLISTED_LABELS: Readonly<Record<UnlistedResource['type'], string>> = {
+  unknown: 'unknown',
+  'not-covered': 'not audited',
+}
 
 /** A sentence for each resource that could not be listed. */
 export function describeUnlisted({ clusters }: AuditReport): string[] {
   return clusters.flatMap(({ name, unlisted = [] }) =>
     unlisted.map(
       ({ type, resource, policies, message }) =>
-        `cluster ${name}: ${resource} ${type === 'unknown' ? 'are unknown' : 'are not covered'} for ${policies.join(', ')}: ${message}`,
+        `cluster ${name}: ${resource} are ${UNLISTED_LABELS[type]} for ${policies.join(', ')}: ${message}`,
     ),
   )
 }

@@ -183,6 +183,15 @@ describe('a dump', () => {
     expect(summarize(await audit(policies, objects))).toEqual(expected)
   })
 
+  test.each([
+    ['text', `not audited  ${ROLES}`],
+    ['html', `${ROLES} are not audited for team`],
+    ['csv', `${ROLES} are not audited for team`],
+  ])('%s calls a kind that it lacks "not audited"', async (format, said) => {
+    const { out, err } = await run([requireTeam('team', [ROLES])], [pod('a')], '-o', format)
+    expect(out + err).toContain(said)
+  })
+
   test('Pods and their template give one finding, and a workload without Pods its own', async () => {
     const owned = (kind: string, name: string) => ({ owner: ['apps/v1', kind, name] as const })
     const autogen = { podControllers: { controllers: ['deployments', 'replicasets'] } }
