@@ -13,6 +13,7 @@ import type { CheckedExpression, RegexEngine } from '../cel/types.ts'
 import { AdmissionError } from '../errors.ts'
 import type { Attestation } from '../signature/types.ts'
 import { attestorValues } from './attestor-values.ts'
+import { describeError } from './error-wording.ts'
 import type { PreparedCondition } from './exception-conditions.ts'
 import type { Exceptions, prepareExceptions } from './exemption.ts'
 import { compileGlob, type Glob } from './glob.ts'
@@ -243,6 +244,7 @@ export function planOptions({ regex, library }: Runtime): PlanOptions & { costs:
   return {
     profile: 'kyverno',
     costs: kubernetesCosts,
+    describeError,
     implementations: library === undefined ? ALWAYS : { ...library, ...IMAGE_LIBRARY },
     ...(regex === undefined ? {} : { regex }),
   }

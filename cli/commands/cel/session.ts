@@ -7,6 +7,7 @@ import { KYVERNO_CONTEXT_VALUES } from '#shared/cel/library/kyverno-context.ts'
 import { type TaggedValue, toTagged } from '#shared/cel/library/tagged.ts'
 import { loadRegex } from '#shared/cel/regex/load.ts'
 import { createReleasePlanner } from '#shared/cel/release/plan.ts'
+import { serverVariableWording } from '#shared/cel/release/wording.ts'
 import type { Activation } from '#shared/cel/run/frame.ts'
 import { plan } from '#shared/cel/run/plan/profile.ts'
 import type { Program, RunResult } from '#shared/cel/run/program.ts'
@@ -133,7 +134,7 @@ export class CelSession {
     if (variables.length === 0) {
       return toEvaluation(compiled.type, compiled.program.evaluate(activation, options), {})
     }
-    const values = new Variables(scope.programs, activation)
+    const values = new Variables(scope.programs, activation, serverVariableWording)
     const outcome = compiled.program.evaluate({ ...activation, variables: values }, options)
     const answer = toEvaluation(compiled.type, outcome, { varCost: values.cost })
     return { ...answer, variables: scope.invalidVariables }

@@ -1,6 +1,7 @@
 import { notIterable } from '../run/fold.ts'
 import { noSuchOverload } from '../run/frame.ts'
 import type { RunResult } from '../run/program.ts'
+import type { DescribeVariable } from '../run/variables.ts'
 import { typeName } from '../values.ts'
 
 type Failure = Pick<Extract<RunResult, { kind: 'error' }>, 'message' | 'fault' | 'operands'>
@@ -55,6 +56,10 @@ export function serverWording(failure: Failure): string {
       return message
   }
 }
+
+/** The error of a policy's variable as the API server words it. */
+export const serverVariableWording: DescribeVariable = (name, cause, what) =>
+  `composited variable "${name}" fails to ${what}: ${cause}`
 
 /** An evaluation error with the types that a call met: `no such overload: _>_(string, int)`. */
 export function withOperandTypes({ message, operands = [] }: Failure): string {

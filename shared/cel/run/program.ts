@@ -22,16 +22,21 @@ export type RunResult =
       operands?: CelError['operands']
     }
 
+/** Words the error that an expression ends in. */
+export type DescribeError = (error: CelError) => string
+
 /** A planned expression. It holds no state of a run, so concurrent requests can share it. */
 export class Program {
   readonly checked: CheckedExpression
   readonly #step: Step
   readonly #slots: number
+  readonly #describe: DescribeError | undefined
 
-  constructor(checked: CheckedExpression, step: Step, slots: number) {
+  constructor(checked: CheckedExpression, step: Step, slots: number, describe?: DescribeError) {
     this.checked = checked
     this.#step = step
     this.#slots = slots
+    this.#describe = describe
   }
 
   /** Runs once and never throws. An error after a pending host call is `pending`. */
@@ -64,7 +69,7 @@ export class Program {
       const code = frame.pending ? 'pending' : 'evaluation'
       return {
         kind: 'error',
-        message: value.message,
+        message: this.#describe?.(value) ?? value.message,
         code,
         cost: frame.cost,
         fault: value.fault,

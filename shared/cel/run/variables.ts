@@ -1,4 +1,4 @@
-import { type Faulted, nestFaults } from '../fault.ts'
+import { nestFaults } from '../fault.ts'
 import { CelError, type CelResult, type CelValue } from '../values.ts'
 import type { Activation, Frame } from './frame.ts'
 import type { Program } from './program.ts'
@@ -9,6 +9,11 @@ export interface NamedProgram {
   name: string
   program: Pick<Program, 'evaluateFor'> | { error: string }
 }
+
+/** Words the error of a variable that does not compile, or whose evaluation has failed. */
+export type DescribeVariable = (name: string, cause: string, what: 'compile' | 'evaluate') => string
+
+const describeVariable: DescribeVariable = (name, cause) => `variable ${name}: ${cause}`
 
 interface Memo {
   result: CelResult
@@ -25,11 +30,17 @@ export class Variables extends LazyMap {
   cost = 0
   readonly #programs = new Map<string, NamedProgram>()
   readonly #activation: Activation
+  readonly #describe: DescribeVariable
   readonly #memos = new Map<string, Memo>()
 
   /** `activation` is what the variables themselves see; `variables` is added to it. */
-  constructor(programs: readonly NamedProgram[], activation: Activation) {
+  constructor(
+    programs: readonly NamedProgram[],
+    activation: Activation,
+    describe: DescribeVariable = describeVariable,
+  ) {
     super()
+    this.#describe = describe
     for (const each of programs) this.#programs.set(each.name, each)
     this.#activation = Object.assign({}, activation, { variables: this })
   }
@@ -45,15 +56,16 @@ export class Variables extends LazyMap {
 
   #evaluate({ name, program }: NamedProgram, parent: Frame): Memo {
     if ('error' in program) {
-      const result = failed(name, 'compile', {
-        message: program.error,
-        fault: { kind: 'uncompiled' },
-      })
+      const message = this.#describe(name, program.error, 'compile')
+      const result = new CelError(message, nestFaults([{ fault: { kind: 'uncompiled' } }]))
       return this.#keep(name, { result, pending: false })
     }
     const outcome = program.evaluateFor(parent, this.#activation)
     this.cost += outcome.cost
-    const result = outcome.kind === 'value' ? outcome.value : failed(name, 'evaluate', outcome)
+    const result =
+      outcome.kind === 'value'
+        ? outcome.value
+        : new CelError(this.#describe(name, outcome.message, 'evaluate'), nestFaults([outcome]))
     return this.#keep(name, { result, pending: outcome.pending })
   }
 
@@ -61,15 +73,6 @@ export class Variables extends LazyMap {
     this.#memos.set(name, memo)
     return memo
   }
-}
-
-function failed(
-  name: string,
-  what: 'compile' | 'evaluate',
-  cause: Faulted & { message: string },
-): CelError {
-  const message = `composited variable "${name}" fails to ${what}: ${cause.message}`
-  return new CelError(message, nestFaults([cause]))
 }
 
 const RESERVED =

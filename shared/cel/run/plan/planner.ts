@@ -45,7 +45,7 @@ import { collectStep, insertAllStep, insertStep, quantifierStep } from '../fold-
 import type { Step } from '../frame.ts'
 import type { Implementation, Library } from '../implementation.ts'
 import { membershipStep } from '../membership.ts'
-import { Program } from '../program.ts'
+import { type DescribeError, Program } from '../program.ts'
 import { regexStep } from '../regex-call.ts'
 import { findCandidates, libraryCallStep, resolvedOverload } from './call.ts'
 import { planCheckedName, planUncheckedName } from './names.ts'
@@ -63,6 +63,8 @@ export interface PlanOptions {
   container?: string
   /** Needed when the expression has a regular expression. */
   regex?: RegexEngine
+  /** Without it, errors have the words of cel-go. */
+  describeError?: DescribeError
 }
 
 export type PlanResult = { ok: true; program: Program } | { ok: false; message: string }
@@ -79,7 +81,7 @@ export function planWith(
   try {
     const planner = new PlannerClass(options)
     const step = toStep(planner.plan(checked.ast), planner.presenceCost)
-    return { ok: true, program: new Program(checked, step, planner.slots) }
+    return { ok: true, program: new Program(checked, step, planner.slots, options.describeError) }
   } catch (thrown) {
     if (thrown instanceof PlanError) return { ok: false, message: thrown.message }
     // The compiler bounds the depth of its trees, but one from elsewhere can overflow the stack.

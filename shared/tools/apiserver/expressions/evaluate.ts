@@ -1,6 +1,10 @@
 import { toTagged } from '../../../cel/library/tagged.ts'
 import { formatValue } from '../../../cel/library/value-text.ts'
-import { serverWording, withOperandTypes } from '../../../cel/release/wording.ts'
+import {
+  serverVariableWording,
+  serverWording,
+  withOperandTypes,
+} from '../../../cel/release/wording.ts'
 import { type Activation, BUDGET_MESSAGE } from '../../../cel/run/frame.ts'
 import type { RunResult } from '../../../cel/run/program.ts'
 import { type NamedProgram, Variables } from '../../../cel/run/variables.ts'
@@ -91,7 +95,7 @@ export class Evaluator {
     if (this.#variables.size === 0) return inputs
     const programs: NamedProgram[] = []
     for (const [name, each] of this.#variables) programs.push({ name, program: this.#traced(each) })
-    return { ...inputs, variables: new Variables(programs, inputs) }
+    return { ...inputs, variables: new Variables(programs, inputs, serverVariableWording) }
   }
 
   #traced(variable: AdmissionExpression): NamedProgram['program'] {

@@ -1,5 +1,6 @@
 import { getName, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
+import { toPlainWords } from '../../apiserver/expressions/plain-words.ts'
 import type { StepReport } from '../../apiserver/trace.ts'
 import { MUTATING_KIND, type NativeKind, VALIDATING_KIND } from './read.ts'
 
@@ -74,7 +75,7 @@ export class FaultCollector {
           ...(isUnread && { isUnread }),
         })
     } else if (step.outcome === 'denied' || step.outcome === 'failed')
-      this.faults.push({ isRefusal: true, policy, message: step.reason })
+      this.faults.push({ isRefusal: true, policy, message: toPlainWords(step.reason) })
   }
 
   #findDoubt(step: StepReport, { unread, error, readsUser }: KnownPolicy): string | undefined {

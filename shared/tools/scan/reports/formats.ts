@@ -1,4 +1,5 @@
-import type { ScanReport } from '../report.ts'
+import { toPlainWords } from '../../apiserver/expressions/plain-words.ts'
+import type { ScannedObject, ScanReport } from '../report.ts'
 import type { ReportSettings } from './common/settings.ts'
 
 export type { ReportSettings }
@@ -35,5 +36,18 @@ export async function renderReport(
   report: ScanReport,
   settings: ReportSettings,
 ): Promise<Iterable<string>> {
-  return (await RENDERERS[format]())(report, settings)
+  // JSON keeps the API server's messages word for word.
+  const objects = format === 'json' ? report.objects : report.objects.map(withPlainWords)
+  return (await RENDERERS[format]())({ ...report, objects }, settings)
+}
+
+function withPlainWords(object: ScannedObject): ScannedObject {
+  const { findings, skipped } = object
+  const texts = [...findings.map(({ message }) => message), ...skipped.map(({ reason }) => reason)]
+  if (texts.every((text) => toPlainWords(text) === text)) return object
+  return {
+    ...object,
+    findings: findings.map((each) => ({ ...each, message: toPlainWords(each.message) })),
+    skipped: skipped.map((each) => ({ ...each, reason: toPlainWords(each.reason) })),
+  }
 }

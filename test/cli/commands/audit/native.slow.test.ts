@@ -127,6 +127,12 @@ test.each([
   },
 )
 
+test('the error of a variable is told in plain words', async () => {
+  const spec = { variables: [{ name: 'host', expression: 'object.spec.hostname' }] }
+  const { out } = await start([WEB, ...requiring("variables.host == 'a'", { spec })], {})
+  expect(out).toContain('resulted in error: variable host: no such key: hostname')
+})
+
 test.each(['text', 'html', 'csv'])('%s says what was not read or decided', async (format) => {
   const objects = [WEB, ...withParam('v1', 'ConfigMap', { namespace: 'a' })]
   const { out, err, code } = await start(objects, {}, '-o', format)

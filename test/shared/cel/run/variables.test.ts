@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { compile } from '#shared/cel/compile/compile.ts'
 import { compose } from '#shared/cel/compile/composition.ts'
 import { kubernetesLibrary } from '#shared/cel/library/extended.ts'
+import { serverVariableWording } from '#shared/cel/release/wording.ts'
 import { plan } from '#shared/cel/run/plan/profile.ts'
 import { type NamedProgram, unescapeName, Variables } from '#shared/cel/run/variables.ts'
 import type { CheckedExpression, CompileResult } from '#shared/cel/types.ts'
@@ -56,7 +57,7 @@ describe('variables', () => {
     expect(program.evaluate({ variables })).toEqual({
       kind: 'error',
       code: 'evaluation',
-      message: 'composited variable "bad" fails to evaluate: no such key: missing',
+      message: 'variable bad: no such key: missing',
       fault: { kind: 'nested', causes: [{ kind: 'missing-key' }] },
       cost: 3,
     })
@@ -66,7 +67,8 @@ describe('variables', () => {
     const { program, programs } = composed('true || variables.bad', { bad: 'nothing()' })
     expect(show(program.evaluate({ variables: new Variables(programs, {}) }))).toBe('true')
     const used = composed('variables.bad == 1', { bad: 'nothing()' })
-    expect(used.program.evaluate({ variables: new Variables(used.programs, {}) })).toMatchObject({
+    const variables = new Variables(used.programs, {}, serverVariableWording)
+    expect(used.program.evaluate({ variables })).toMatchObject({
       message: expect.stringContaining('composited variable "bad" fails to compile'),
     })
   })

@@ -6,6 +6,23 @@ import { callFor, said } from '#test/fakes/world.ts'
 import { listed, load, policyDocument, validatingDocument } from '#test/shared/policy/documents.ts'
 import { BROKEN, checks, ERROR, engineOf, FAILED, matching, validate, when } from './setup.ts'
 
+test.each([
+  ['variables.outer == 1', 'variable outer: variable inner: no such key: missing'],
+  ['object.kind > 1', "cannot apply '>' to string and int"],
+  ['1 in object.kind', "cannot apply 'in' to int and string"],
+  ["object.metadata.startsWith('a')", "cannot apply 'startsWith' to map and string"],
+  ['object.kind || false', 'a value has the wrong type'],
+  ['[1].transformMapEntry(i, v, object.kind) == {}', 'a value has the wrong type'],
+  ['object.kind.all(c, true)', 'cannot loop over string'],
+])('the denial for an error in %s is in plain words', async (expression, words) => {
+  const variables = [
+    { name: 'inner', expression: 'object.missing' },
+    { name: 'outer', expression: 'variables.inner' },
+  ]
+  const document = validatingDocument({ ...checks(expression), variables })
+  expect(said(await validate([document]))).toBe(`${ERROR} ${words}`)
+})
+
 describe("a ValidatingPolicy gives Kyverno's verdict and message", () => {
   test.each<[string, object, string]>([
     ['when it passes', checks('true'), 'admitted'],
