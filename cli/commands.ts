@@ -112,7 +112,7 @@ export const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, Ent
       async () => (await import('./commands/tokens/command.ts')).tokensCommand,
     ],
     rbac: [
-      'Print the account and rights for a login to a cluster',
+      'Print the account and permissions for a login to a cluster',
       async () => (await import('./commands/rbac.ts')).rbacCommand,
     ],
   },

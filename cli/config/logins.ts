@@ -72,7 +72,7 @@ export function findLoginErrors({ clusters }: Config): Diagnostic[] {
     const other = named.slice(0, index).find((earlier) => shareIdentity(earlier, each))
     if (other === undefined) return []
     const fix = tokenFile ? 'the token of a service account' : 'a roleArn'
-    const message = `uses the same identity as ${other.path}, so each login would have the rights of both: give this login ${fix} of its own`
+    const message = `uses the same identity as ${other.path}, so each login would have the permissions of both: give this login ${fix} of its own`
     return [{ path, message }]
   })
 }

@@ -76,7 +76,7 @@ class TerraformModule implements LambdaTemplate<ModuleFunction> {
       const own = await readBytesIfThere(path.resolve(this.#job.folder, zip))
       if (own === undefined || codeHash === undefined) continue
       if (createHash('sha256').update(own).digest('base64') !== codeHash)
-        throw createConflictError(`given ${parseArn(arn).name} other code than ${zip}`)
+        throw createConflictError(`replaced the code of ${parseArn(arn).name}`)
     }
     return functions
   }

@@ -203,7 +203,7 @@ applied webhooks were made with such a flag and its key is not set, sync stops a
 
 With clusters[].replacements, sync also verifies the cluster's images with your access to registries
 and keys, and refreshes its verified list. --refresh-only does nothing else, and needs no
-right on webhooks. With --dry-run, it shows what a refresh would change. If a variable of a
+access to webhooks. With --dry-run, it shows what a refresh would change. If a variable of a
 registry's login is not set, it is taken from secrets.env beside the config.
 
 With clusters[].webhooks.flavour: static, sync writes nothing, and only creates the Pod. It is drift

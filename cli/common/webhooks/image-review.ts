@@ -121,7 +121,7 @@ function pinningNotes(cluster: ClusterConfig, policies: readonly CompiledPolicy[
   return strict.length === 0
     ? []
     : [
-        `images without a digest are denied by ${strict.join(', ')}, and ImagePolicyWebhook pins none: write digests, have mutating webhooks pin them, or set validationConfigurations.verifyDigest: false there, which lets a node pull another image than the verified one in every cluster with that policy`,
+        `images without a digest are denied by ${strict.join(', ')}, and ImagePolicyWebhook pins none: write digests, have mutating webhooks pin them, or set validationConfigurations.verifyDigest: false there, which lets a node pull an image other than the verified one in every cluster with that policy`,
       ]
 }
 

@@ -23,7 +23,7 @@ export const CONTROLLER = login({
   replacements: z
     .boolean()
     .exactOptional()
-    .describe("Refresh the cluster's verified list. It needs no right on webhooks."),
+    .describe("Refresh the cluster's verified list. It needs no access to webhooks."),
   intervalMinutes: integer(1, MAX_INTERVAL_MINUTES).default(15).describe('Time between runs.'),
 }).check(checkFields(checkTasks))
 

@@ -84,7 +84,7 @@ export const CONFIG = z
       .enum(['evaluate', 'deny'])
       .exactOptional()
       .describe(
-        "What the functions do when a webhook was generated from other policies than theirs. With evaluate, URLs carry a hash of the policies, and such a webhook gets all of the cluster's policies evaluated, so you can deploy and sync in either order. With deny, a URL that names an unknown policy is denied. Defaults to evaluate with `defaults`, and to deny without.",
+        "What the functions do when a webhook was generated from policies other than theirs. With evaluate, URLs carry a hash of the policies, and such a webhook gets all of the cluster's policies evaluated, so you can deploy and sync in either order. With deny, a URL that names an unknown policy is denied. Defaults to evaluate with `defaults`, and to deny without.",
       ),
     trialUntilDeny: z
       .boolean()

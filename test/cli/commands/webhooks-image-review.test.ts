@@ -206,7 +206,7 @@ describe('countersign webhooks --flavour image-policy', () => {
     await writeFile(path.join(folder, 'policies/signed.json'), JSON.stringify(document))
     const { err } = await webhooks('asking', ['--flavour', 'image-policy'])
     const said =
-      'images without a digest are denied by signed, and ImagePolicyWebhook pins none: write digests, have mutating webhooks pin them, or set validationConfigurations.verifyDigest: false there, which lets a node pull another image than the verified one in every cluster with that policy\n'
+      'images without a digest are denied by signed, and ImagePolicyWebhook pins none: write digests, have mutating webhooks pin them, or set validationConfigurations.verifyDigest: false there, which lets a node pull an image other than the verified one in every cluster with that policy\n'
     expect(err.includes(said)).toBe(row.isSaid)
   })
 

@@ -92,6 +92,6 @@ function refuseOtherFiles(
   // A build with `--cluster` has only some of the clusters.
   if (found.clusters.every((each) => select(found, each.name) === select(own, each.name))) return
   throw new CommandError(
-    `the new version (${name}) has other policies or clusters than the files. They may have been edited meanwhile, or \`npm run build\` reads another config: deploy again`,
+    `the new version (${name}) has policies or clusters that differ from the files. They may have been edited meanwhile, or \`npm run build\` reads another config: deploy again`,
   )
 }

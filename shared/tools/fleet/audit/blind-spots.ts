@@ -27,7 +27,7 @@ export function describeUnlisted({ clusters }: AuditReport): string[] {
 export function describeWebhooks({ name, webhooks, flavour }: ClusterAudit): string | undefined {
   const status = `run \`countersign status --cluster ${name}\``
   if (flavour === 'static' && webhooks === 'unknown')
-    return `the audit could not test the static webhooks, so it cannot tell whether any policy is enforced. The test needs the rights to list webhooks and to create a dry-run Pod: ${status}`
+    return `the audit could not test the static webhooks, so it cannot tell whether any policy is enforced. The test needs permission to list webhooks and to create a dry-run Pod: ${status}`
   if (flavour === 'static' && webhooks === 'missing')
     return `no static webhooks answered a dry-run Pod, so new Pods are not checked: ${status}`
   if (webhooks === 'unknown')

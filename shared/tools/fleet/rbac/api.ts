@@ -31,7 +31,7 @@ export function getApiRights(policies: readonly CompiledPolicy[]): Rights {
   if (readsNamespaces) needs.unshift({ namespace: undefined, rule: GET_NAMESPACES })
   needs.push(...getDefinitionRules(policies).map((rule) => ({ namespace: undefined, rule })))
   if (needs.length === 0 && notes.size === 0)
-    notes.add('no policy reads from the cluster, so this login gets no rights')
+    notes.add('no policy reads from the cluster, so this login gets no permissions')
   const byNamespace = grouped(needs, ({ namespace }) => namespace)
   const getRules = (namespace: string | undefined) => {
     const rules = (byNamespace.get(namespace) ?? []).map(({ rule }) => rule)
@@ -85,14 +85,14 @@ function toRule({
   const resource = named ?? (kind === 'Endpoints' ? 'endpoints' : kind && toPlural(kind))
   const group = apiVersion?.split('/').at(-2) ?? ''
   if (apiVersion === undefined || !RESOURCE.test(resource ?? '') || group === '*')
-    return 'does not name the resource that it reads, so no right is granted: name it in the expression, or grant it yourself'
+    return 'does not name the resource that it reads, so no permission is granted: name it in the expression, or grant it yourself'
   const mayReadTokens =
     group === '' &&
     resource === 'secrets' &&
     (!namespace || namespace === OWN_NAMESPACE) &&
     (!name || name.endsWith('-token'))
   if (mayReadTokens)
-    return `reads Secrets in ${namespace ? OWN_NAMESPACE : 'any namespace'}, so no right is granted: it would reveal the tokens of the other logins. Grant it yourself, with a Role in each namespace`
+    return `reads Secrets in ${namespace ? OWN_NAMESPACE : 'any namespace'}, so no permission is granted: it would reveal the tokens of the other logins. Grant it yourself, with a Role in each namespace`
   return {
     apiGroups: [group],
     resources: [resource ?? ''],

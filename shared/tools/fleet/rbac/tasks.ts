@@ -99,7 +99,7 @@ function describeNotGranted(options: RbacOptions): string[] {
     .filter((need) => !isGranted(need))
     .map((need) => {
       const what = isTooWide(need) ? 'the resources of its wildcard' : 'Secrets'
-      return `policy ${policyKey(need.policy)}: no right on ${what} is granted, because it would reveal the values of all Secrets; they get no reports`
+      return `policy ${policyKey(need.policy)}: no access to ${what} is granted, because it would reveal the values of all Secrets; they get no reports`
     })
   return [...new Set(lines)]
 }

@@ -35,7 +35,7 @@ export function listSettingsProblems(
     comparable.some(hasOtherSettings) &&
       fail(
         'other-config',
-        'the functions were deployed with other settings than those in your files, such as tokens, cidrs, pin or registries',
+        'the functions were deployed with settings that differ from those in your files, such as tokens, cidrs, pin or registries',
         DEPLOY,
       ),
     comparable.length < reports.length &&

@@ -223,7 +223,7 @@ function examineEntries(
     outdated > 0 &&
       note(
         'replacements-outdated',
-        `${VERIFIED_LIST} has ${counted(outdated, 'entry', 'entries')} that ${outdated === 1 ? 'was' : 'were'} verified with other policies or settings than those in your files`,
+        `${VERIFIED_LIST} has ${counted(outdated, 'entry', 'entries')} that ${outdated === 1 ? 'was' : 'were'} verified with policies or settings that differ from those in your files`,
         tool
           ? `deploy these files, ${commands.update}, and then ${refresh}`
           : `deploy these files, and run \`${commands.sync}\``,

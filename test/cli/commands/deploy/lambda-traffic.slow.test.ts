@@ -215,7 +215,7 @@ describe('Terraform, when an interrupted deployment from another folder has publ
   test('does not take that version for its own', async () => {
     const { project, account, deployOther } = await prepare()
     account.afterTool = ({ command }) => deployOther(command === 'tofu apply')
-    const said = says('another deployment has given countersign-prod-mutate other code')
+    const said = says('another deployment has replaced the code of countersign-prod-mutate')
     expect(await project.deploy(['--force'])).toMatchObject({ code: 2, serving: 'old old', said })
   })
 

@@ -130,7 +130,10 @@ function explainFailure(resource: string, thrown: unknown): Pick<Gap, 'type' | '
   // `countersign rbac` never grants the right to list Secrets, so the refusal is expected.
   if (resource === 'secrets')
     return { type: 'not-covered', message: 'the login may not list Secrets' }
-  return { type: 'unknown', message: `${message}; \`countersign rbac\` prints the rights it needs` }
+  return {
+    type: 'unknown',
+    message: `${message}; \`countersign rbac\` prints the permissions that the login needs`,
+  }
 }
 
 function toWildcardGap(need: ResourceNeed): Gap {

@@ -68,7 +68,7 @@ export function findInstallation(objects: readonly JsonObject[], identity: Ident
       (isInTheWay || (own.length === 0 && identity.clusters.includes(other)))
     )
       throw refusal(
-        `${describeObject(object)} belongs to cluster ${other}, so the kubeconfig context points at another cluster than ${cluster}: correct clusters[].context. If the cluster was renamed, delete its webhook configurations first`,
+        `${describeObject(object)} belongs to cluster ${other}, so the kubeconfig context points at a cluster other than ${cluster}: correct clusters[].context. If the cluster was renamed, delete its webhook configurations first`,
       )
     if (isInTheWay) throw nameTaken(object)
   }

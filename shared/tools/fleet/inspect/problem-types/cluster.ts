@@ -113,7 +113,7 @@ export const CLUSTER_PROBLEMS = {
   'kubernetes-version': {
     ...about('webhooks', ['note'], 'plain'),
     meaning:
-      'The cluster runs another version than the config says. For an API server with `--emulated-version`, the emulated version counts, although the server keeps the CEL behaviour of its own.',
+      'The cluster does not run the version that the config names. For an API server with `--emulated-version`, the emulated version counts, although the server keeps the CEL behaviour of its own.',
     advice: 'Run `clusters add` again',
   },
 } satisfies Record<string, ProblemDescription>

@@ -9,7 +9,7 @@ export const FUNCTION_PROBLEMS = {
   },
   'other-policies': {
     ...about('functions', ['fail'], 'difference'),
-    meaning: 'The functions have other policies or exceptions than your files',
+    meaning: "The functions' policies or exceptions differ from your files",
     advice: 'Deploy, or publish a bundle',
   },
   'other-mode': {
@@ -25,7 +25,7 @@ export const FUNCTION_PROBLEMS = {
   },
   'other-build': {
     ...about('functions', ['note'], 'plain'),
-    meaning: 'The functions are another [build](#builds) than the command',
+    meaning: 'The functions and this command are different [builds](#builds)',
     advice: 'Deploy',
   },
   'functions-too-old': {
@@ -40,7 +40,8 @@ export const FUNCTION_PROBLEMS = {
   },
   'login-fails': {
     ...about('checks', ['fail'], 'plain'),
-    meaning: 'A login to the cluster or to Vault is refused, lacks a right, or has no credential',
+    meaning:
+      'A login to the cluster or to Vault is refused, lacks a permission, or has no credential',
     advice: '[Renew the login](docs/guides/logins.md)',
   },
   'login-not-tried': {
@@ -52,12 +53,12 @@ export const FUNCTION_PROBLEMS = {
     ...about('checks', ['fail'], 'outage'),
     meaning:
       "The functions cannot use a policy's key or the sealing key, or have different sealing keys",
-    advice: "Check the key and the functions' rights",
+    advice: "Check the key and the functions' permissions",
   },
   'secret-fails': {
     ...about('checks', ['fail'], 'outage'),
     meaning: 'The functions cannot read a stored secret',
-    advice: "Check the secret and the functions' rights",
+    advice: "Check the secret and the functions' permissions",
   },
   'registry-fails': {
     ...about('checks', ['fail'], 'outage'),

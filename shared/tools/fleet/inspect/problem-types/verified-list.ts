@@ -25,7 +25,7 @@ export const LIST_PROBLEMS = {
   'replacements-unread': {
     ...about('list', ['unknown', 'note'], 'plain'),
     meaning: 'Your login may not read the list. It is a note if only a SubjectAccessReview failed.',
-    advice: 'Grant the right',
+    advice: 'Grant the permission',
   },
   'replacements-empty': {
     ...about('list', ['note'], 'plain'),

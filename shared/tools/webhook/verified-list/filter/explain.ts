@@ -98,7 +98,7 @@ function explainCause(
   if (listNamespaces(exception) === undefined) {
     return [
       'its match conditions do more than name namespaces',
-      "exempt the image by its pattern, with no other condition than request.namespace in ['NAME'], which lets every Pod of that namespace run it",
+      "exempt the image by its pattern, with no condition other than request.namespace in ['NAME'], which lets every Pod of that namespace run it",
     ]
   }
   if (!isUsual(created.image)) {

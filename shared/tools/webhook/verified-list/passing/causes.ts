@@ -46,7 +46,7 @@ export function hidesName(name: string, path: string): NotCopied {
 
 export function readsVariablesWhole(path: string): NotCopied {
   return new NotCopied(
-    `reads variables in ${path} in another form than variables.NAME`,
+    `reads variables in ${path} in a form other than variables.NAME`,
     'write variables.NAME there',
   )
 }

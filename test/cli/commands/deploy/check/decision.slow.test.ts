@@ -229,7 +229,7 @@ test('a version that was not built from the files gets no traffic', async () => 
   const { version } = await release('v2', { policies: [audited()] })
   expect(await deploy({ after: good(), next: version })).toEqual({
     result: '2 deploy',
-    said: expect.stringContaining('has other policies or clusters than the files'),
+    said: expect.stringContaining('has policies or clusters that differ from the files'),
   })
 })
 
