@@ -1,10 +1,21 @@
+import { matchConditions, selectsNamespace } from '../policy/evaluate.ts'
+import type { Exemption, PartialExemption } from '../policy/exemption.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { RequestView } from '../policy/request-view.ts'
-import { type Applied, applyConditions } from './evaluation.ts'
+import { isImagePolicy } from '../policy/types.ts'
+import type { Exemptions } from './evaluation.ts'
+import { errorFinding, type Finding, finding } from './finding.ts'
 import type { CallCache } from './host-calls/call-cache.ts'
-import { withLookups } from './host-calls/lookups.ts'
+import { type Lookups, withLookups } from './host-calls/lookups.ts'
 import { learnNamespace } from './host-calls/namespace.ts'
 import type { EngineRun } from './instance.ts'
+
+/** The policies left to evaluate, and the findings of those that need no evaluation. */
+export interface Applied {
+  policies: readonly PreparedPolicy[]
+  exemptions: Exemptions
+  findings: readonly Finding[]
+}
 
 /**
  * Applies match conditions and exceptions to the selected policies, reading the request's namespace
@@ -27,4 +38,61 @@ export async function applyPolicies(
   )
   await learnNamespace(applied.policies, view, resolver, 'evaluation')
   return applied
+}
+
+interface ConditionOptions {
+  /** Epoch milliseconds. */
+  now: () => number
+  /** The names of the cluster's exceptions; all when absent. */
+  enabled: ReadonlySet<string> | undefined
+  lookups: Lookups
+}
+
+/**
+ * Evaluates match conditions and exceptions. Unmatched policies are dropped; a policy whose
+ * conditions fail, or that an exception covers entirely, gets its finding at once.
+ */
+export function applyConditions(
+  policies: readonly PreparedPolicy[],
+  view: RequestView,
+  { now, enabled, lookups }: ConditionOptions,
+): Applied {
+  const applied: PreparedPolicy[] = []
+  const exemptions = new Map<PreparedPolicy, PartialExemption>()
+  const findings: Finding[] = []
+  for (const prepared of policies) {
+    const { exceptions, policy } = prepared
+    // The exceptions of a ValidatingPolicy come before its match conditions.
+    const isEarly = exceptions && !isImagePolicy(policy) && !selectsNamespace(prepared, view)
+    const early = isEarly ? exceptions.about(view, now(), enabled) : undefined
+    const settled = early && exemptFinding(prepared, early)
+    if (settled !== undefined) {
+      findings.push(settled)
+      continue
+    }
+    const values = early?.status === 'partial' ? early : undefined
+    const result = matchConditions(prepared, view, lookups(policy), values)
+    if (result.status === 'matched') {
+      const exemption = early ?? exceptions?.about(view, now(), enabled)
+      const found = exemption && exemptFinding(prepared, exemption)
+      if (found !== undefined) findings.push(found)
+      else applied.push(prepared)
+      if (exemption?.status === 'partial') exemptions.set(prepared, exemption)
+    } else if (result.status === 'error') findings.push(errorFinding(prepared, result))
+    else if (result.status === 'failed-open') {
+      findings.push({
+        ...finding(prepared, 'pass', result.message),
+        fault: result.fault,
+        failedOpen: true,
+      })
+    }
+  }
+  return { policies: applied, exemptions, findings }
+}
+
+function exemptFinding(prepared: PreparedPolicy, exemption: Exemption): Finding | undefined {
+  if (exemption.status === 'error') return errorFinding(prepared, exemption)
+  if (exemption.status !== 'skipped') return undefined
+  const { result, message, exceptions } = exemption
+  return { ...finding(prepared, result, message), exceptions, exempt: true }
 }

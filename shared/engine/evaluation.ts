@@ -1,165 +1,23 @@
-import { listHostErrors } from '../cel/fault.ts'
 import type { Host } from '../cel/types.ts'
-import { type AdmissionError, unreachable } from '../errors.ts'
+import { unreachable } from '../errors.ts'
 import { MAX_SETTLE_ROUNDS } from '../limits/cel.ts'
-import type { Excuse } from '../policy/denial-message.ts'
-import {
-  type EvaluationResult,
-  evaluate,
-  matchConditions,
-  POLICY_ERROR,
-  selectsNamespace,
-} from '../policy/evaluate.ts'
-import type { Exemption, PartialExemption } from '../policy/exemption.ts'
+import { type EvaluationResult, evaluate, POLICY_ERROR } from '../policy/evaluate.ts'
+import type { PartialExemption } from '../policy/exemption.ts'
 import { getImages } from '../policy/images.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { RequestView } from '../policy/request-view.ts'
 import { type EvaluationError, isImagePolicy } from '../policy/types.ts'
+import { errorFinding, type Finding, finding, type Reason, withExceptions } from './finding.ts'
 import { type CallCache, createPass } from './host-calls/call-cache.ts'
 import { describeUncovered } from './host-calls/call-parts.ts'
 import { toHostError } from './host-calls/inconclusive.ts'
-import type { Lookups } from './host-calls/lookups.ts'
 import type { Resolver } from './host-calls/resolver.ts'
 import { type Learned, type Settled, unreadOf } from './host-calls/settled.ts'
 import type { Pass } from './host-calls/types.ts'
-import type { FailureCause, ImageFailure } from './messages/failure.ts'
-import { describeCause, describeNotFound, prependCauses } from './messages/outage.ts'
-
-/** Why a signature or attestation did not verify, for the reader of a denial. */
-export interface Reason {
-  image: string
-  attestor: string
-  attestation?: string
-  reason: string
-}
-
-/** The result of one policy for one request. */
-export interface Finding extends Pick<EvaluationError, 'stage' | 'fault'> {
-  prepared: PreparedPolicy
-  /** `skip`, or `pass` with `exempt`, when an exception covers the whole policy. */
-  status: 'pass' | 'fail' | 'error' | 'skip'
-  message: string
-  auditAnnotations: Readonly<Record<string, string>>
-  /** The matched images without the exempt ones; empty if they could not be extracted. */
-  images: readonly string[]
-  /** The position of the validation that ended a ValidatingPolicy. */
-  validationIndex?: number
-  /** The validation that failed has no message of its own. */
-  hasDefaultMessage?: true
-  /** The image that failed the policy, if a single one did. */
-  image?: string
-  /** The policy failed because that image has no digest. */
-  isUnpinned?: true
-  /** The seal does not list the policy as evaluated (`onMissing: deny`). */
-  isMissing?: true
-  /** Names of the exceptions that exempted something or allowed values; never empty. */
-  exceptions?: readonly string[]
-  /** An exception covers the whole policy, so it was not evaluated. */
-  exempt?: true
-  /** Exempt image → name of its exception. */
-  exempted?: ReadonlyMap<string, string>
-  /** Why exceptions that might have applied could not be evaluated; never empty. */
-  unjudged?: readonly string[]
-  /** For each expired exception that would have applied, a text with its expiry; never empty. */
-  ended?: readonly string[]
-  /** The names of those exceptions. */
-  endedExceptions?: readonly string[]
-  /** The errors of outside calls that the message of an error reports. */
-  causes?: readonly AdmissionError[]
-  /** What is wrong with each image that contributed to the failure or error. */
-  failures?: readonly ImageFailure[] | undefined
-  /** Those failures in a few words. They follow the message of a failure, and replace that of an error. */
-  summary?: string | undefined
-  /** Set if the causes cannot be derived from `status` and `causes`. Use `listFailureCauses`. */
-  failureCauses?: readonly FailureCause[] | undefined
-  /** The verifications made for the images. */
-  learned?: readonly Learned[]
-  /** Also set on a pass, which `required` may still turn into a failure. */
-  reasons: readonly Reason[]
-  failedOpen?: true
-  /** A MutatingPolicy has changed the object. */
-  mutated?: true
-  /** It would change its own result too. */
-  mutatesAgain?: true
-  /** How the MutatingPolicy would break a pinned image, as a phrase that follows its name. */
-  breaksPin?: string
-  /**
-   * A warning that the MutatingPolicy has rewritten an image so that non-denying image policies no
-   * longer verify it.
-   */
-  unverified?: string
-  /** With the CRD of the object's kind, a MutatingPolicy would have got further. */
-  needsDefinition?: boolean
-  /** Why the failure is reported, but not denied. */
-  excuse?: Excuse
-}
+import { describeCause, prependCauses } from './messages/outage.ts'
 
 /** Exceptions for single images, by policy. */
 export type Exemptions = ReadonlyMap<PreparedPolicy, PartialExemption>
-
-/** The policies left to evaluate, and the findings of those that need no evaluation. */
-export interface Applied {
-  policies: readonly PreparedPolicy[]
-  exemptions: Exemptions
-  findings: readonly Finding[]
-}
-
-interface ConditionOptions {
-  /** Epoch milliseconds. */
-  now: () => number
-  /** The names of the cluster's exceptions; all when absent. */
-  enabled: ReadonlySet<string> | undefined
-  lookups: Lookups
-}
-
-/**
- * Evaluates match conditions and exceptions. Unmatched policies are dropped; a policy whose
- * conditions fail, or that an exception covers entirely, gets its finding at once.
- */
-export function applyConditions(
-  policies: readonly PreparedPolicy[],
-  view: RequestView,
-  { now, enabled, lookups }: ConditionOptions,
-): Applied {
-  const applied: PreparedPolicy[] = []
-  const exemptions = new Map<PreparedPolicy, PartialExemption>()
-  const findings: Finding[] = []
-  for (const prepared of policies) {
-    const { exceptions, policy } = prepared
-    // The exceptions of a ValidatingPolicy come before its match conditions.
-    const isEarly = exceptions && !isImagePolicy(policy) && !selectsNamespace(prepared, view)
-    const early = isEarly ? exceptions.about(view, now(), enabled) : undefined
-    const settled = early && exemptFinding(prepared, early)
-    if (settled !== undefined) {
-      findings.push(settled)
-      continue
-    }
-    const values = early?.status === 'partial' ? early : undefined
-    const result = matchConditions(prepared, view, lookups(policy), values)
-    if (result.status === 'matched') {
-      const exemption = early ?? exceptions?.about(view, now(), enabled)
-      const found = exemption && exemptFinding(prepared, exemption)
-      if (found !== undefined) findings.push(found)
-      else applied.push(prepared)
-      if (exemption?.status === 'partial') exemptions.set(prepared, exemption)
-    } else if (result.status === 'error') findings.push(errorFinding(prepared, result))
-    else if (result.status === 'failed-open') {
-      findings.push({
-        ...finding(prepared, 'pass', result.message),
-        fault: result.fault,
-        failedOpen: true,
-      })
-    }
-  }
-  return { policies: applied, exemptions, findings }
-}
-
-function exemptFinding(prepared: PreparedPolicy, exemption: Exemption): Finding | undefined {
-  if (exemption.status === 'error') return errorFinding(prepared, exemption)
-  if (exemption.status !== 'skipped') return undefined
-  const { result, message, exceptions } = exemption
-  return { ...finding(prepared, result, message), exceptions, exempt: true }
-}
 
 /**
  * Evaluates the policies to completion. CEL never awaits: each round runs every policy that is
@@ -225,17 +83,6 @@ function evaluateOnce(
     ...found,
     images: low.status === 'fail' ? low.images : [],
     reasons: reasonsOf(found.learned ?? []),
-  }
-}
-
-/** Names the exceptions that had an effect; one that matches but exempts no image is left out. */
-export function withExceptions(found: Finding, exemption: PartialExemption | undefined): Finding {
-  if (exemption === undefined) return found
-  const exceptions = new Set([...exemption.withValues, ...(found.exempted?.values() ?? [])])
-  return {
-    ...found,
-    ...(exceptions.size > 0 && { exceptions: [...exceptions].sort() }),
-    ...(exemption.unjudged.size > 0 && { unjudged: [...exemption.unjudged] }),
   }
 }
 
@@ -319,18 +166,4 @@ function reasonOf(settled: Settled, image: string): string | undefined {
     default:
       return unreachable(settled)
   }
-}
-
-export function errorFinding(prepared: PreparedPolicy, error: EvaluationError): Finding {
-  const causes = listHostErrors(error.fault).flatMap((each) => each.causes ?? [])
-  const message = prependCauses(causes.map(describeNotFound), error.message)
-  return { ...finding(prepared, 'error', message), ...error, message, causes }
-}
-
-export function finding(
-  prepared: PreparedPolicy,
-  status: Finding['status'],
-  message: string,
-): Finding {
-  return { prepared, status, message, auditAnnotations: {}, images: [], reasons: [] }
 }

@@ -1,5 +1,5 @@
 import { policyKey } from '../policy/types.ts'
-import type { Finding } from './evaluation.ts'
+import type { Finding } from './finding.ts'
 import type { Resolver } from './host-calls/resolver.ts'
 import type { Learned } from './host-calls/settled.ts'
 import type { AppliedCheck, AppliedPolicy } from './types.ts'

@@ -1,6 +1,6 @@
 import { isMirrorPod } from '../admission/patchable.ts'
 import type { RequestView } from '../policy/request-view.ts'
-import type { Finding } from './evaluation.ts'
+import type { Finding } from './finding.ts'
 import type { CallCache } from './host-calls/call-cache.ts'
 import type { EngineRun } from './instance.ts'
 

@@ -11,8 +11,8 @@ import { isMutatingScope } from '../policy/types.ts'
 import { dropIfAging, type IncomingSeal, openIncomingSeal } from '../seal/incoming.ts'
 import { withEarlierWebhooks } from '../seal/record.ts'
 import { answerMark, NOTHING_RESOLVED, type Resolved } from './answer-mark.ts'
-import { applyPolicies } from './apply-policies.ts'
-import { type Applied, evaluateAll, type Finding } from './evaluation.ts'
+import { type Applied, applyPolicies } from './apply-policies.ts'
+import { evaluateAll } from './evaluation.ts'
 import { appliedPolicies } from './event-data.ts'
 import { recordDigestManagers } from './existing/digest-managers.ts'
 import { warnOfDroppedDigests, warnOfOldDigests } from './existing/old-digests.ts'
@@ -24,6 +24,7 @@ import {
   renewTags,
   restoreDigests,
 } from './existing/unchanged.ts'
+import type { Finding } from './finding.ts'
 import { CallCache } from './host-calls/call-cache.ts'
 import type { EngineRun, InstanceState } from './instance.ts'
 import { toTagFacts, withSealedDigests } from './kept-tags.ts'

@@ -6,7 +6,7 @@ import type { RequestView } from '../policy/request-view.ts'
 import { policyKey } from '../policy/types.ts'
 import { getAnnotation, hasAnnotations, OUTCOMES_ANNOTATION } from '../seal/annotation.ts'
 import type { FactSet } from '../seal/facts.ts'
-import { type Finding, finding } from './evaluation.ts'
+import { type Finding, finding } from './finding.ts'
 
 // The rules of `outcomes.onMissing: deny`, under which validate trusts the seal and verifies
 // nothing.

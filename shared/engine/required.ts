@@ -1,7 +1,7 @@
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import { type RequestView, runsImages } from '../policy/request-view.ts'
 import { isNewImage } from '../policy/update/new-images.ts'
-import type { Finding } from './evaluation.ts'
+import type { Finding } from './finding.ts'
 import type { CallCache } from './host-calls/call-cache.ts'
 
 /**

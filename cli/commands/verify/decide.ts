@@ -1,4 +1,4 @@
-import type { Finding } from '#shared/engine/evaluation.ts'
+import type { Finding } from '#shared/engine/finding.ts'
 import { readsContent } from '#shared/policy/analysis/evidence.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
 import type { Check } from './demands.ts'

@@ -1,5 +1,6 @@
 import { findAllChains } from '#shared/cel/chains.ts'
-import { evaluateAll, type Finding } from '#shared/engine/evaluation.ts'
+import { evaluateAll } from '#shared/engine/evaluation.ts'
+import type { Finding } from '#shared/engine/finding.ts'
 import { CallCache } from '#shared/engine/host-calls/call-cache.ts'
 import type { Resolver } from '#shared/engine/host-calls/resolver.ts'
 import { withFailingImages } from '#shared/engine/messages/failing-images.ts'

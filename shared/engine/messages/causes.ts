@@ -1,6 +1,6 @@
 import { AdmissionError, classifyError, ERROR_CAUSES } from '../../errors.ts'
 import type { OutcomeRecord } from '../../seal/types.ts'
-import type { Finding } from '../evaluation.ts'
+import type { Finding } from '../finding.ts'
 import { type FailureCause, isNotFound } from './failure.ts'
 
 // Mutate uses these properties of a policy's outcome to pass details of a failure to validate.

@@ -1,4 +1,4 @@
-import type { Finding, Reason } from '../evaluation.ts'
+import type { Finding, Reason } from '../finding.ts'
 import {
   type Evaluated,
   type Evidence,

@@ -1,7 +1,7 @@
 import { getImages } from '../../policy/images.ts'
 import type { RequestView } from '../../policy/request-view.ts'
 import type { CompiledException } from '../../policy/types.ts'
-import type { Finding } from '../evaluation.ts'
+import type { Finding } from '../finding.ts'
 import type { EngineRun } from '../instance.ts'
 
 /** Names, in each failure, the exceptions that would have applied had they not ended. */

@@ -8,7 +8,7 @@ import {
 import { getAnnotation, OUTCOMES_ANNOTATION } from '../../seal/annotation.ts'
 import type { IncomingSeal } from '../../seal/incoming.ts'
 import { withRecords } from '../../seal/record.ts'
-import type { Finding } from '../evaluation.ts'
+import type { Finding } from '../finding.ts'
 import type { EngineOptions, EngineRun } from '../instance.ts'
 import type { PinningFailure } from '../pinning.ts'
 import { withRecordedFailure } from './causes.ts'

@@ -1,5 +1,6 @@
 import { isPinned } from '../../image/pin.ts'
-import { evaluateAll, type Finding } from '../evaluation.ts'
+import { evaluateAll } from '../evaluation.ts'
+import type { Finding } from '../finding.ts'
 import type { Resolver } from '../host-calls/resolver.ts'
 import { withFailingImages } from './failing-images.ts'
 import { type Evaluated, exemptOthers } from './reevaluate.ts'

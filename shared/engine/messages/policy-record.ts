@@ -3,7 +3,7 @@ import type { AdmissionError, ErrorCode, FailedCall } from '../../errors.ts'
 import { MAX_RECORDED, MAX_RECORDED_CHARS } from '../../limits/events.ts'
 import { type CompiledPolicy, isImagePolicy, policyKey } from '../../policy/types.ts'
 import { truncate } from '../../truncate.ts'
-import type { Finding } from '../evaluation.ts'
+import type { Finding } from '../finding.ts'
 import { listFailureCauses } from './causes.ts'
 import { type FailureCause, isNotFound } from './failure.ts'
 

@@ -3,7 +3,8 @@ import { type EvaluationResult, evaluate } from '../../policy/evaluate.ts'
 import type { PartialExemption } from '../../policy/exemption.ts'
 import { COUNTS } from '../../policy/image-library.ts'
 import type { RequestView } from '../../policy/request-view.ts'
-import type { Exemptions, Finding, Reason } from '../evaluation.ts'
+import type { Exemptions } from '../evaluation.ts'
+import type { Finding, Reason } from '../finding.ts'
 import { type CallCache, createPass } from '../host-calls/call-cache.ts'
 
 // Only a policy's CEL knows which signatures it needs. To find out why it failed, it is evaluated

@@ -2,7 +2,7 @@ import { type AdmissionError, classifyError, toPublicError } from '../../errors.
 import { MAX_LISTED_ERRORS } from '../../limits/review.ts'
 import { shortenImages } from '../../policy/denial-message.ts'
 import { truncate, truncateMiddle } from '../../truncate.ts'
-import type { Finding } from '../evaluation.ts'
+import type { Finding } from '../finding.ts'
 import { type FailureCause, type ImageFailure, isNotFound } from './failure.ts'
 import { appendDetail, describeCause } from './outage.ts'
 import { withoutDigests } from './reporting.ts'

@@ -9,7 +9,7 @@ import { AUDIT_FAILED_OPEN, AUDIT_MODE, failsOpen } from '../../policy/decide.ts
 import { withRemarks } from '../../policy/denial-message.ts'
 import { type CompiledPolicy, POLICY_SCOPES, policyKey } from '../../policy/types.ts'
 import { truncate } from '../../truncate.ts'
-import type { Finding } from '../evaluation.ts'
+import type { Finding } from '../finding.ts'
 import type { EngineRun } from '../instance.ts'
 import type { EngineCall, EngineDecision } from '../types.ts'
 import { toDecision, unvalidated } from '../verdict.ts'

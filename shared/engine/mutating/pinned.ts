@@ -7,7 +7,7 @@ import { outsideNeeds } from '../../policy/outside.ts'
 import { everyExpression, type PreparedPolicy } from '../../policy/prepare.ts'
 import { createView, type RequestView } from '../../policy/request-view.ts'
 import { truncate } from '../../truncate.ts'
-import { type Finding, finding } from '../evaluation.ts'
+import { type Finding, finding } from '../finding.ts'
 import type { EngineRun } from '../instance.ts'
 import { runPolicy } from './policy.ts'
 

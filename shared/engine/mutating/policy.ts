@@ -13,7 +13,7 @@ import type { PreparedPolicy } from '../../policy/prepare.ts'
 import { createView, type RequestView } from '../../policy/request-view.ts'
 import { matchesObject } from '../../policy/selector.ts'
 import { applyPolicies } from '../apply-policies.ts'
-import { errorFinding, type Finding, finding, withExceptions } from '../evaluation.ts'
+import { errorFinding, type Finding, finding, withExceptions } from '../finding.ts'
 import { withLookups } from '../host-calls/lookups.ts'
 import type { EngineRun } from '../instance.ts'
 

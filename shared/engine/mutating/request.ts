@@ -15,7 +15,7 @@ import {
   OUTCOMES_ANNOTATION,
   SEAL_ANNOTATION,
 } from '../../seal/annotation.ts'
-import { type Finding, finding } from '../evaluation.ts'
+import { type Finding, finding } from '../finding.ts'
 import type { EngineRun, InstanceState } from '../instance.ts'
 import { withEndedExceptions } from '../messages/ended-exceptions.ts'
 import type { EngineCall, EngineDecision, WebhookShare } from '../types.ts'

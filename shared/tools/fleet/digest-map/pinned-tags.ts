@@ -1,4 +1,4 @@
-import { applyConditions } from '../../../engine/evaluation.ts'
+import { applyConditions } from '../../../engine/apply-policies.ts'
 import { getName } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { matchesConstraints } from '../../../policy/match.ts'

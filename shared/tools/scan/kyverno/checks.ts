@@ -1,4 +1,5 @@
-import { evaluateAll, type Finding } from '../../../engine/evaluation.ts'
+import { evaluateAll } from '../../../engine/evaluation.ts'
+import type { Finding } from '../../../engine/finding.ts'
 import { parseAttestors } from '../../../engine/host-calls/call-parts.ts'
 import { withoutDigests } from '../../../engine/messages/reporting.ts'
 import { listRemarks, withRemarks } from '../../../policy/denial-message.ts'

@@ -1,5 +1,5 @@
-import type { Finding } from '../../../engine/evaluation.ts'
 import { excuseFailures } from '../../../engine/excuses.ts'
+import type { Finding } from '../../../engine/finding.ts'
 import { withEndedExceptions } from '../../../engine/messages/ended-exceptions.ts'
 import type { Selection } from '../../../engine/policies-to-evaluate.ts'
 import { gatherEvidence, requireEvidence } from '../../../engine/required.ts'

@@ -1,5 +1,5 @@
 import { applyPolicies } from '../../../engine/apply-policies.ts'
-import type { Finding } from '../../../engine/evaluation.ts'
+import type { Finding } from '../../../engine/finding.ts'
 import { withLookups } from '../../../engine/host-calls/lookups.ts'
 import { matchConditions } from '../../../policy/evaluate.ts'
 import type { PreparedPolicy } from '../../../policy/prepare.ts'

@@ -1,4 +1,4 @@
-import type { Finding } from '../../../engine/evaluation.ts'
+import type { Finding } from '../../../engine/finding.ts'
 import { type Mutated, runPolicy } from '../../../engine/mutating/policy.ts'
 import { mutateObject } from '../../../engine/mutating/request.ts'
 import { objectAt } from '../../../json/fields.ts'

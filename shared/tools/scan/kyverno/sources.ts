@@ -1,6 +1,6 @@
 import { findAllChains } from '../../../cel/chains.ts'
 import type { CheckedExpression } from '../../../cel/types.ts'
-import type { Finding } from '../../../engine/evaluation.ts'
+import type { Finding } from '../../../engine/finding.ts'
 import { type JsonValue, stringifyJson } from '../../../json.ts'
 import { getImages } from '../../../policy/images.ts'
 import type { RequestView } from '../../../policy/request-view.ts'

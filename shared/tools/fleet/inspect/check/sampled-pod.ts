@@ -1,5 +1,5 @@
 import { fromBase64Url } from '../../../../bytes.ts'
-import { applyConditions } from '../../../../engine/evaluation.ts'
+import { applyConditions } from '../../../../engine/apply-policies.ts'
 import { listEndedExceptions } from '../../../../engine/messages/ended-exceptions.ts'
 import { apiHost, isReference, parseReference } from '../../../../image/reference.ts'
 import { objectAt, objectsAt, stringAt, withMetadata } from '../../../../json/fields.ts'
