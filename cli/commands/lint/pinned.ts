@@ -29,7 +29,7 @@ export async function findPinBreakingMutations(
   const found = all
     .filter(({ mutations, autogen }) => mutations && !autogen)
     .map(async (policy) => {
-      const results = await tryImages(policy, listImages(policy, all))
+      const results = await tryImages(policy, listImagesToTry(policy, all))
       return describeRepeats(results).map((message) => ({ policy, message }))
     })
   return (await Promise.all(found)).flat()
@@ -53,7 +53,7 @@ async function tryImages(written: CompiledPolicy, images: readonly string[]) {
  * Lists the images to try: one under each image prefix in the policy's expressions, one for each
  * glob of the policies, and Docker Hub's with and without the registry's name.
  */
-function listImages(policy: CompiledPolicy, all: readonly CompiledPolicy[]): string[] {
+function listImagesToTry(policy: CompiledPolicy, all: readonly CompiledPolicy[]): string[] {
   const named: string[] = []
   for (const { ast } of everyExpression(policy)) {
     walk(ast, (node) => {

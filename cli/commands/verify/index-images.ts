@@ -63,7 +63,7 @@ async function verifyImages(
   { live, cluster, signal, registry }: Options & { registry: RegistrySession },
 ): Promise<IndexReport | undefined> {
   const manifest = await registry.manifest(repository, descriptor.digest)
-  const entries = listImages(manifest?.json ?? {})
+  const entries = listEntries(manifest?.json ?? {})
   const name = getName(reference)
   const verify = async ({ digest, platform }: Entry): Promise<IndexImageReport> => {
     const image = {
@@ -90,7 +90,7 @@ interface Entry extends Pick<Descriptor, 'digest'> {
 }
 
 /** The distinct entries of an index, without the manifests in which BuildKit keeps attestations. */
-function listImages(index: JsonObject): Entry[] {
+function listEntries(index: JsonObject): Entry[] {
   const entries = objectsAt(index, 'manifests').flatMap((entry) => {
     const platform = formatPlatform(entry)
     // A node would run an entry with a real platform, whatever its annotations say.

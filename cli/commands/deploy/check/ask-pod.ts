@@ -2,8 +2,8 @@ import { type CheckResult, listCheckResults } from '#shared/admission/dry-run/ch
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { objectAt, withMetadata } from '#shared/json/fields.ts'
 import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '#shared/seal/annotation.ts'
-import { listImages } from '#shared/tools/fleet/audit/pod-images.ts'
 import { type AskedPod, createCheckPod } from '#shared/tools/fleet/inspect/check/question.ts'
+import { readContainerImages } from '#shared/tools/pod-images.ts'
 import { type Version, VersionDown } from '../rollout.ts'
 
 /** How many Pods a version checks at once. Checks use up concurrency that real reviews need. */
@@ -25,7 +25,8 @@ export async function askAboutPod(
   const own = objectAt(object, 'metadata', 'annotations')
   const { [SEAL_ANNOTATION]: _, [OUTCOMES_ANNOTATION]: __, ...annotations } = own
   const pod = Object.keys(own).length > 0 ? withMetadata(object, { annotations }) : object
-  const asked = { name: '', workload: '', namespace, object: pod, images: listImages(object) }
+  const images = [...readContainerImages(object).values()]
+  const asked = { name: '', workload: '', namespace, object: pod, images }
   try {
     const reply = await version.send(cluster, createCheckPod(asked, namespace.name))
     const results = listCheckResults(reply.warnings, () => true)

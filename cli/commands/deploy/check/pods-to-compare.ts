@@ -3,12 +3,17 @@ import { isJsonEqual, type JsonObject } from '#shared/json.ts'
 import { shortenImages } from '#shared/policy/denial-message.ts'
 import { isMutatingKind, isValidatingKind, policyId } from '#shared/policy/types.ts'
 import type { NewPod } from '#shared/tools/fleet/audit/new-pods.ts'
-import { getRepository, readImages, withImages } from '#shared/tools/fleet/audit/pod-images.ts'
 import type { PodFinding } from '#shared/tools/fleet/audit/report.ts'
 import { listDenyingWebhooks } from '#shared/tools/fleet/inspect/cluster/objects.ts'
 import { selectForPods, selectsPod } from '#shared/tools/fleet/inspect/dry-run/namespaces.ts'
-import { getImage, listImageItems } from '#shared/tools/fleet/verified-list/pod-images.ts'
 import { grouped } from '#shared/tools/grouped.ts'
+import {
+  getImage,
+  getRepository,
+  listImageItems,
+  readContainerImages,
+  withContainerImages,
+} from '#shared/tools/pod-images.ts'
 import { selectPolicies } from '#shared/tools/webhook/cluster-options.ts'
 import type { ReadCluster } from './clusters.ts'
 
@@ -155,13 +160,15 @@ function createWebhookMatcher({ applied = [] }: ReadCluster): (pod: NewPod) => b
 function withNextImages(all: readonly NewPod[], { hasOtherMutations }: Changes): readonly NewPod[] {
   if (!hasOtherMutations) return all
   return [...grouped(all, nameWorkload).values()].flatMap((pods) => {
-    const next = pods.flatMap(({ isTemplate, object }) => (isTemplate ? [readImages(object)] : []))
+    const next = pods.flatMap(({ isTemplate, object }) =>
+      isTemplate ? [readContainerImages(object)] : [],
+    )
     const choose = (image: string, name: string) => {
       const images = next.flatMap((each) => each.get(name) ?? [])
       return images.map(getRepository).includes(getRepository(image)) ? image : (images[0] ?? image)
     }
     return pods.map((pod): NewPod => {
-      const object = withImages(pod.object, choose)
+      const object = withContainerImages(pod.object, choose)
       if (isJsonEqual(object, pod.object)) return pod
       const findings = pod.findings.map((each) =>
         isCertain(each) ? { ...each, type: 'unknown' as const } : each,

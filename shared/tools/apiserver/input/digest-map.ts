@@ -2,6 +2,7 @@ import { readMark } from '../../../admission/digest-mark.ts'
 import { findController } from '../../../admission/owner.ts'
 import { objectsAt, stringAt, withMetadata } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
+import { listImages } from '../../pod-images.ts'
 import { ADMISSION_GROUP } from '../api-version.ts'
 import type { ClusterState } from '../context.ts'
 import { DIGEST_MAP } from '../digest-map.ts'
@@ -62,8 +63,5 @@ export function describeMapGaps(
 }
 
 function namesTag(pod: JsonObject): boolean {
-  return ['containers', 'initContainers', 'volumes']
-    .flatMap((list) => objectsAt(pod, 'spec', list))
-    .map((each) => stringAt(each, 'image') || stringAt(each, 'image', 'reference'))
-    .some((image) => image !== '' && !image.includes('@'))
+  return listImages(pod).some((image) => !image.includes('@'))
 }

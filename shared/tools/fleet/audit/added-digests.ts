@@ -2,7 +2,7 @@ import { MARK, readMark } from '../../../admission/digest-mark.ts'
 import { isPinned, withoutDigest } from '../../../image/pin.ts'
 import type { JsonObject } from '../../../json.ts'
 import { getAnnotation, OUTCOMES_ANNOTATION } from '../../../seal/annotation.ts'
-import { listImages } from '../verified-list/pod-images.ts'
+import { listImages } from '../../pod-images.ts'
 
 /**
  * True if mutate or the digest map has handled this stored Pod, so that its creator may have sent

@@ -6,9 +6,9 @@ import type { Labels } from '../../../policy/selector.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
 import { getAnnotation } from '../../../seal/annotation.ts'
 import { grouped } from '../../grouped.ts'
+import { listImages, readContainerImages } from '../../pod-images.ts'
 import { openNativePolicies } from '../native/open.ts'
 import { MUTATING_KIND } from '../native/read.ts'
-import { listImages } from '../verified-list/pod-images.ts'
 import { AttestorTally } from './attestors.ts'
 import { type AuditTarget, getAddedTerms, openSource } from './fleet.ts'
 import { type Listing, listCluster } from './listing.ts'
@@ -17,7 +17,6 @@ import { createPodPinner } from './pinned-pods.ts'
 import { createPlanner } from './plans.ts'
 import { dropDebugContainers, getRunningReference, readPod, toCreateRequest } from './pod.ts'
 import type { ListedPod } from './pod-groups.ts'
-import { readImages } from './pod-images.ts'
 import type { PodFinding } from './report.ts'
 import { formatResource, type ObjectSource, WORKLOAD_RESOURCES } from './resources.ts'
 import { listRestartImages } from './restart.ts'
@@ -173,8 +172,8 @@ async function listRunning(
     }
     // No template has an operator's Pod or an injected sidecar, so in these cases the
     // MutatingPolicies are applied to a copy of the running Pod.
-    const names = known.flatMap(({ object }) => [...readImages(object).keys()])
-    const isShown = [...readImages(running).keys()].every((name) => names.includes(name))
+    const names = known.flatMap(({ object }) => [...readContainerImages(object).keys()])
+    const isShown = [...readContainerImages(running).keys()].every((name) => names.includes(name))
     if (!mutate || isShown || !findController(stored)) return pods
     const { pod: object, verdict: mutated } = await mutate({ pod: restarted }, owner.kind)
     const found = object === restarted ? mutated.findings : [...mutated.findings, NOT_EVALUATED]

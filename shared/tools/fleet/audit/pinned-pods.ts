@@ -5,12 +5,12 @@ import { getPinScope } from '../../../engine/types.ts'
 import { getName, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { isValidatingKind } from '../../../policy/types.ts'
+import { readContainerImages, withContainerImages } from '../../pod-images.ts'
 import { needsPods } from '../needs.ts'
 import { CONCURRENT_PODS, createAuditInstance, POD_TIMEOUT_MS } from './evaluate-pod.ts'
 import { PODS, readObject } from './objects/stored.ts'
 import { withWorkTimeout } from './pauses.ts'
 import { toPodCreation } from './pod.ts'
-import { readImages, withImages } from './pod-images.ts'
 import type { PodFinding } from './report.ts'
 import type { AuditRun } from './run.ts'
 import { AUDIT_SCOPE } from './tags.ts'
@@ -59,8 +59,8 @@ export function createPodPinner({ cluster, shared, ports, evaluateObject }: Audi
     const object = await limit(() =>
       withWorkTimeout(ports, POD_TIMEOUT_MS, 'pinning a Pod', (signal) => pin(pod.object, signal)),
     )
-    const images = readImages(object)
-    const final = withImages(validated, (own, container) => images.get(container) ?? own)
+    const images = readContainerImages(object)
+    const final = withContainerImages(validated, (own, container) => images.get(container) ?? own)
     const { findings } = await evaluateObject(readObject(final, PODS))
     const others = pod.findings.filter(({ policyKind }) => !isValidatingKind(policyKind))
     return { ...pod, object, findings: [...others, ...findings] }

@@ -106,7 +106,7 @@ async function findSameContent(
   if (digest === tagDigest) return {}
   const repository = toRepository(parseReference(image))
   const tag = await read(session, repository, tagDigest)
-  if (listImages(tag).some((each) => each.digest === digest)) return {}
+  if (listRunnable(tag).some((each) => each.digest === digest)) return {}
   const ofTag = await listConfigs(session, tag)
   if (digest === undefined) return ofTag.includes(configDigest) ? {} : undefined
   const running = await readReported(session, repository, digest, reported?.id ?? '')
@@ -161,7 +161,7 @@ async function isOfReportedTag(session: RegistrySession, { digest, reported }: C
 }
 
 /** The entries of an index that a node may run. BuildKit lists its attestations as `unknown/unknown`. */
-function listImages({ json }: Found): { digest: string; architecture: string }[] {
+function listRunnable({ json }: Found): { digest: string; architecture: string }[] {
   return objectsAt(json, 'manifests')
     .map((each) => ({
       digest: stringAt(each, 'digest'),
@@ -178,7 +178,7 @@ async function listConfigs(
 ): Promise<string[]> {
   const refuse = (why: string) =>
     new AdmissionError('REGISTRY_INCOMPLETE', `${found.digest} ${why}`)
-  const images = listImages(found).filter(
+  const images = listRunnable(found).filter(
     (each) => !architecture || !each.architecture || each.architecture === architecture,
   )
   if (images.length > MAX_COMPARED_MANIFESTS)

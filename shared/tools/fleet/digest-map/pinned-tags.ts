@@ -8,11 +8,11 @@ import { findTags } from '../../../policy/tags.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
 import { creatorsOf } from '../../../policy/workload-pod.ts'
 import { grouped } from '../../grouped.ts'
+import { listImages } from '../../pod-images.ts'
 import type { ImageList } from '../../webhook/verified-list/lists.ts'
 import type { Listing } from '../audit/listing.ts'
 import { toPodCreation } from '../audit/pod.ts'
 import { isSelected } from '../verified-list/checks.ts'
-import { listImages } from '../verified-list/pod-images.ts'
 
 /** The tags of a Pod that belong into the map, each with the policies that would pin it. */
 export type PinnedTags = ReadonlyMap<string, readonly CompiledPolicy[]>

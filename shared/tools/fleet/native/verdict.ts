@@ -1,9 +1,13 @@
 import { isPinned, withoutDigest } from '../../../image/pin.ts'
 import { objectAt, stringAt } from '../../../json/fields.ts'
 import { isJsonEqual, type JsonObject } from '../../../json.ts'
-import { readImages, withImages } from '../audit/pod-images.ts'
+import {
+  listImages,
+  mapImages,
+  readContainerImages,
+  withContainerImages,
+} from '../../pod-images.ts'
 import type { ExpectedPod } from '../verified-list/expected-pod.ts'
-import { listImages, mapImages } from '../verified-list/pod-images.ts'
 import type { NativeAdmission } from './admission.ts'
 import type { Fault } from './faults.ts'
 
@@ -113,8 +117,8 @@ function validateRunning(native: NativeAdmission, pod: JsonObject, sender: strin
 function asNextPod(running: JsonObject, next: JsonObject, keepsPins: boolean): JsonObject {
   const { nodeName: _, ephemeralContainers: __, ...spec } = objectAt(running, 'spec')
   const nodeName = stringAt(next, 'spec', 'nodeName')
-  const images = readImages(next)
-  return withImages(
+  const images = readContainerImages(next)
+  return withContainerImages(
     { ...running, spec: { ...spec, ...(nodeName && { nodeName }) } },
     (own, name) => {
       const image = images.get(name) ?? own

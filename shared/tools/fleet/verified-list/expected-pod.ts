@@ -3,10 +3,9 @@ import { objectAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { compareTexts } from '../../../policy/types.ts'
 import { grouped } from '../../grouped.ts'
+import { getImage, getRepository, listImageItems, listImages, mapImages } from '../../pod-images.ts'
 import { mayHaveAddedDigests } from '../audit/added-digests.ts'
-import { getRepository } from '../audit/pod-images.ts'
 import type { Origin } from '../native/next-pod.ts'
-import { getImage, listImageItems, listImages, mapImages } from './pod-images.ts'
 
 /** A Pod that a controller may create. */
 export interface ExpectedPod {

@@ -4,6 +4,7 @@ import { objectAt, stringAt } from '../../../json/fields.ts'
 import { isJsonEqual, type JsonObject } from '../../../json.ts'
 import { compareTexts } from '../../../policy/types.ts'
 import { grouped, groupsOf } from '../../grouped.ts'
+import { listImageItems, listImages } from '../../pod-images.ts'
 import { listOwnerKeys } from '../../webhook/digest-map/format.ts'
 import { toEntryName } from '../../webhook/verified-list/names.ts'
 import { CONCURRENT_PODS } from '../audit/evaluate-pod.ts'
@@ -23,7 +24,7 @@ import { withControllers } from '../digest-map/controllers.ts'
 import type { NativeAdmission } from '../native/admission.ts'
 import { mutateNatively, toOrigin } from '../native/next-pod.ts'
 import { type ExpectedPod, expectPod, withNewestSidecars } from './expected-pod.ts'
-import { addInjected, type ExamplePod, listImageItems, listImages } from './pod-images.ts'
+import { addInjected, type ExamplePod } from './injected.ts'
 
 /** A top owner whose Pods a controller replaces. */
 export interface ReplacedWorkload {

@@ -2,15 +2,19 @@ import { getName, objectAt, objectsAt, stringAt, withMetadata } from '../../../.
 import { isJsonEqual, type JsonObject } from '../../../../json.ts'
 import { labelsIn } from '../../../../policy/selector.ts'
 import { policyKey } from '../../../../policy/types.ts'
+import {
+  getImage,
+  getRepository,
+  readContainerImages,
+  withContainerImages,
+} from '../../../pod-images.ts'
 import { needsPods, type ResourceNeed } from '../../needs.ts'
-import { getImage } from '../../verified-list/pod-images.ts'
 import type { PodVerdict } from '../evaluate-pod.ts'
 import { matchesResource } from '../objects/list.ts'
 import { JOBS, PODS, REPLICA_SETS, readObject, type StoredObject } from '../objects/stored.ts'
 import type { SharedPlan } from '../plans.ts'
 import { type Container, type RunningPod, readPod } from '../pod.ts'
 import type { PodGroup } from '../pod-groups.ts'
-import { getRepository, readImages, withImages } from '../pod-images.ts'
 import { toRunningImages } from '../replay.ts'
 import { listNames, withInjected } from './finished.ts'
 import { getTemplate, type Template } from './list.ts'
@@ -61,7 +65,9 @@ export function createPodMaker({ getKey, objects }: SharedPlan) {
     const [{ pod, job }, { pod: now, job: jobNow }] = [mutated ?? made, mutated?.current ?? made]
     const other = now === pod || isJsonEqual(now, pod) ? undefined : now
     const shown = sample?.group.first.containers.filter(({ name }) =>
-      [pod, now].every((each) => readImages(each).get(name) === readImages(sent).get(name)),
+      [pod, now].every(
+        (each) => readContainerImages(each).get(name) === readContainerImages(sent).get(name),
+      ),
     )
     // Containers that the project's own MutatingPolicies add are not copied from the finished Pod,
     // because the proposed policies may no longer add them.
@@ -150,7 +156,7 @@ export function isShownBySample({ object, sample }: Template): boolean {
 
 /** Another webhook may point an image to a mirror, or fill in a placeholder such as Istio's `auto`. */
 function withReplacedImages(pod: JsonObject, shown: readonly Container[]): JsonObject {
-  return withImages(pod, (own, container) => {
+  return withContainerImages(pod, (own, container) => {
     const { image = own } = shown.find(({ name }) => name === container) ?? {}
     return getRepository(image) === getRepository(own) ? own : image
   })

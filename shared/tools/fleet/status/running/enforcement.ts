@@ -7,8 +7,8 @@ import {
   policyId,
 } from '../../../../policy/types.ts'
 import { groupsOf } from '../../../grouped.ts'
+import { withContainerImages } from '../../../pod-images.ts'
 import { selectPolicies } from '../../../webhook/cluster-options.ts'
-import { withImages } from '../../audit/pod-images.ts'
 import { type AskedPod, createCheckPod, createTestPod } from '../../inspect/check/question.ts'
 import { getRegistry, type SampledPod } from '../../inspect/check/sampled-pod.ts'
 import { DRY_RUN_IMAGE } from '../../inspect/dry-run/pod.ts'
@@ -83,7 +83,11 @@ export async function deniesUnsignedImage(
 ): Promise<boolean> {
   for (const pod of listCandidates(subject, survey, fallback).slice(0, MAX_TRIED_PODS)) {
     const unsign = (image: string) => `${withoutDigest(image)}@${UNSIGNED_DIGEST}`
-    const asked = { ...pod, object: withImages(pod.object, unsign), images: pod.images.map(unsign) }
+    const asked = {
+      ...pod,
+      object: withContainerImages(pod.object, unsign),
+      images: pod.images.map(unsign),
+    }
     for (const namespace of new Set([pod.namespace.name, fallback ?? pod.namespace.name])) {
       const results = listCheckResults(
         (await send(createCheckPod(asked, namespace))).warnings,
@@ -122,6 +126,6 @@ function listCandidates(
   return survey.policies.filter(isImagePolicy).map((policy) => {
     const pod = createTestPod(policy, namespaces, subject.cluster)
     const image = pickTestImage([policy]) ?? DRY_RUN_IMAGE
-    return { ...pod, object: withImages(pod.object, () => image), images: [image] }
+    return { ...pod, object: withContainerImages(pod.object, () => image), images: [image] }
   })
 }

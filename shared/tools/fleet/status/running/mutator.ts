@@ -2,8 +2,8 @@ import type { KubeClient } from '../../../../cluster/kube-client.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { everyExpression, NAMESPACE_NEED } from '../../../../policy/prepare.ts'
 import { type CompiledPolicy, isMutatingKind } from '../../../../policy/types.ts'
+import { readContainerImages } from '../../../pod-images.ts'
 import { Namespaces } from '../../audit/coverage.ts'
-import { readImages } from '../../audit/pod-images.ts'
 import { planAudit } from '../../audit/policies.ts'
 import { createApiSource } from '../../audit/resources.ts'
 import { createPodMutator, planMutations } from '../../audit/templates/mutations.ts'
@@ -93,10 +93,10 @@ export async function createMutator(
       return { pod: undefined, denial: { policy: failure.policy ?? '', message: failure.message } }
     },
     async listRewrites(sent, kind) {
-      const before = readImages(sent)
+      const before = readContainerImages(sent)
       const results = await Promise.all(singles.map((each) => each(sent, kind)))
       return policies.flatMap((policy, at) => {
-        const images = [...readImages(results[at]?.pod ?? sent)]
+        const images = [...readContainerImages(results[at]?.pod ?? sent)]
           .filter(([name, image]) => before.get(name) !== image)
           .map(([, image]) => image)
         return images.length > 0 ? { policy, images } : []

@@ -5,7 +5,7 @@ import { isJsonEqual, type JsonObject } from '../../../../json.ts'
 import { policyKeys } from '../../../../policy/types.ts'
 import { getAnnotation } from '../../../../seal/annotation.ts'
 import { groupsOf } from '../../../grouped.ts'
-import { getRepository, readImages, withImages } from '../../audit/pod-images.ts'
+import { getRepository, readContainerImages, withContainerImages } from '../../../pod-images.ts'
 import { createNextPod } from '../../audit/templates/next-pod.ts'
 import type { ImageRewrite, SampledPod } from '../../inspect/check/sampled-pod.ts'
 import { fail, note, type Problem } from '../../inspect/problems.ts'
@@ -94,9 +94,13 @@ async function replacePod(
   const usesTemplate =
     owner && isOutdated && isAlone && !getAnnotation(running.object, LIMIT_RANGER)
   const base = usesTemplate ? withIdentity(mutated, running.object) : (again.pod ?? running.object)
-  const [now, written, made] = [readImages(running.object), readImages(sent), readImages(mutated)]
+  const [now, written, made] = [
+    readContainerImages(running.object),
+    readContainerImages(sent),
+    readContainerImages(mutated),
+  ]
   const changes: Omit<ImageRewrite, 'policies'>[] = []
-  const object = withImages(base, (image, name) => {
+  const object = withContainerImages(base, (image, name) => {
     const [current, to] = [now.get(name), made.get(name)]
     const from = written.get(name) ?? current
     if (to === undefined) return current ?? image
@@ -108,7 +112,7 @@ async function replacePod(
     changes.push({ running: current, from, to })
     return to
   })
-  const images = [...new Set(readImages(object).values())]
+  const images = [...new Set(readContainerImages(object).values())]
   const policies = changes.length > 0 ? await findRewriters(sent, kind, mutator) : []
   const [first, ...others] = changes.map((each) => ({ ...each, policies }))
   if (first) return { next: { ...running, object, images, rewrites: [first, ...others] } }

@@ -4,7 +4,7 @@ import { toApiVersion } from '../../../../admission/workloads.ts'
 import { type KubeClient, KubeStatusError } from '../../../../cluster/kube-client.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { groupsOf } from '../../../grouped.ts'
-import { getRepository } from '../../audit/pod-images.ts'
+import { getRepository } from '../../../pod-images.ts'
 import { WORKLOAD_RESOURCES } from '../../audit/resources.ts'
 import type { SampledPod } from '../../inspect/check/sampled-pod.ts'
 

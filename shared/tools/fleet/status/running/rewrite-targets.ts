@@ -1,6 +1,6 @@
 import { everyExpression } from '../../../../policy/prepare.ts'
 import { type CompiledPolicy, policyKey } from '../../../../policy/types.ts'
-import { getRepository, withImages } from '../../audit/pod-images.ts'
+import { getRepository, withContainerImages } from '../../../pod-images.ts'
 import type { SampledPod } from '../../inspect/check/sampled-pod.ts'
 import { note, type Problem } from '../../inspect/problems.ts'
 import { listSome } from './exclusions.ts'
@@ -47,7 +47,7 @@ async function findTargets(
   )
   const tries = [...new Set(prefixes)].map((prefix) =>
     mutator.listRewrites(
-      withImages(object, () => `${prefix}/${TEST_NAME}:1`),
+      withContainerImages(object, () => `${prefix}/${TEST_NAME}:1`),
       'Pod',
     ),
   )

@@ -2,8 +2,8 @@ import { getClusterPolicies } from '../../../../deployment/deployment.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { labelsIn, matchesLabels } from '../../../../policy/selector.ts'
 import { type CompiledPolicy, isImagePolicy, policyId } from '../../../../policy/types.ts'
+import { withContainerImages } from '../../../pod-images.ts'
 import { BREAK_GLASS_LABEL, getSafeSelector } from '../../../webhook/selectors.ts'
-import { withImages } from '../../audit/pod-images.ts'
 import type { Sample } from '../../inspect/check/sample.ts'
 import {
   type Covered,
@@ -70,7 +70,7 @@ export async function surveyPods(
 
 /** Gives the Pod images from a made-up registry, which only a policy for all images matches. */
 export function withUnknownImages(pod: SampledPod): SampledPod {
-  return { ...pod, object: withImages(pod.object, () => DRY_RUN_IMAGE) }
+  return { ...pod, object: withContainerImages(pod.object, () => DRY_RUN_IMAGE) }
 }
 
 export function findExclusion(

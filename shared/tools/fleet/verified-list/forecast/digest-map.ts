@@ -5,13 +5,13 @@ import { apiHost, parseReference } from '../../../../image/reference.ts'
 import { stringAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { groupsOf } from '../../../grouped.ts'
+import { listImages, mapImages } from '../../../pod-images.ts'
 import type { MappedTag } from '../../../webhook/digest-map/format.ts'
 import type { WebhookOptions } from '../../../webhook/types.ts'
 import type { ImageList } from '../../../webhook/verified-list/lists.ts'
 import { CONCURRENT_PODS } from '../../audit/evaluate-pod.ts'
 import type { Listing, ListingPorts } from '../../audit/listing.ts'
 import type { ExpectedPod } from '../expected-pod.ts'
-import { listImages, mapImages } from '../pod-images.ts'
 import {
   explainMap,
   explainUnresolved,

@@ -1,9 +1,9 @@
 import { isJsonEqual } from '../../../../json.ts'
+import { listImages } from '../../../pod-images.ts'
 import type { Listing } from '../../audit/listing.ts'
 import { createNativeAdmission } from '../../native/admission.ts'
 import type { Fault } from '../../native/faults.ts'
 import { findFaults } from '../../native/verdict.ts'
-import { listImages } from '../pod-images.ts'
 import type { ReplacedWorkload } from '../workloads.ts'
 import type { Block } from './reasons.ts'
 

@@ -4,12 +4,12 @@ import { objectAt, stringAt, withFields, withMetadata } from '../../../../json/f
 import type { JsonObject } from '../../../../json.ts'
 import type { CompiledPolicy } from '../../../../policy/types.ts'
 import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '../../../../seal/annotation.ts'
+import { mapImages } from '../../../pod-images.ts'
 import type { ImageList } from '../../../webhook/verified-list/lists.ts'
 import type { Listing, ListingPorts } from '../../audit/listing.ts'
 import { createTagFinder } from '../../digest-map/pinned-tags.ts'
 import { createImageResolver, type Resolution } from '../../digest-map/resolve.ts'
 import type { ExpectedPod } from '../expected-pod.ts'
-import { mapImages } from '../pod-images.ts'
 
 /** A tag whose digest the map has to supply. */
 export interface SentTag {

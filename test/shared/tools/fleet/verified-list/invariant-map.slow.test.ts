@@ -7,7 +7,7 @@ import { objectAt, objectsAt, stringAt, withMetadata } from '#shared/json/fields
 import type { JsonObject } from '#shared/json.ts'
 import type { AdmissionChain, ChainResult } from '#shared/tools/apiserver/types.ts'
 import type { WebhookClient } from '#shared/tools/apiserver/webhook-client.ts'
-import { listImages } from '#shared/tools/fleet/verified-list/pod-images.ts'
+import { listImages } from '#shared/tools/pod-images.ts'
 import {
   formatMapRules,
   listOwnerKeys,

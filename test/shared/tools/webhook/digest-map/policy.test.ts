@@ -6,7 +6,7 @@ import { objectAt, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject, JsonValue } from '#shared/json.ts'
 import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '#shared/seal/annotation.ts'
 import { loadChain } from '#shared/tools/apiserver/server/load.ts'
-import { listImages } from '#shared/tools/fleet/verified-list/pod-images.ts'
+import { listImages } from '#shared/tools/pod-images.ts'
 import {
   DIGEST_MAP,
   formatMapRules,

@@ -1,28 +1,6 @@
-import { objectAt, objectsAt, stringAt } from '../../../json/fields.ts'
+import { objectsAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
-import { getRepository } from '../audit/pod-images.ts'
-
-const LISTS = ['containers', 'initContainers', 'volumes'] as const
-
-export function getImage(item: JsonObject): string {
-  return stringAt(item, 'image') || stringAt(item, 'image', 'reference')
-}
-
-/** The containers and image volumes of a Pod. */
-export function listImageItems(pod: JsonObject): JsonObject[] {
-  return LISTS.flatMap((list) => objectsAt(pod, 'spec', list)).filter(getImage)
-}
-
-export function listImages(pod: JsonObject): string[] {
-  return listImageItems(pod).map(getImage)
-}
-
-/** Returns a copy of the Pod in which `change` has replaced each container's and volume's image. */
-export function mapImages(pod: JsonObject, change: (image: string) => string): JsonObject {
-  return mapLists(pod, (items) =>
-    items.map((item) => (getImage(item) ? withImage(item, change(getImage(item))) : item)),
-  )
-}
+import { getImage, getRepository, mapLists, withImage } from '../../pod-images.ts'
 
 /** An existing Pod, from which the changes of other webhooks are copied to a new Pod. */
 export interface ExamplePod {
@@ -58,21 +36,4 @@ export function addInjected(next: JsonObject, example: ExamplePod): JsonObject {
 
 function isSameRepository(a: JsonObject, b: JsonObject): boolean {
   return getRepository(getImage(a)) === getRepository(getImage(b))
-}
-
-function withImage(item: JsonObject, image: string): JsonObject {
-  const isVolume = typeof item.image === 'object'
-  return { ...item, image: isVolume ? { ...objectAt(item, 'image'), reference: image } : image }
-}
-
-function mapLists(
-  pod: JsonObject,
-  change: (items: readonly JsonObject[], list: string) => JsonObject[],
-): JsonObject {
-  const spec = { ...objectAt(pod, 'spec') }
-  for (const list of LISTS) {
-    const items = change(objectsAt(spec, list), list)
-    if (items.length > 0) spec[list] = items
-  }
-  return { ...pod, spec }
 }

@@ -1,0 +1,73 @@
+import { isReference, parseReference } from '../image/reference.ts'
+import { objectAt, objectsAt, stringAt } from '../json/fields.ts'
+import type { JsonObject } from '../json.ts'
+
+/** A new Pod has no ephemeral containers. */
+const CONTAINERS = ['containers', 'initContainers']
+const LISTS = [...CONTAINERS, 'volumes']
+
+export function getImage(item: JsonObject): string {
+  return stringAt(item, 'image') || stringAt(item, 'image', 'reference')
+}
+
+/** The containers and image volumes of a Pod. */
+export function listImageItems(pod: JsonObject): JsonObject[] {
+  return LISTS.flatMap((list) => objectsAt(pod, 'spec', list)).filter(getImage)
+}
+
+export function listImages(pod: JsonObject): string[] {
+  return listImageItems(pod).map(getImage)
+}
+
+/** Returns a copy of the Pod in which `change` has replaced each container's and volume's image. */
+export function mapImages(pod: JsonObject, change: (image: string) => string): JsonObject {
+  return mapLists(pod, (items) =>
+    items.map((item) => (getImage(item) ? withImage(item, change(getImage(item))) : item)),
+  )
+}
+
+export function withImage(item: JsonObject, image: string): JsonObject {
+  const isVolume = typeof item.image === 'object'
+  return { ...item, image: isVolume ? { ...objectAt(item, 'image'), reference: image } : image }
+}
+
+/** Returns a copy of the Pod in which `change` has replaced each list of containers or volumes. */
+export function mapLists(
+  pod: JsonObject,
+  change: (items: readonly JsonObject[], list: string) => JsonObject[],
+): JsonObject {
+  const spec = { ...objectAt(pod, 'spec') }
+  for (const list of LISTS) {
+    const items = change(objectsAt(spec, list), list)
+    if (items.length > 0) spec[list] = items
+  }
+  return { ...pod, spec }
+}
+
+/** The images of a Pod's containers, by their names. Image volumes are left out. */
+export function readContainerImages(pod: JsonObject): Map<string, string> {
+  const all = CONTAINERS.flatMap((list) => objectsAt(pod, 'spec', list))
+  return new Map(all.map((each) => [stringAt(each, 'name'), stringAt(each, 'image')]))
+}
+
+/** Returns the Pod with the image that `choose` gives for each container and init container. */
+export function withContainerImages(
+  pod: JsonObject,
+  choose: (image: string, container: string) => string,
+): JsonObject {
+  const replace = (container: JsonObject) => {
+    const own = stringAt(container, 'image')
+    const image = choose(own, stringAt(container, 'name'))
+    return image === own ? container : { ...container, image }
+  }
+  const spec = { ...objectAt(pod, 'spec') }
+  for (const list of CONTAINERS.filter((each) => spec[each]))
+    spec[list] = objectsAt(spec, list).map(replace)
+  return { ...pod, spec }
+}
+
+export function getRepository(image: string): string {
+  if (!isReference(image)) return image
+  const { registry, repository } = parseReference(image)
+  return `${registry}/${repository}`
+}
