@@ -1,6 +1,7 @@
 import type { App, Bindings } from '#functions/middleware/http.ts'
 import { DRY_RUN_POD } from '#shared/admission/dry-run/pod.ts'
 import type { AdmissionResponse } from '#shared/admission/types.ts'
+import { POD_TYPE } from '#shared/admission/workloads.ts'
 import { stringAt } from '#shared/json/fields.ts'
 import { type JsonObject, stringifyJson } from '#shared/json.ts'
 import { MAX_TIMEOUT_SECONDS } from '#shared/limits/review.ts'
@@ -30,8 +31,7 @@ export async function checkDirectly(
 ): Promise<DirectAnswer> {
   const request = {
     uid: 'check',
-    kind: { group: '', version: 'v1', kind: 'Pod' },
-    resource: { group: '', version: 'v1', resource: 'pods' },
+    ...POD_TYPE,
     name: DRY_RUN_POD,
     namespace: stringAt(pod, 'metadata', 'namespace'),
     operation: 'CREATE',

@@ -2,6 +2,7 @@ import type { Platform } from '#functions/adapters/ports.ts'
 import { createApp, type Phases } from '#functions/app.ts'
 import type { Reply } from '#functions/middleware/http.ts'
 import type { Phase } from '#shared/admission/response.ts'
+import { POD_TYPE } from '#shared/admission/workloads.ts'
 import { toHex, utf8 } from '#shared/bytes.ts'
 import type { Config } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
@@ -17,8 +18,7 @@ const REVIEW = JSON.stringify({
   kind: 'AdmissionReview',
   request: {
     uid: NAME,
-    kind: { group: '', version: 'v1', kind: 'Pod' },
-    resource: { group: '', version: 'v1', resource: 'pods' },
+    ...POD_TYPE,
     namespace: NAME,
     operation: 'CREATE',
     userInfo: {},

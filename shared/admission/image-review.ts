@@ -6,6 +6,7 @@ import { quote } from '../truncate.ts'
 import { describe, isAbsent, Reader } from './reader.ts'
 import { cleanAuditAnnotations, denialMessage } from './response.ts'
 import type { AdmissionRequest, Decision } from './types.ts'
+import { REQUESTED_POD_TYPE } from './workloads.ts'
 
 /** `imagepolicy.k8s.io/v1alpha1`: the only version there is. */
 export const IMAGE_REVIEW_API_VERSION = 'imagepolicy.k8s.io/v1alpha1'
@@ -96,14 +97,9 @@ export function podRequest(
   uid: string,
 ): AdmissionRequest {
   const containers = images.map((image) => ({ image }))
-  const kind = { group: '', version: 'v1', kind: 'Pod' }
-  const resource = { group: '', version: 'v1', resource: 'pods' }
   return {
     uid,
-    kind,
-    resource,
-    requestKind: kind,
-    requestResource: resource,
+    ...REQUESTED_POD_TYPE,
     ...(namespace !== undefined && { namespace }),
     operation: 'CREATE',
     userInfo: {},

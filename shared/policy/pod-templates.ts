@@ -1,4 +1,5 @@
 import type { AdmissionRequest } from '../admission/types.ts'
+import { REQUESTED_POD_TYPE } from '../admission/workloads.ts'
 import { fieldAt, objectAt } from '../json/fields.ts'
 import { getOwn, isJsonObject, type JsonObject, type JsonValue } from '../json.ts'
 
@@ -44,9 +45,6 @@ function isContainer(value: JsonValue): boolean {
   return typeof name === 'string' && name !== '' && typeof getOwn(value, 'image') === 'string'
 }
 
-const POD_KIND = { group: '', version: 'v1', kind: 'Pod' }
-const POD_RESOURCE = { group: '', version: 'v1', resource: 'pods' }
-
 /**
  * The workload's request as one about the Pod of a template. The Pod is always in the workload's
  * namespace: Kyverno lets the template name another, and so claim that namespace's exceptions.
@@ -75,10 +73,7 @@ export function toPodRequest(
         }
   return {
     ...request,
-    kind: POD_KIND,
-    requestKind: POD_KIND,
-    resource: POD_RESOURCE,
-    requestResource: POD_RESOURCE,
+    ...REQUESTED_POD_TYPE,
     name: getName(template ?? oldTemplate),
     object: toPod(template),
     oldObject: toPod(oldTemplate),

@@ -1,4 +1,5 @@
 import type { AdmissionRequest, UserInfo } from '../admission/types.ts'
+import { REQUESTED_POD_TYPE } from '../admission/workloads.ts'
 import { getPodTemplate } from '../image/extract.ts'
 import { getName, objectAt } from '../json/fields.ts'
 import { getOwn, isJsonObject } from '../json.ts'
@@ -60,9 +61,6 @@ function getAddedLabels(kind: string, name: string): Record<string, string> {
   return (Object.hasOwn(byKind, kind) && byKind[kind]) || {}
 }
 
-const POD = { group: '', version: 'v1', kind: 'Pod' }
-const PODS = { group: '', version: 'v1', resource: 'pods' }
-
 /** The CREATE request for a Pod from the object's template; undefined without a template. */
 export function podOf(request: AdmissionRequest, userInfo: UserInfo): AdmissionRequest | undefined {
   const { uid, object, namespace, kind } = request
@@ -79,10 +77,7 @@ export function podOf(request: AdmissionRequest, userInfo: UserInfo): AdmissionR
   }
   return {
     uid,
-    kind: POD,
-    resource: PODS,
-    requestKind: POD,
-    requestResource: PODS,
+    ...REQUESTED_POD_TYPE,
     ...(namespace !== undefined && { namespace }),
     operation: 'CREATE',
     userInfo,

@@ -1,3 +1,4 @@
+import { POD_TYPE } from '#shared/admission/workloads.ts'
 import { findAllChains } from '#shared/cel/chains.ts'
 import { evaluateAll } from '#shared/engine/evaluation.ts'
 import type { Finding } from '#shared/engine/finding.ts'
@@ -84,8 +85,7 @@ export async function evaluateOnImage(
 export function createPodView(image: string): RequestView {
   return createView({
     uid: '',
-    kind: { group: '', version: 'v1', kind: 'Pod' },
-    resource: { group: '', version: 'v1', resource: 'pods' },
+    ...POD_TYPE,
     operation: 'CREATE',
     userInfo: {},
     object: {

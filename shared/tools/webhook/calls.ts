@@ -1,3 +1,4 @@
+import { POD_TYPE } from '../../admission/workloads.ts'
 import { compile } from '../../cel/compile/compile.ts'
 import { NEWEST_MINOR } from '../../cel/compile/profiles.ts'
 import { type Labels, matchesLabels, NAMESPACE_NAME_LABEL } from '../../policy/selector.ts'
@@ -143,8 +144,7 @@ function toVariables({ namespaceLabels, labels }: Sample) {
   const request = {
     ...about,
     operation: 'CREATE',
-    kind: { group: '', version: 'v1', kind: 'Pod' },
-    resource: { group: '', version: 'v1', resource: 'pods' },
+    ...POD_TYPE,
     userInfo: { username: 'anybody', groups: ['system:authenticated'] },
   }
   return { object, oldObject: null, request }

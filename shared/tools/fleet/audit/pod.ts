@@ -1,4 +1,5 @@
 import type { AdmissionRequest } from '../../../admission/types.ts'
+import { POD_TYPE } from '../../../admission/workloads.ts'
 import { isDigest } from '../../../bytes.ts'
 import { pinnedDigest } from '../../../image/pin.ts'
 import { listAt, objectAt, objectsAt, stringAt } from '../../../json/fields.ts'
@@ -138,9 +139,6 @@ export function getRunningReference({ image, digest }: RunningImage): string {
   return digest === undefined || image.includes('@') ? image : `${image}@${digest}`
 }
 
-const KIND = { group: '', version: 'v1', kind: 'Pod' }
-const RESOURCE = { group: '', version: 'v1', resource: 'pods' }
-
 /** The request that would create the Pod. `images` has the image of each of `pod.containers`. */
 export function toCreateRequest(
   { name, namespace, object, containers }: RunningPod,
@@ -159,7 +157,7 @@ export function toCreateRequest(
 }
 
 export function toPodCreation(pod: Omit<RunningPod, 'containers'>): AdmissionRequest {
-  return toCreation(KIND, RESOURCE, pod)
+  return toCreation(POD_TYPE.kind, POD_TYPE.resource, pod)
 }
 
 /** Makes a CREATE request with an empty user. `namespace` is empty for a cluster-scoped object. */

@@ -1,3 +1,4 @@
+import { REQUESTED_POD_TYPE } from '../../../../admission/workloads.ts'
 import type { JsonObject } from '../../../../json.ts'
 
 /**
@@ -9,13 +10,8 @@ export function createDryRunRequest<Pod>(
   { name, namespace }: { name: string; namespace: string },
   userInfo: JsonObject = { username: name, groups: ['system:authenticated'] },
 ) {
-  const kind = { group: '', version: 'v1', kind: 'Pod' }
-  const resource = { group: '', version: 'v1', resource: 'pods' }
   return {
-    kind,
-    resource,
-    requestKind: kind,
-    requestResource: resource,
+    ...REQUESTED_POD_TYPE,
     name,
     namespace,
     operation: 'CREATE',
