@@ -1,10 +1,9 @@
 import type { KubeClient } from '../../cluster/kube-client.ts'
 import { stringAt } from '../../json/fields.ts'
-import { type Labels, matchesLabels, NAMESPACE_NAME_LABEL } from '../../policy/selector.ts'
+import { matchesLabels, NAMESPACE_NAME_LABEL } from '../../policy/selector.ts'
 import { compareTexts } from '../../policy/types.ts'
 import type { PlatformName } from '../webhook/platforms.ts'
-import type { WebhookReach } from '../webhook/reach.ts'
-import { getSafeSelector } from '../webhook/selectors.ts'
+import { getSafeSelector, matchesSelectors } from '../webhook/selectors.ts'
 import { parseWebhookUrl } from '../webhook/url.ts'
 import { listNamespaces, selectForPods } from './inspect/dry-run/namespaces.ts'
 import { getServiceNamespace, listAllWebhooks } from './inspect/dry-run/refusing-webhooks.ts'
@@ -52,14 +51,11 @@ export async function findControllerNamespaces(
           namespace: name,
           webhook: stringAt(webhook, 'name'),
           isOwn:
-            name !== 'default' && selectsPod(reach, NEW_NAMESPACE) && !selectsPod(reach, labels),
+            name !== 'default' &&
+            matchesSelectors(reach, NEW_NAMESPACE, {}) &&
+            !matchesSelectors(reach, labels, {}),
         }))
       return here.find(({ isOwn }) => isOwn) ?? here[0] ?? []
     })
     .sort((a, b) => compareTexts(a.namespace, b.namespace))
-}
-
-/** True if the webhook gets a Pod without labels in a namespace that has these labels. */
-function selectsPod({ namespaceSelector, objectSelector }: WebhookReach, labels: Labels): boolean {
-  return matchesLabels(namespaceSelector, labels) && matchesLabels(objectSelector, {})
 }

@@ -1,12 +1,13 @@
 import { POD_TYPE } from '../../admission/workloads.ts'
 import { compile } from '../../cel/compile/compile.ts'
 import { NEWEST_MINOR } from '../../cel/compile/profiles.ts'
-import { type Labels, matchesLabels, NAMESPACE_NAME_LABEL } from '../../policy/selector.ts'
+import { type Labels, NAMESPACE_NAME_LABEL } from '../../policy/selector.ts'
 import type { CompiledPolicy, LabelSelector } from '../../policy/types.ts'
 import { getAdmissionEnvironment, getPlanner } from '../apiserver/expressions/compile.ts'
 import { groupsOf } from '../grouped.ts'
 import type { Entry } from './entries.ts'
 import { listEntries } from './generate.ts'
+import { matchesSelectors } from './selectors.ts'
 import { checksImages, mutates } from './sources.ts'
 import type { WebhookCondition, WebhookOptions } from './types.ts'
 import { matchesWorkload, PODS } from './workloads.ts'
@@ -53,8 +54,7 @@ export async function listPodCalls(
   const called = listSamples(entries).map((sample) =>
     webhooks.filter(
       ({ entry: { selectors }, tests }) =>
-        matchesLabels(selectors.namespaceSelector ?? {}, sample.namespaceLabels) &&
-        matchesLabels(selectors.objectSelector ?? {}, sample.labels) &&
+        matchesSelectors(selectors, sample.namespaceLabels, sample.labels) &&
         tests.every((holds) => holds(sample)),
     ),
   )

@@ -1,6 +1,6 @@
 import { sha256, toHex, utf8 } from '../../bytes.ts'
 import { contradiction } from '../../policy/document/unmatchable.ts'
-import { NAMESPACE_NAME_LABEL } from '../../policy/selector.ts'
+import { type Labels, matchesLabels, NAMESPACE_NAME_LABEL } from '../../policy/selector.ts'
 import { type CompiledPolicy, compareTexts, type LabelSelector } from '../../policy/types.ts'
 import { PLATFORMS, type PlatformName } from './platforms.ts'
 
@@ -129,4 +129,16 @@ export async function selectorHash({
     withoutEmptyParts(objectSelector) ?? null,
   ])
   return toHex(await sha256(utf8(text)))
+}
+
+/** True if both selectors of a webhook match an object with these labels. */
+export function matchesSelectors(
+  selectors: Partial<Record<'namespaceSelector' | 'objectSelector', LabelSelector | undefined>>,
+  namespaceLabels: Labels,
+  objectLabels: Labels,
+): boolean {
+  const { namespaceSelector = {}, objectSelector = {} } = selectors
+  return (
+    matchesLabels(namespaceSelector, namespaceLabels) && matchesLabels(objectSelector, objectLabels)
+  )
 }

@@ -7,10 +7,11 @@ import type { LabelSelector } from '../../../../policy/types.ts'
 import { withTimeout } from '../../../../timeout.ts'
 import { explainForbiddenNamespace } from '../../../webhook/platforms.ts'
 import type { WebhookReach } from '../../../webhook/reach.ts'
+import { matchesSelectors } from '../../../webhook/selectors.ts'
 import { parseWebhookUrl } from '../../../webhook/url.ts'
 import { getKind, getWebhooks, MUTATING, runsMutations } from '../cluster/objects.ts'
 import { note, type Problem } from '../problems.ts'
-import { generatePods, type Namespace, readUserOnce, selectForPods } from './namespaces.ts'
+import { generatePods, readUserOnce, selectForPods } from './namespaces.ts'
 import { DRY_RUN_IMAGE } from './pod.ts'
 import { createAsDryRun, type DryRunOptions } from './send.ts'
 import { groupWebhooks } from './webhook-groups.ts'
@@ -144,8 +145,11 @@ async function search(
   const messages = tested
     .filter(({ seen }) => seen.length > 1)
     .map(({ pod, seen }) => {
+      const namespace = namespaces.find(
+        ({ name }) => name === stringAt(pod, 'metadata', 'namespace'),
+      )
       const names = suspects
-        .filter(({ reach }) => selects(reach, pod, namespaces))
+        .filter(({ reach }) => matchesSelectors(reach, namespace?.labels ?? {}, labelsIn(pod)))
         .map(({ name }) => name)
       return `${names.length > 1 ? 'one of the webhooks' : 'the webhook'} ${names.join(', ')} is called after images are pinned, and rewrote ${seen[0]} to ${seen[1]} in a dry run, so the new image name gets the digest of the original image`
     })
@@ -188,16 +192,6 @@ function createWatcher(
     sent.set(key, seen)
     return seen
   }
-}
-
-function selects(
-  { namespaceSelector, objectSelector }: WebhookReach,
-  pod: JsonObject,
-  namespaces: readonly Namespace[],
-): boolean {
-  const { labels = {} } =
-    namespaces.find(({ name }) => name === stringAt(pod, 'metadata', 'namespace')) ?? {}
-  return matchesLabels(namespaceSelector, labels) && matchesLabels(objectSelector, labelsIn(pod))
 }
 
 /** Returns the selectors and conditions that match the Pods which both webhooks get. */

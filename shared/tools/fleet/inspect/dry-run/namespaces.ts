@@ -5,6 +5,7 @@ import type { JsonObject } from '../../../../json.ts'
 import { type Labels, labelsIn, matchesLabels } from '../../../../policy/selector.ts'
 import type { LabelSelector } from '../../../../policy/types.ts'
 import { readReach, type WebhookReach } from '../../../webhook/reach.ts'
+import { matchesSelectors } from '../../../webhook/selectors.ts'
 import { matchesWorkload, PODS } from '../../../webhook/workloads.ts'
 import { createDryRunPod, meetsConditions } from './pod.ts'
 
@@ -16,13 +17,10 @@ export function selectForPods(webhooks: readonly JsonObject[]): WebhookReach[] {
 
 /** Whether both selectors of a webhook match a Pod. */
 export function selectsPod(
-  { namespaceSelector, objectSelector }: WebhookReach,
+  webhook: WebhookReach,
   pod: { namespace: Namespace; object: JsonObject },
 ): boolean {
-  return (
-    matchesLabels(namespaceSelector, pod.namespace.labels) &&
-    matchesLabels(objectSelector, labelsIn(pod.object))
-  )
+  return matchesSelectors(webhook, pod.namespace.labels, labelsIn(pod.object))
 }
 
 export interface Namespace {
@@ -71,13 +69,12 @@ export async function* generatePods(
   getUser: () => Promise<JsonObject | undefined>,
 ): AsyncGenerator<JsonObject> {
   for (const namespace of namespaces) {
-    for (const { namespaceSelector, objectSelector, matchConditions } of webhooks) {
-      const labels = chooseLabels(objectSelector)
+    for (const webhook of webhooks) {
+      const labels = chooseLabels(webhook.objectSelector)
       const pod = createDryRunPod(namespace.name, labels)
       const isSent =
-        matchesLabels(namespaceSelector, namespace.labels) &&
-        matchesLabels(objectSelector, labels) &&
-        (await meetsConditions(pod, matchConditions, getUser))
+        matchesSelectors(webhook, namespace.labels, labels) &&
+        (await meetsConditions(pod, webhook.matchConditions, getUser))
       if (!isSent) continue
       yield pod
       break

@@ -1,8 +1,9 @@
 import { type KubeClient, KubeStatusError } from '../../../../cluster/kube-client.ts'
 import { objectAt, objectsAt, stringAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
-import { labelsIn, matchesLabels } from '../../../../policy/selector.ts'
+import { labelsIn } from '../../../../policy/selector.ts'
 import { readReach } from '../../../webhook/reach.ts'
+import { matchesSelectors } from '../../../webhook/selectors.ts'
 import { getCollection, getWebhooks, MUTATING, VALIDATING } from '../cluster/objects.ts'
 import type { Namespace } from './namespaces.ts'
 
@@ -79,12 +80,10 @@ export class RefusingWebhooks {
     const { labels = {} } = this.#namespaces.get(namespace) ?? {}
     return (await this.#all).some((webhook) => {
       if (!this.#names.has(stringAt(webhook, 'name'))) return false
-      const { namespaceSelector, objectSelector } = readReach(webhook)
       // A controller may also skip its own namespace in its code, where no selector shows it.
       return (
         getServiceNamespace(webhook) !== namespace &&
-        matchesLabels(namespaceSelector, labels) &&
-        matchesLabels(objectSelector, labelsIn(pod))
+        matchesSelectors(readReach(webhook), labels, labelsIn(pod))
       )
     })
   }
