@@ -1,15 +1,13 @@
 import { POD_TYPE } from '../../admission/workloads.ts'
-import { compile } from '../../cel/compile/compile.ts'
-import { NEWEST_MINOR } from '../../cel/compile/profiles.ts'
 import { type Labels, NAMESPACE_NAME_LABEL } from '../../policy/selector.ts'
 import type { CompiledPolicy, LabelSelector } from '../../policy/types.ts'
-import { getAdmissionEnvironment, getPlanner } from '../apiserver/expressions/compile.ts'
+import { compileConditionTest } from '../apiserver/expressions/compile.ts'
 import { groupsOf } from '../grouped.ts'
 import type { Entry } from './entries.ts'
 import { listEntries } from './generate.ts'
 import { matchesSelectors } from './selectors.ts'
 import { checksImages, mutates } from './sources.ts'
-import type { WebhookCondition, WebhookOptions } from './types.ts'
+import type { WebhookOptions } from './types.ts'
 import { matchesWorkload, PODS } from './workloads.ts'
 
 /** The most calls that a new Pod should cost. Each call takes an instance of a function. */
@@ -50,12 +48,15 @@ export async function listPodCalls(
 ): Promise<Call[]> {
   const all = await listEntries(policies, options)
   const entries = all.filter(({ rules }) => matchesWorkload(rules, PODS, ['CREATE']))
-  const webhooks = entries.map((entry) => ({ entry, tests: entry.conditions.map(toTest) }))
+  const webhooks = entries.map((entry) => ({
+    entry,
+    tests: entry.conditions.map(({ expression }) => compileConditionTest(expression)),
+  }))
   const called = listSamples(entries).map((sample) =>
     webhooks.filter(
       ({ entry: { selectors }, tests }) =>
         matchesSelectors(selectors, sample.namespaceLabels, sample.labels) &&
-        tests.every((holds) => holds(sample)),
+        tests.every((holds) => holds?.(toVariables(sample))),
     ),
   )
   const [most = []] = called.sort((a, b) => b.length - a.length)
@@ -125,16 +126,6 @@ function toLabels({ matchLabels, matchExpressions = [] }: LabelSelector = {}): L
     .filter(({ operator }) => operator === 'In' || operator === 'Exists')
     .map(({ key, values: [value = ''] = [] }) => [key, value])
   return { ...Object.fromEntries(required), ...matchLabels }
-}
-
-/** The API server does not call a webhook whose condition ends in an error. */
-function toTest({ expression }: WebhookCondition): (sample: Sample) => boolean {
-  const compiled = compile(expression, getAdmissionEnvironment(NEWEST_MINOR, 'check', false))
-  const planned = compiled.ok ? getPlanner(NEWEST_MINOR)(compiled.checked) : undefined
-  return (sample) => {
-    const result = planned?.ok ? planned.program.evaluate(toVariables(sample)) : undefined
-    return result?.kind === 'value' && result.value === true
-  }
 }
 
 function toVariables({ namespaceLabels, labels }: Sample) {

@@ -1,10 +1,12 @@
 import { compile, formatIssues } from '../../../cel/compile/compile.ts'
 import { ADMISSION_VARIABLES } from '../../../cel/compile/declare/admission.ts'
 import { createEnvironment, type Environment } from '../../../cel/compile/environment.ts'
+import { NEWEST_MINOR } from '../../../cel/compile/profiles.ts'
 import { kubernetesLibrary } from '../../../cel/library/extended.ts'
 import { trim } from '../../../cel/library/strings.ts'
 import { compileRegex } from '../../../cel/regex/engine.ts'
 import { createReleasePlanner } from '../../../cel/release/plan.ts'
+import type { Activation } from '../../../cel/run/frame.ts'
 import type { Program } from '../../../cel/run/program.ts'
 import type { CompileResult, Issue, TypeName } from '../../../cel/types.ts'
 import type { ObjectField } from '../kinds/validation/field.ts'
@@ -113,6 +115,21 @@ export function getPlanner(minor: number): ReturnType<typeof createReleasePlanne
     createReleasePlanner(minor, { implementations: kubernetesLibrary, regex })
   planners.set(minor, planner)
   return planner
+}
+
+/** True if a match condition holds. One that ends in an error does not. */
+export type ConditionTest = (variables: Activation) => boolean
+
+/** Compiles a webhook's match condition for the newest release. Undefined if it does not compile. */
+export function compileConditionTest(source: string): ConditionTest | undefined {
+  const compiled = compile(source, getAdmissionEnvironment(NEWEST_MINOR, 'check', false))
+  const planned = compiled.ok ? getPlanner(NEWEST_MINOR)(compiled.checked) : undefined
+  if (!planned?.ok) return undefined
+  const { program } = planned
+  return (variables) => {
+    const result = program.evaluate(variables)
+    return result.kind === 'value' && result.value === true
+  }
 }
 
 function issuesText(text: string, issues: readonly Issue[]): string {

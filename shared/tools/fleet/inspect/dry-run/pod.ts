@@ -1,12 +1,9 @@
 import { DRY_RUN_POD } from '../../../../admission/dry-run/pod.ts'
 import { Cache } from '../../../../cache.ts'
-import { compile } from '../../../../cel/compile/compile.ts'
-import { NEWEST_MINOR } from '../../../../cel/compile/profiles.ts'
-import type { Program } from '../../../../cel/run/program.ts'
 import { objectsAt, stringAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import type { Labels } from '../../../../policy/selector.ts'
-import { getAdmissionEnvironment, getPlanner } from '../../../apiserver/expressions/compile.ts'
+import { type ConditionTest, compileConditionTest } from '../../../apiserver/expressions/compile.ts'
 import { skipsOnlyOwnRequests } from '../../../webhook/own-requests.ts'
 import type { WebhookCondition } from '../../../webhook/types.ts'
 import { blankAskedHashes } from '../../../webhook/verified-list/conditions.ts'
@@ -62,28 +59,24 @@ export async function meetsConditions(
   return conditions.every((condition) => {
     // The copy of ValidatingPolicies is long, and its start says that it skips only owned objects.
     if (!isOwned && findPassingHash(condition) !== undefined) return true
-    const program = getProgram(condition.expression)
-    const result = program?.evaluate({ object: pod, oldObject: null, request })
-    return result?.kind === 'value' && result.value === true
+    return getTest(condition.expression)?.({ object: pod, oldObject: null, request })
   })
 }
 
 /** More different conditions than the webhooks for Pods of a fleet usually have. */
-const MAX_PROGRAMS = 128
+const MAX_CONDITIONS = 128
 
-const programs = new Cache<{ program: Program | undefined }>(MAX_PROGRAMS)
+const tests = new Cache<{ test: ConditionTest | undefined }>(MAX_CONDITIONS)
 
 /**
  * Compiles a condition once for all namespaces and clusters. Undefined if it does not compile. The
  * hash of a list makes no difference, since no authorizer is there to ask.
  */
-function getProgram(expression: string): Program | undefined {
+function getTest(expression: string): ConditionTest | undefined {
   const source = blankAskedHashes(expression)
-  const known = programs.get(source, 0)
-  if (known !== undefined) return known.program
-  const compiled = compile(source, getAdmissionEnvironment(NEWEST_MINOR, 'check', false))
-  const planned = compiled.ok ? getPlanner(NEWEST_MINOR)(compiled.checked) : undefined
-  const program = planned?.ok ? planned.program : undefined
-  programs.set(source, { program }, Number.POSITIVE_INFINITY)
-  return program
+  const known = tests.get(source, 0)
+  if (known !== undefined) return known.test
+  const test = compileConditionTest(source)
+  tests.set(source, { test }, Number.POSITIVE_INFINITY)
+  return test
 }

@@ -1,11 +1,8 @@
 import type { UserInfo } from '../../../../admission/types.ts'
-import { compile } from '../../../../cel/compile/compile.ts'
-import { NEWEST_MINOR } from '../../../../cel/compile/profiles.ts'
-import type { Program } from '../../../../cel/run/program.ts'
 import { stringAt, withMetadata } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import type { CompiledPolicy } from '../../../../policy/types.ts'
-import { getAdmissionEnvironment, getPlanner } from '../../../apiserver/expressions/compile.ts'
+import { type ConditionTest, compileConditionTest } from '../../../apiserver/expressions/compile.ts'
 import type { Cause } from '../obstacles.ts'
 import { formatPasses, IS_OWNED } from './condition.ts'
 import { findMaxItems, formatFits } from './items.ts'
@@ -40,30 +37,25 @@ export function createPassingTest({ members }: PassingList): PassingTest {
 
 function compileTest(members: PassingList['members']): PassingTest {
   const copies = members.map(({ copy }) => copy)
-  const [isOwned, fits] = [toProgram(IS_OWNED), toProgram(formatFits(copies))]
+  const [isOwned, fits] = [compilePart(IS_OWNED), compilePart(formatFits(copies))]
   const maxItems = findMaxItems(copies)
-  const tests = members.map((each) => ({ ...each, passes: toProgram(formatPasses([each.copy])) }))
+  const tests = members.map((each) => ({ ...each, passes: compilePart(formatPasses([each.copy])) }))
   return (object, user, time) => {
     const activation = toActivation(object, user, time)
-    const holds = (program: Program) => {
-      const result = program.evaluate(activation)
-      return result.kind === 'value' && result.value === true
-    }
-    if (!holds(isOwned)) return [{ kind: 'not-owned' }]
-    if (!holds(fits)) return [{ kind: 'too-large', maxItems }]
+    if (!isOwned(activation)) return [{ kind: 'not-owned' }]
+    if (!fits(activation)) return [{ kind: 'too-large', maxItems }]
     return tests
-      .filter(({ passes }) => !holds(passes))
+      .filter(({ passes }) => !passes(activation))
       .map(({ source: { base: policy }, cause }) =>
         cause ? { kind: 'obstacle', policy, cause } : { kind: 'not-passed', policy },
       )
   }
 }
 
-function toProgram(source: string): Program {
-  const compiled = compile(source, getAdmissionEnvironment(NEWEST_MINOR, 'check', false))
-  const planned = compiled.ok ? getPlanner(NEWEST_MINOR)(compiled.checked) : undefined
-  if (!planned?.ok) throw new TypeError('a part of a generated condition does not compile')
-  return planned.program
+function compilePart(source: string): ConditionTest {
+  const test = compileConditionTest(source)
+  if (!test) throw new TypeError('a part of a generated condition does not compile')
+  return test
 }
 
 /**
