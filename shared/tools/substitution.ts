@@ -1,4 +1,5 @@
 import { tokenize } from '../cel/compile/parse/lexer.ts'
+import { objectsAt, stringAt } from '../json/fields.ts'
 
 // Files from Git pass through programs that fill in variables. Each has its own escape, which the
 // others would leave in the file. So a dollar sign that one of them would take is written as its
@@ -24,6 +25,16 @@ export function escapeDollars(source: string): string {
       return comments.replaceAll(ENVSUBST_DOLLAR, '$ ') + (isLiteral ? escapeLiteral(text) : text)
     })
     .join('')
+}
+
+/** Escapes the match conditions of a webhook or of a policy's spec, generated or stored. */
+export function withEscapedDollars<Part extends { matchConditions?: unknown }>(part: Part): Part {
+  if (!Array.isArray(part.matchConditions)) return part
+  const matchConditions = objectsAt(part.matchConditions).map((each) => ({
+    ...each,
+    expression: escapeDollars(stringAt(each, 'expression')),
+  }))
+  return { ...part, matchConditions }
 }
 
 function escapeLiteral(literal: string): string {

@@ -2,7 +2,7 @@ import { loadRegex } from '../../cel/regex/load.ts'
 import { isOnTrial } from '../../policy/trial.ts'
 import { type CompiledPolicy, compareTexts } from '../../policy/types.ts'
 import { markTrial } from '../../policy/url-hashes.ts'
-import { escapeDollars } from '../substitution.ts'
+import { withEscapedDollars } from '../substitution.ts'
 import { webhookEnvironment } from './conditions.ts'
 import { type Entry, groupIntoEntries, type Prepared, preparePolicies } from './entries.ts'
 import { keepDigestsWebhooks, keepsDigestsOnly } from './keep-digests.ts'
@@ -233,19 +233,11 @@ async function buildConfiguration(
       ...(annotations === undefined ? {} : { annotations: sortedByKey(annotations) }),
     },
     // Mutations come first, so that the image that is pinned and verified is the one that runs.
+    // Every command escapes dollar signs, so it does not matter which of them wrote the webhooks.
     webhooks: [...(await buildMutating(policies, run)), ...webhooks, ...further.flat()].map(
       withEscapedDollars,
     ),
   }
-}
-
-/** Every command generates this one form, so it does not matter which of them wrote the webhooks. */
-function withEscapedDollars(webhook: Webhook): Webhook {
-  const matchConditions = webhook.matchConditions?.map((each) => ({
-    ...each,
-    expression: escapeDollars(each.expression),
-  }))
-  return { ...webhook, ...(matchConditions && { matchConditions }) }
 }
 
 /** Groups one phase's image policies and ValidatingPolicies into webhooks. */
