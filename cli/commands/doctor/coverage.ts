@@ -2,8 +2,8 @@ import { type Diagnosis, fail, ok, warn } from '#cli/common/webhooks/diagnosis.t
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { NAMESPACE_NAME_LABEL } from '#shared/policy/selector.ts'
 import { isImageScope, isMutatingScope } from '#shared/policy/types.ts'
+import { hasNotMarked } from '#shared/tools/apiserver/verified-list.ts'
 import { adviseUpdate, isStaticCluster } from '#shared/tools/fleet/inspect/static-webhooks.ts'
-import { hasNotMarked } from '#shared/tools/webhook/digest-map/conditions.ts'
 import {
   findGaps,
   findNarrowingTerms,

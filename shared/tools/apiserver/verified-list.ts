@@ -1,4 +1,5 @@
 import type { Operation } from '../../admission/types.ts'
+import { objectsAt } from '../../json/fields.ts'
 import type { ChainContext } from './context.ts'
 import type { StepReport } from './trace.ts'
 
@@ -36,6 +37,14 @@ export const MAY_DIFFER = "k in ['finalizers', 'managedFields']"
  */
 export const FIELDS_TIME =
   "[object.metadata.?managedFields.orValue([])].map(f, size(f) == 0 ? 'unknown' : string(f[size(f) - 1].?time.orValue('unknown')))[0]"
+
+/** True for a generated or stored webhook that leaves marked Pods to its twin. */
+export function hasNotMarked({ matchConditions }: { matchConditions?: unknown }): boolean {
+  return (
+    Array.isArray(matchConditions) &&
+    objectsAt(matchConditions).some(({ name }) => name === NOT_MARKED)
+  )
+}
 
 /** Explains why a webhook is skipped when the named match condition is false. */
 export function describeSkip(

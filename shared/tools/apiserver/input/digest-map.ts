@@ -7,7 +7,7 @@ import { ADMISSION_GROUP } from '../api-version.ts'
 import type { ClusterState } from '../context.ts'
 import { DIGEST_MAP } from '../digest-map.ts'
 import type { Simulation } from '../types.ts'
-import { NOT_MARKED, VERIFIED_BINDING, VERIFIED_ROLE } from '../verified-list.ts'
+import { hasNotMarked, VERIFIED_BINDING, VERIFIED_ROLE } from '../verified-list.ts'
 
 // The digest map knows a Pod by the UID of its owner, and a simulation makes up what a file lacks.
 
@@ -29,8 +29,7 @@ function hasDigestMap(cluster: ClusterState): boolean {
   return cluster
     .list({ group: ADMISSION_GROUP, resource: 'mutatingwebhookconfigurations' })
     .flatMap((each) => objectsAt(each, 'webhooks'))
-    .flatMap((webhook) => objectsAt(webhook, 'matchConditions'))
-    .some(({ name }) => name === NOT_MARKED)
+    .some(hasNotMarked)
 }
 
 /** A creation gives a dumped workload a new UID. Its Pods keep the old one, which the map has. */

@@ -3,7 +3,7 @@ import type { ClusterConfig } from '../../../deployment/config.ts'
 import { objectsAt, stringAt, stringsAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { counted } from '../../../numbers.ts'
-import { hasNotMarked } from '../../webhook/digest-map/conditions.ts'
+import { hasNotMarked } from '../../apiserver/verified-list.ts'
 import { DIGEST_MAP, DIGEST_MAP_MINOR } from '../../webhook/digest-map/format.ts'
 import { hasMarkedTwin } from '../../webhook/gaps.ts'
 import { readReach } from '../../webhook/reach.ts'
@@ -128,14 +128,13 @@ export function findMissingTwins(
 ): Problem[] {
   const webhooks = stored.flatMap(getWebhooks)
   const toName = (webhook: JsonObject) => stringAt(webhook, 'name')
-  const isMapped = (webhook: JsonObject) => hasNotMarked(readReach(webhook))
   const hasTwin = (webhook: JsonObject) =>
     hasMarkedTwin(
       webhooks.filter((each) => getRoute(each).join() === getRoute(webhook).join()).map(readReach),
     )
-  const needing = wanted.flatMap(getWebhooks).filter(isMapped).map(toName)
-  const alone = webhooks.filter((each) => isMapped(each) && !hasTwin(each))
-  const older = webhooks.filter((each) => !isMapped(each) && needing.includes(toName(each)))
+  const needing = wanted.flatMap(getWebhooks).filter(hasNotMarked).map(toName)
+  const alone = webhooks.filter((each) => hasNotMarked(each) && !hasTwin(each))
+  const older = webhooks.filter((each) => !hasNotMarked(each) && needing.includes(toName(each)))
   const describe = (some: readonly JsonObject[], effect: string) =>
     some.length === 0
       ? []

@@ -1,8 +1,7 @@
 import type { KubeClient } from '../../../cluster/kube-client.ts'
 import { toAdmissionError } from '../../../errors.ts'
-import { hasNotMarked } from '../../webhook/digest-map/conditions.ts'
+import { hasNotMarked } from '../../apiserver/verified-list.ts'
 import { DIGEST_MAP } from '../../webhook/digest-map/format.ts'
-import { readReach } from '../../webhook/reach.ts'
 import type { Applied, Change } from '../inspect/cluster/applied.ts'
 import {
   checkMapSupport,
@@ -38,8 +37,7 @@ export async function refuseUnsupportedMap(
 
 /** Names the command that deletes the map, in the sync that takes its twins away. */
 export async function warnOfLeftMap({ client, cluster }: Run, { own }: Applied): Promise<string[]> {
-  if (cluster.replacements?.tags || !own.flatMap(getWebhooks).map(readReach).some(hasNotMarked))
-    return []
+  if (cluster.replacements?.tags || !own.flatMap(getWebhooks).some(hasNotMarked)) return []
   const kinds = await readMapObjects(client, cluster).then(
     (objects) => objects.map(({ kind }) => kind),
     () => guessKinds(client),

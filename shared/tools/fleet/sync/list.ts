@@ -1,6 +1,6 @@
 import { toAdmissionError } from '../../../errors.ts'
-import { getName, objectsAt } from '../../../json/fields.ts'
-import { NOT_MARKED } from '../../apiserver/verified-list.ts'
+import { getName } from '../../../json/fields.ts'
+import { hasNotMarked } from '../../apiserver/verified-list.ts'
 import { findVerifiedLists } from '../../webhook/verified-list/cluster.ts'
 import { VERIFIED_BINDING, VERIFIED_ROLE } from '../../webhook/verified-list/names.ts'
 import { EMPTY_MAP } from '../digest-map/refresh.ts'
@@ -138,8 +138,7 @@ async function emptyList(run: SyncRun): Promise<string[]> {
  * A failure is ignored, because the sync tells how to delete the map in any case.
  */
 async function emptyMap(run: SyncRun, { own }: Applied): Promise<void> {
-  const conditions = own.flatMap(getWebhooks).flatMap((each) => objectsAt(each, 'matchConditions'))
-  if (!conditions.some(({ name }) => name === NOT_MARKED)) return
+  if (!own.flatMap(getWebhooks).some(hasNotMarked)) return
   await new MapStore(run).update(async () => EMPTY_MAP).catch(() => undefined)
 }
 

@@ -1,6 +1,6 @@
 import { objectsAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
-import { NOT_MARKED } from '../../apiserver/verified-list.ts'
+import { hasNotMarked } from '../../apiserver/verified-list.ts'
 import { findAskedHash } from '../../webhook/verified-list/conditions.ts'
 import { VERIFIED_GROUP } from '../../webhook/verified-list/names.ts'
 import { getWebhooks } from '../inspect/cluster/objects.ts'
@@ -26,8 +26,7 @@ export function asksFor(objects: readonly JsonObject[], hash: string): boolean {
 export function listMappedHashes(objects: readonly JsonObject[]): string[] {
   return objects
     .flatMap(getWebhooks)
-    .map((webhook) => objectsAt(webhook, 'matchConditions'))
-    .filter((conditions) => conditions.some(({ name }) => name === NOT_MARKED))
-    .flat()
+    .filter(hasNotMarked)
+    .flatMap((webhook) => objectsAt(webhook, 'matchConditions'))
     .flatMap((condition) => findAskedHash(stringAt(condition, 'expression')) ?? [])
 }

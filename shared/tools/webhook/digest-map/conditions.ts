@@ -13,12 +13,3 @@ export const NOT_MARKED_CONDITION: WebhookCondition = {
   name: NOT_MARKED,
   expression: `!(request.operation == 'CREATE' && request.resource.group == '' && request.resource.resource == 'pods' && request.?subResource.orValue('') == '' && ${IS_MARKED})`,
 }
-
-/** True for a webhook that leaves marked Pods to its twin. */
-export function hasNotMarked({
-  matchConditions = [],
-}: {
-  matchConditions?: readonly WebhookCondition[]
-}): boolean {
-  return matchConditions.some(({ name }) => name === NOT_MARKED)
-}

@@ -1,5 +1,5 @@
-import { FOR_TWIN, NOT_MARKED } from '../../apiserver/verified-list.ts'
-import { hasNotMarked, IS_MARKED } from '../digest-map/conditions.ts'
+import { FOR_TWIN, hasNotMarked, NOT_MARKED } from '../../apiserver/verified-list.ts'
+import { IS_MARKED } from '../digest-map/conditions.ts'
 import { twinName } from '../names.ts'
 import type { Webhook } from '../types.ts'
 import { findNotListed, hasExemptTag, NOT_LISTED } from './conditions.ts'
