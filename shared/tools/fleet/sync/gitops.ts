@@ -8,6 +8,7 @@ import {
   findGitOpsTool,
   findGitOpsToolOfAny,
   type GitOpsTool,
+  REMOVED_MARKS,
 } from '../inspect/cluster/gitops-tool.ts'
 import { listUrls } from '../inspect/cluster/installation.ts'
 import { isOwnedBySync } from '../inspect/cluster/managed-fields.ts'
@@ -73,21 +74,6 @@ function listToTakeBack({ stored, wanted }: Plan): JsonObject[] {
   return stored.filter((each) => findObject(wanted, each) && findGitOpsTool(each))
 }
 
-/**
- * The labels and annotations by which the tools know their objects. Without them, a tool does not
- * prune an object, and sees a difference, so that it applies the object again if Git still has it.
- */
-const MARKS = {
-  labels: {
-    'kustomize.toolkit.fluxcd.io/name': null,
-    'kustomize.toolkit.fluxcd.io/namespace': null,
-    'helm.toolkit.fluxcd.io/name': null,
-    'helm.toolkit.fluxcd.io/namespace': null,
-    'app.kubernetes.io/instance': null,
-  },
-  annotations: { 'argocd.argoproj.io/tracking-id': null },
-}
-
 /** Makes the sync the only owner of the objects, once they have the wanted content. */
 export async function takeBack(run: SyncRun, plan: Plan, result: SyncResult): Promise<void> {
   const { client, cluster, mask } = run
@@ -104,7 +90,9 @@ export async function takeBack(run: SyncRun, plan: Plan, result: SyncResult): Pr
     const managedFields = objectsAt(object, 'metadata', 'managedFields').filter(
       (entry) => !findGitOpsTool({ metadata: { managedFields: [entry] } }),
     )
-    await patchMetadata(client, object, { ...MARKS, managedFields }).catch(ifChanged(object))
+    await patchMetadata(client, object, { ...REMOVED_MARKS, managedFields }).catch(
+      ifChanged(object),
+    )
   }
   record(result, describeTakingBack(plan))
 }

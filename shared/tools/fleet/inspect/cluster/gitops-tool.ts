@@ -12,6 +12,26 @@ export interface GitOpsTool {
   entries: JsonObject[]
 }
 
+const FLUX_KUSTOMIZE = 'kustomize.toolkit.fluxcd.io'
+const FLUX_HELM = 'helm.toolkit.fluxcd.io'
+const ARGO_LABEL = 'app.kubernetes.io/instance'
+const ARGO_ANNOTATION = 'argocd.argoproj.io/tracking-id'
+
+/**
+ * A patch of `metadata` that removes what the tools know their objects by. A tool then does not
+ * prune an object, and sees a difference, so that it applies the object again if Git still has it.
+ */
+export const REMOVED_MARKS = {
+  labels: {
+    [`${FLUX_KUSTOMIZE}/name`]: null,
+    [`${FLUX_KUSTOMIZE}/namespace`]: null,
+    [`${FLUX_HELM}/name`]: null,
+    [`${FLUX_HELM}/namespace`]: null,
+    [ARGO_LABEL]: null,
+  },
+  annotations: { [ARGO_ANNOTATION]: null },
+}
+
 interface Recognizer extends Pick<GitOpsTool, 'name' | 'kind'> {
   managers: readonly string[]
   readSource: (stored: JsonObject, hasEntries: boolean) => string
@@ -22,13 +42,13 @@ const RECOGNIZERS: readonly Recognizer[] = [
     name: 'Flux',
     kind: 'Kustomization',
     managers: ['kustomize-controller'],
-    readSource: (stored) => readFluxLabels(stored, 'kustomize.toolkit.fluxcd.io'),
+    readSource: (stored) => readFluxLabels(stored, FLUX_KUSTOMIZE),
   },
   {
     name: 'Flux',
     kind: 'HelmRelease',
     managers: ['helm-controller'],
-    readSource: (stored) => readFluxLabels(stored, 'helm.toolkit.fluxcd.io'),
+    readSource: (stored) => readFluxLabels(stored, FLUX_HELM),
   },
   {
     name: 'Argo CD',
@@ -78,8 +98,8 @@ function readFluxLabels(stored: JsonObject, group: string): string {
  * Argo CD's field manager. An Application outside Argo CD's namespace is written `namespace_name`.
  */
 function readApplication(stored: JsonObject, hasEntries: boolean): string {
-  const id = stringAt(stored, 'metadata', 'annotations', 'argocd.argoproj.io/tracking-id')
-  const label = stringAt(stored, 'metadata', 'labels', 'app.kubernetes.io/instance')
+  const id = stringAt(stored, 'metadata', 'annotations', ARGO_ANNOTATION)
+  const label = stringAt(stored, 'metadata', 'labels', ARGO_LABEL)
   return (id.split(':')[0] || (hasEntries ? label : '')).replace('_', '/')
 }
 
