@@ -13,6 +13,16 @@ export const RBAC_GROUP = 'rbac.authorization.k8s.io'
 
 export type Rule = RbacRule & { resourceNames?: readonly string[] }
 
+/** Returns a rule that grants these verbs only on the objects of one name. */
+export function allowOn(
+  name: string,
+  resources: string[],
+  verbs: string[],
+  group = RBAC_GROUP,
+): Rule {
+  return { apiGroups: [group], resources, resourceNames: [name], verbs }
+}
+
 /** The rules of one role. Without a namespace it is a ClusterRole. */
 export interface Grant {
   rules: readonly Rule[]

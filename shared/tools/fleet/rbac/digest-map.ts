@@ -3,27 +3,24 @@ import { ADMISSION_GROUP } from '../../apiserver/api-version.ts'
 import { getSelectors } from '../../webhook/cluster-options.ts'
 import { DIGEST_MAP } from '../../webhook/digest-map/format.ts'
 import { createMapPolicy } from '../../webhook/digest-map/policy.ts'
-import { getLabels, type Manifest, RBAC_GROUP, type Rule } from './account.ts'
+import { allowOn, getLabels, type Manifest, RBAC_GROUP } from './account.ts'
 
 // This file has the three objects of the digest map, and the rights on them.
-
-function allowOn(group: string, resources: readonly string[], verbs: readonly string[]): Rule {
-  return { apiGroups: [group], resources, resourceNames: [DIGEST_MAP], verbs }
-}
 
 /**
  * The rights on the digest map, by task. Whoever may write a MutatingAdmissionPolicy or its binding
  * can rewrite any object, so no login gets more than `get` on them.
  */
 export const MAP_RULES = {
-  replacements: [allowOn(RBAC_GROUP, ['clusterroles'], ['get', 'update'])],
+  replacements: [allowOn(DIGEST_MAP, ['clusterroles'], ['get', 'update'])],
   // Status reads all three with the login of sync.
   sync: [
-    allowOn(RBAC_GROUP, ['clusterroles'], ['get']),
+    allowOn(DIGEST_MAP, ['clusterroles'], ['get']),
     allowOn(
-      ADMISSION_GROUP,
+      DIGEST_MAP,
       ['mutatingadmissionpolicies', 'mutatingadmissionpolicybindings'],
       ['get'],
+      ADMISSION_GROUP,
     ),
   ],
 }

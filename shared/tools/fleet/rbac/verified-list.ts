@@ -4,16 +4,12 @@ import {
   VERIFIED_GROUP,
   VERIFIED_ROLE,
 } from '../../webhook/verified-list/names.ts'
-import { getLabels, type Manifest, RBAC_GROUP, type Rule } from './account.ts'
+import { allowOn, getLabels, type Manifest, RBAC_GROUP, type Rule } from './account.ts'
 
 // This file has the ClusterRole of the verified list, its binding, and the rights on both.
 
 /** Added to the name of a login's second ClusterRole, which only clusters with `replacements` have. */
 export const VERIFIED_LIST_SUFFIX = '-replacements'
-
-function allowOn(resource: string, name: string, verbs: readonly string[]): Rule {
-  return { apiGroups: [RBAC_GROUP], resources: [resource], resourceNames: [name], verbs }
-}
 
 /**
  * The rights on the verified list's ClusterRole and binding, by task. No login gets `create`, so
@@ -21,13 +17,13 @@ function allowOn(resource: string, name: string, verbs: readonly string[]): Rule
  */
 export const LIST_RULES = {
   replacements: [
-    allowOn('clusterroles', VERIFIED_ROLE, ['get', 'update']),
-    allowOn('clusterrolebindings', VERIFIED_BINDING, ['get']),
+    allowOn(VERIFIED_ROLE, ['clusterroles'], ['get', 'update']),
+    allowOn(VERIFIED_BINDING, ['clusterrolebindings'], ['get']),
   ],
   // Status reads both with the login of sync, and `sync --remove` deletes them.
   sync: [
-    allowOn('clusterroles', VERIFIED_ROLE, ['get', 'delete']),
-    allowOn('clusterrolebindings', VERIFIED_BINDING, ['get', 'delete']),
+    allowOn(VERIFIED_ROLE, ['clusterroles'], ['get', 'delete']),
+    allowOn(VERIFIED_BINDING, ['clusterrolebindings'], ['get', 'delete']),
   ],
 }
 
