@@ -1,9 +1,10 @@
 import { objectAt, stringAt, withMetadata } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { NAMESPACE_NAME_LABEL } from '../../../policy/selector.ts'
-import { creatorsOf, toControllerUser } from '../../../policy/workload-pod.ts'
+import { creatorsOf } from '../../../policy/workload-pod.ts'
 import type { Namespaces } from '../audit/coverage.ts'
 import { WORKLOAD_RESOURCES } from '../audit/resources.ts'
+import { CRON_JOB_CONTROLLER } from '../audit/templates/next-pod.ts'
 import type { Fault } from './faults.ts'
 import type { Creation, NativeModel } from './model.ts'
 
@@ -32,10 +33,7 @@ export function createNativeAdmission(
     return withMetadata(stored, { labels: { ...labels, [NAMESPACE_NAME_LABEL]: name } })
   }
   const toCreation = (object: JsonObject, sender: string): Creation => ({
-    user:
-      stringAt(object, 'kind') === 'Job'
-        ? toControllerUser('cronjob-controller')
-        : creatorsOf(sender)[0],
+    user: stringAt(object, 'kind') === 'Job' ? CRON_JOB_CONTROLLER : creatorsOf(sender)[0],
     isUserKnown: WORKLOAD_RESOURCES.some(({ kind }) => kind === sender),
     getNamespace,
   })

@@ -15,7 +15,7 @@ import {
   POLICY_SCOPES,
   policyKey,
 } from '../../../../policy/types.ts'
-import { creatorsOf, toControllerUser } from '../../../../policy/workload-pod.ts'
+import { creatorsOf } from '../../../../policy/workload-pod.ts'
 import { withTimeout } from '../../../../timeout.ts'
 import type { NativeAdmission } from '../../native/admission.ts'
 import type { EvaluationPorts, PodVerdict } from '../evaluate-pod.ts'
@@ -27,9 +27,7 @@ import { type AuditedCluster, type AuditPlan, whySkipped } from '../policies.ts'
 import type { PodFinding } from '../report.ts'
 import { AUDIT_SCOPE } from '../tags.ts'
 import { markNew } from '../what-if.ts'
-import { createNextPod } from './next-pod.ts'
-
-export const CRON_JOB_CONTROLLER = toControllerUser('cronjob-controller')
+import { CRON_JOB_CONTROLLER, createNextPod } from './next-pod.ts'
 
 /** How many Pods of one cluster are mutated at once, to hide the latency of policies' lookups. */
 const CONCURRENT_PODS = 8

@@ -1,5 +1,6 @@
 import { fieldAt, objectAt, stringAt, withMetadata } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
+import { toControllerUser } from '../../../../policy/workload-pod.ts'
 import { fixedRandom, generatedName, generateUid } from '../../../apiserver/generated.ts'
 import { listDependents } from '../../../apiserver/input/controllers.ts'
 import { withJobDefaults } from '../../../apiserver/kinds/defaults/derived.ts'
@@ -8,6 +9,9 @@ import { withSpec } from '../../../apiserver/kinds/plugins/requests.ts'
 import { tokenFields } from '../../../apiserver/kinds/plugins/service-account.ts'
 import { withDefaultTolerations } from '../../../apiserver/kinds/plugins/taints.ts'
 import { createJob } from '../../../apiserver/kinds/strategy/workloads.ts'
+
+/** The user that creates a CronJob's Jobs. */
+export const CRON_JOB_CONTROLLER = toControllerUser('cronjob-controller')
 
 /**
  * Returns the Pod that a workload would create, as a webhook would get it, and the ReplicaSet or
