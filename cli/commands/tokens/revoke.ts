@@ -27,7 +27,7 @@ import {
   type TokenOptions,
   toHashesChange,
 } from './entry.ts'
-import { formatSteps, listHandOverSteps } from './steps.ts'
+import { formatSteps, listNewTokenSteps } from './steps.ts'
 
 const NEITHER = 'its webhooks have neither token'
 const ONLY_NEWER = 'Deploy: from then on only the newer token is accepted.\n'
@@ -119,7 +119,7 @@ async function dropApplied(job: Job, tool: GitOpsTool | undefined): Promise<Outc
   const found = `the webhooks of ${cluster.name} have the token that the config lists first, so revoking it locks the cluster out at the next deployment`
   if (!options.yes && !(await confirm(io, `Warning: ${found}. Revoke it?`))) {
     throw new CommandError(
-      `nothing was revoked: ${found}. To finish the rotation, deploy, ${adviseHandOver(job, tool)}, and revoke again. If the other token is lost, or is the older one, run ${formatCommand(options, 'tokens revoke', '--unused')}. If the token has leaked, pass --yes to revoke it anyway`,
+      `nothing was revoked: ${found}. To finish the rotation, deploy, ${adviseReplacingToken(job, tool)}, and revoke again. If the other token is lost, or is the older one, run ${formatCommand(options, 'tokens revoke', '--unused')}. If the token has leaked, pass --yes to revoke it anyway`,
     )
   }
   const intro = 'The webhooks still have the revoked token, so deploying now locks the cluster out.'
@@ -127,7 +127,7 @@ async function dropApplied(job: Job, tool: GitOpsTool | undefined): Promise<Outc
 }
 
 /** Says how to get the older token out of the stored webhooks. Beside static ones, no sync updates them. */
-function adviseHandOver({ options, cluster }: Job, tool: GitOpsTool | undefined): string {
+function adviseReplacingToken({ options, cluster }: Job, tool: GitOpsTool | undefined): string {
   if (!isStaticCluster(cluster))
     return tool ? adviseToken(tool) : `run ${formatCommand(options, 'sync')}`
   const files = formatCommand(options, 'webhooks', '--out', `out/${cluster.name}`)
@@ -142,7 +142,7 @@ async function formatLateSteps({ options, cluster, hashes }: Job): Promise<strin
   const flags = ['--token-file', file ?? getTokenFile(options.config, cluster.name)]
   const steps = formatSteps([
     ...(file ? [] : [`Save the newer token as ${flags[1]}.`]),
-    ...listHandOverSteps(options, cluster, flags),
+    ...listNewTokenSteps(options, cluster, flags),
     'Deploy.',
   ])
   return `${steps}If the newer token was never deployed, undo this change of the config and deploy that first.\n`
@@ -160,7 +160,7 @@ async function dropUnused(job: Job): Promise<Outcome> {
   const inUse = hashes.filter((hash) => used.includes(hash))
   if (inUse.length === hashes.length)
     throw refusal(
-      `the webhooks of ${cluster.name} have both tokens: ${adviseHandOver(job, tool)} first`,
+      `the webhooks of ${cluster.name} have both tokens: ${adviseReplacingToken(job, tool)} first`,
     )
   if (inUse.length === 0)
     return {

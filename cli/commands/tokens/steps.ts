@@ -5,7 +5,7 @@ import { formatCommand, type TokenOptions } from './entry.ts'
 // The steps that follow a change of tokens, in an order that never locks the cluster out.
 
 export function listFirstSteps(options: TokenOptions, cluster: ClusterConfig): string[] {
-  return ['Deploy.', ...listHandOverSteps(options, cluster)]
+  return ['Deploy.', ...listNewTokenSteps(options, cluster)]
 }
 
 export function listRotationSteps(options: TokenOptions, cluster: ClusterConfig): string[] {
@@ -17,7 +17,7 @@ export function listRotationSteps(options: TokenOptions, cluster: ClusterConfig)
 }
 
 /** The steps that bring the newest token to every place that holds one. */
-export function listHandOverSteps(
+export function listNewTokenSteps(
   options: TokenOptions,
   cluster: ClusterConfig,
   tokenFlags: readonly string[] = [],
