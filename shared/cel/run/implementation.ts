@@ -10,7 +10,6 @@ import {
   isMap,
   Optional,
   Timestamp,
-  TypeValue,
   Uint,
 } from '../values.ts'
 import type { Frame } from './frame.ts'
@@ -150,7 +149,6 @@ export const string = (v: CelValue): v is string => typeof v === 'string'
 export const bytes = (v: CelValue): v is Uint8Array => v instanceof Uint8Array
 export const timestamp = (v: CelValue): v is Timestamp => v instanceof Timestamp
 export const duration = (v: CelValue): v is Duration => v instanceof Duration
-export const type = (v: CelValue): v is TypeValue => v instanceof TypeValue
 export const optional = (v: CelValue): v is Optional => v instanceof Optional
 export const list = (v: CelValue): v is CelValue[] => Array.isArray(v)
 export const map: Guard<CelMap | { [key: string]: CelValue }> = isMap
