@@ -103,7 +103,7 @@ export function isUsual(image: string): boolean {
 const USUAL = new RegExp(USUAL_NAME)
 const UNUSUAL = new RegExp(UNUSUAL_NAME)
 
-/** A JSON string is also a valid CEL string literal. */
+/** A JSON string is also a valid CEL string literal. Other quotes would make applied webhooks drift. */
 const quote = (text: string) => JSON.stringify(text)
 const matches = (name: string, pattern: string) => `${name}.matches(${quote(pattern)})`
 

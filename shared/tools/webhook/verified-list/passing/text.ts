@@ -1,7 +1,8 @@
 import { type Token, tokenize } from '../../../../cel/compile/parse/lexer.ts'
 
 // These functions generate CEL. Their arguments and results can be used as operands without further
-// parentheses.
+// parentheses. Applied webhooks are compared with this text, so another spelling makes them drift.
+// That is why they are not shared with `migrate`, which writes CEL for people to read.
 
 export const TRUE = 'true'
 export const FALSE = 'false'
