@@ -1,4 +1,5 @@
 import { fieldAt } from '#shared/json/fields.ts'
+import { tryParseJson } from '#shared/json/try-parse.ts'
 import { isJsonObject, type JsonValue } from '#shared/json.ts'
 
 /** The top-level keys of a document, each with its value if that is a single word. */
@@ -13,17 +14,9 @@ const ENTRY = String.raw`["']?([\w-]+)["']? *[:=] *(?:[&!]\S* +)*(?:\r?\n +(?=\S
 
 /** Outlines each document without parsing YAML, so that damaged files have an outline too. */
 export function* outlineDocuments(text: string): Generator<Outline> {
-  const json = parseIfJson(text)
+  const json = /^\s*[[{]/.test(text) ? tryParseJson(text) : undefined
   if (json !== undefined) yield* [json].flat().map(outlineValue)
   else for (const document of text.split(SEPARATOR)) yield* outlineText(document)
-}
-
-function parseIfJson(text: string): JsonValue | undefined {
-  try {
-    return /^\s*[[{]/.test(text) ? JSON.parse(text) : undefined
-  } catch {
-    return undefined
-  }
 }
 
 function outlineValue(value: JsonValue): Outline {

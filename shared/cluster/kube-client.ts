@@ -1,6 +1,7 @@
 import { AdmissionError } from '../errors.ts'
 import { readResponseBody } from '../http/body.ts'
 import { fieldAt } from '../json/fields.ts'
+import { tryParseObject } from '../json/try-parse.ts'
 import { getOwn, isJsonObject, type JsonObject } from '../json.ts'
 import { MIB } from '../limits/units.ts'
 import type { FetchInit, FetchResponse } from '../ports.ts'
@@ -151,7 +152,7 @@ export class KubeClient {
         await wait(waitMs, this.#signal).catch(() => undefined)
         continue
       }
-      const body = parseObject(text)
+      const body = tryParseObject(text)
       const warnings = headers.get('warning') ?? ''
       if (status >= 200 && status < 300 && body !== undefined) return { body, warnings }
       // Only the API server's own 404 proves that an object is absent, not that of a proxy.
@@ -225,15 +226,6 @@ const METADATA_LIST = 'application/json;as=PartialObjectMetadataList;g=meta.k8s.
 function ifNotFound(thrown: unknown): undefined {
   if (thrown instanceof KubeStatusError && thrown.status === 404) return undefined
   throw thrown
-}
-
-function parseObject(text: string): JsonObject | undefined {
-  try {
-    const value = JSON.parse(text)
-    return isJsonObject(value) ? value : undefined
-  } catch {
-    return undefined
-  }
 }
 
 function toClusterError(thrown: unknown, what: string): unknown {

@@ -1,7 +1,6 @@
 import { buildReportDocuments } from '#cli/commands/report/documents.ts'
 import { isEvent } from '#cli/commands/report/event-guard.ts'
 import { Fold } from '#cli/commands/report/fold.ts'
-import { tryParseJson } from '#cli/commands/report/scanner.ts'
 import { getCluster } from '#cli/commands/test/requests.ts'
 import { hashToken } from '#cli/common/logins/token.ts'
 import { parseConfig } from '#cli/config/parse.ts'
@@ -9,6 +8,7 @@ import { type Admission, createApiServer } from '#cli/emulators/apiserver/server
 import { createDevCertificates, type DevCertificates } from '#cli/emulators/tls.ts'
 import type { Submission } from '#cli/http/submission.ts'
 import { createDeployment } from '#shared/deployment/create.ts'
+import { tryParseJson } from '#shared/json/try-parse.ts'
 import { isJsonObject, type JsonObject } from '#shared/json.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import type { PolicyFile } from '#shared/policy/document/options.ts'
@@ -137,7 +137,7 @@ export async function createCluster(
 
 function reportsIn(lines: readonly string[]): JsonObject[] {
   const fold = new Fold()
-  const records = lines.map((line) => tryParseJson(line.slice(line.indexOf('{'))))
+  const records: unknown[] = lines.map((line) => tryParseJson(line.slice(line.indexOf('{'))))
   for (const event of records.filter(isEvent)) fold.add(event)
   return [...buildReportDocuments('policyreport', fold.results())].flatMap((text) =>
     parseYaml(text).filter(isJsonObject),

@@ -1,3 +1,4 @@
+import { tryParseJson } from '#shared/json/try-parse.ts'
 import { REPORT_MAX_NESTING, REPORT_MAX_RECORD_CHARS } from '#shared/limits/events.ts'
 import { NO_TEXT } from './text-stream.ts'
 
@@ -218,13 +219,4 @@ function findStringEnd(text: string, from: number): number {
     if (code === BACKSLASH && text.charCodeAt(at + 1) >= SPACE) at++
   }
   return text.length
-}
-
-/** Returns undefined for invalid JSON. */
-export function tryParseJson(text: string): unknown {
-  try {
-    return JSON.parse(text)
-  } catch {
-    return undefined
-  }
 }

@@ -1,5 +1,6 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import { closeServer, listenLocally, readRequestBody } from '#cli/http/loopback.ts'
+import { tryParseJson } from '#shared/json/try-parse.ts'
 import { isRecord } from '#shared/json.ts'
 import { type KmsRequestBody, OPERATIONS } from './operations.ts'
 import { type KeyRequest, KeyStore, KmsError, type LocalKey } from './store.ts'
@@ -109,12 +110,8 @@ async function run(operation: string, body: string, store: KeyStore): Promise<ob
 }
 
 function parseInput(body: string): KmsRequestBody {
-  let input: unknown
-  try {
-    input = JSON.parse(body === '' ? '{}' : body)
-  } catch {
-    throw new KmsError('SerializationException', 'the body is not JSON')
-  }
+  const input: unknown = tryParseJson(body === '' ? '{}' : body)
+  if (input === undefined) throw new KmsError('SerializationException', 'the body is not JSON')
   if (!isRecord(input)) {
     throw new KmsError('SerializationException', 'the body is not a JSON object')
   }

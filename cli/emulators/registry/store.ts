@@ -1,4 +1,5 @@
 import { createHash, randomUUID } from 'node:crypto'
+import { tryParseJson } from '#shared/json/try-parse.ts'
 import type { Descriptor } from '#shared/registry/types.ts'
 
 export interface StoredManifest {
@@ -72,13 +73,9 @@ export function getSubject(manifest: StoredManifest): string | undefined {
 }
 
 function getJson(manifest: StoredManifest): ManifestBody | undefined {
-  try {
-    // Only fields a pusher set are read; this server serves tests and the demo.
-    return JSON.parse(manifest.bytes.toString('utf8')) as ManifestBody
-  } catch {
-    // Manifests are stored unvalidated; one that is not JSON has no subject.
-    return undefined
-  }
+  // Manifests are stored unvalidated, and one that is not JSON has no subject. Only fields that a
+  // pusher set are read, since this server serves tests and the demo.
+  return tryParseJson(manifest.bytes.toString('utf8')) as ManifestBody | undefined
 }
 
 interface ManifestBody {

@@ -1,6 +1,7 @@
 import { LOGIN_NOTICE_MS } from '#shared/admission/dry-run/logins.ts'
-import { fromBase64Url, fromUtf8 } from '#shared/bytes.ts'
+import { fromBase64Url } from '#shared/bytes.ts'
 import type { ClusterApi } from '#shared/deployment/config.ts'
+import { tryParseObject } from '#shared/json/try-parse.ts'
 
 /** The kubelet replaces a projected token after 80% of its life, or after a day. These leave it some time. */
 const OVERDUE = { share: 0.9, ms: 25 * 3_600_000 }
@@ -20,11 +21,5 @@ export function findTokenEnd(login: ClusterApi, token: string, now: number): str
 }
 
 function readClaims(token: string): { exp?: unknown; iat?: unknown } {
-  try {
-    return Object(
-      JSON.parse(fromUtf8(fromBase64Url(token.split('.')[1] ?? '') ?? new Uint8Array())),
-    )
-  } catch {
-    return {}
-  }
+  return tryParseObject(fromBase64Url(token.split('.')[1] ?? '') ?? '') ?? {}
 }

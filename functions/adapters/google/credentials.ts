@@ -1,6 +1,7 @@
 // Google's credential files: https://google.aip.dev/auth/4110 and https://google.aip.dev/auth/4117
 
 import { AdmissionError } from '#shared/errors.ts'
+import { tryParseObject } from '#shared/json/try-parse.ts'
 import { isRecord } from '#shared/json.ts'
 
 /** What can be exchanged for an access token. */
@@ -75,12 +76,7 @@ export function parseCredentials(text: string, source: string): GoogleCredential
 
 /** The members of a JSON object, or none for any other text. */
 export function parseFields(text: string): Fields {
-  try {
-    return toFields(JSON.parse(text))
-  } catch {
-    // JSON.parse quotes the text around the error, which is a secret.
-    return {}
-  }
+  return tryParseObject(text) ?? {}
 }
 
 export function invalid(source: string, problem: string): AdmissionError {

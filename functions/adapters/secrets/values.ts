@@ -1,6 +1,7 @@
 import { fromBase64 } from '#shared/bytes.ts'
 import type { Config, StoredVariable } from '#shared/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
+import { tryParseObject } from '#shared/json/try-parse.ts'
 import { isRecord } from '#shared/json.ts'
 import { parseDockerConfig } from '#shared/registry/credentials.ts'
 import { MIN_SECRET_BYTES } from '#shared/seal/keyring.ts'
@@ -37,13 +38,8 @@ function findValue(text: string, key: string | undefined): string {
 }
 
 function findField(text: string, key: string): unknown {
-  let fields: unknown
-  try {
-    fields = JSON.parse(text)
-  } catch {
-    // The parser's message quotes the text.
-  }
-  if (!isRecord(fields))
+  const fields = tryParseObject(text)
+  if (fields === undefined)
     throw new SecretError('invalid', 'it is not a JSON object, but the config names a key in it')
   if (Object.hasOwn(fields, key)) return fields[key]
   throw new SecretError('invalid', `it has no key ${JSON.stringify(key)}`)

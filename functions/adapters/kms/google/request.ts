@@ -1,7 +1,7 @@
-import { fromUtf8 } from '#shared/bytes.ts'
 import type { GoogleKms } from '#shared/deployment/config.ts'
 import { readStart } from '#shared/http/body.ts'
 import { describeNetworkCode } from '#shared/http/errors.ts'
+import { tryParseObject } from '#shared/json/try-parse.ts'
 import { isRecord } from '#shared/json.ts'
 import { KMS_CALL_TIMEOUT_MS } from '#shared/limits/kms.ts'
 import { MIB } from '#shared/limits/units.ts'
@@ -100,12 +100,8 @@ export function createCloudKmsCall(settings: GoogleKms, platform: GooglePlatform
 }
 
 function parseAnswer(bytes: Uint8Array): Record<string, unknown> {
-  try {
-    const answer: unknown = JSON.parse(fromUtf8(bytes))
-    if (isRecord(answer)) return answer
-  } catch {
-    // The parser's message quotes the body.
-  }
+  const answer = tryParseObject(bytes)
+  if (answer !== undefined) return answer
   throw new InvalidResponseError('it is too large, or not a JSON object')
 }
 

@@ -1,4 +1,5 @@
 import { utf8Length } from '../../../../cel/code-points.ts'
+import { tryParseJson } from '../../../../json/try-parse.ts'
 import { MIB } from '../../../../limits/units.ts'
 import type { KindCheck, ObjectField } from './field.ts'
 import { configKeyErrors } from './values.ts'
@@ -76,12 +77,8 @@ function checkDockerConfig(config: ObjectField): void {
 }
 
 function isJsonMap(text: string): boolean {
-  try {
-    const value: unknown = JSON.parse(text)
-    return typeof value === 'object' && !Array.isArray(value)
-  } catch {
-    return false
-  }
+  const value = tryParseJson(text)
+  return typeof value === 'object' && !Array.isArray(value)
 }
 
 export function secretWarnings(secret: ObjectField): string[] {

@@ -1,4 +1,5 @@
 import { objectAt, objectsAt, stringAt, withFields } from '../../../../json/fields.ts'
+import { tryParseObject } from '../../../../json/try-parse.ts'
 import type { JsonObject } from '../../../../json.ts'
 
 const LAST_APPLIED = 'kubectl.kubernetes.io/last-applied-configuration'
@@ -49,10 +50,5 @@ export function recordSelector(policy: JsonObject): JsonObject {
  * recorded.
  */
 export function readLastApplied(stored: JsonObject): JsonObject {
-  try {
-    const text = stringAt(stored, 'metadata', 'annotations', LAST_APPLIED)
-    return objectAt(JSON.parse(text))
-  } catch {
-    return {}
-  }
+  return tryParseObject(stringAt(stored, 'metadata', 'annotations', LAST_APPLIED)) ?? {}
 }

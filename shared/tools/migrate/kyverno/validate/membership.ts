@@ -1,3 +1,4 @@
+import { tryParseJson } from '../../../../json/try-parse.ts'
 import { hasWildcard } from '../../wildcards.ts'
 import { toLiteral } from './cel/constant.ts'
 import type { Formula } from './cel/formula.ts'
@@ -60,12 +61,8 @@ export function translateMembership(
  * not JSON gives itself. Returns undefined for other JSON, for which every operator is false.
  */
 function parseMembers(text: string): string[] | undefined {
-  let json: unknown
-  try {
-    json = JSON.parse(text)
-  } catch {
-    return [text]
-  }
+  const json = tryParseJson(text)
+  if (json === undefined) return [text]
   if (json === null) return throwUntranslatable('the string "null" as a value')
   return Array.isArray(json) && json.every((each) => typeof each === 'string') ? json : undefined
 }
