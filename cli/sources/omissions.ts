@@ -1,5 +1,6 @@
 import { fileReason } from '#cli/files/file-reason.ts'
 import type { InputError } from '#shared/tools/apiserver/source.ts'
+import { joinFirst } from '#shared/tools/listing.ts'
 import type { ScanNotice } from '#shared/tools/scan/report.ts'
 
 /** How many skipped paths a notice lists per reason. `--verbose` lists all. */
@@ -55,11 +56,10 @@ export class PassedOver {
 
   /** Returns at most one notice. */
   notices(isVerbose: boolean): ScanNotice[] {
-    const parts = [...this.#passed].map(([reason, names]) => {
-      const shown = [...names].slice(0, isVerbose ? undefined : MAX_NAMED_PATHS)
-      const more = names.size > shown.length ? ` and ${names.size - shown.length} more` : ''
-      return `${shown.join(', ')}${more} (${reason})`
-    })
+    const max = isVerbose ? Number.POSITIVE_INFINITY : MAX_NAMED_PATHS
+    const parts = [...this.#passed].map(
+      ([reason, names]) => `${joinFirst([...names], max)} (${reason})`,
+    )
     return parts.length === 0 ? [] : [{ type: 'info', message: `skipped ${parts.join('; ')}` }]
   }
 }

@@ -20,6 +20,7 @@ import type {
   ClusterAudit,
 } from '#shared/tools/fleet/audit/report.ts'
 import { grouped } from '#shared/tools/grouped.ts'
+import { joinFirst } from '#shared/tools/listing.ts'
 import { formatTable } from '#shared/tools/reports/terminal/layout.ts'
 import { Printer, type Style } from '#shared/tools/reports/terminal/printer.ts'
 import { describeCount, describeRisk } from './verified-list.ts'
@@ -169,9 +170,8 @@ function printUnlisted(out: Printer, { unlisted = [] }: ClusterAudit): void {
 }
 
 function nameFirst(names: readonly string[], { isVerbose }: Printer): string {
-  const rest = isVerbose ? 0 : names.length - MAX_NAMED
-  if (rest <= 0) return names.join(', ')
-  return `${names.slice(0, MAX_NAMED).join(', ')} and ${numberText(rest)} more (--verbose)`
+  if (isVerbose || names.length <= MAX_NAMED) return names.join(', ')
+  return `${joinFirst(names, MAX_NAMED, numberText)} (--verbose)`
 }
 
 function printFinding(out: Printer, workload: AuditedWorkload, finding: AuditFinding): void {

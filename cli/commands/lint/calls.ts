@@ -4,6 +4,7 @@ import type { Diagnostic } from '#shared/errors.ts'
 import { counted } from '#shared/numbers.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
 import { groupsOf } from '#shared/tools/grouped.ts'
+import { joinFirst } from '#shared/tools/listing.ts'
 import {
   type Call,
   listPodCalls,
@@ -114,7 +115,6 @@ async function listClusterCosts(deployment: Deployment) {
 function describe(calls: readonly [Call, ...Call[]]): string {
   const { reason, fix } = CAUSES[calls[0].cause]
   const names = [...new Set(calls.flatMap(({ policies }) => policies.slice(0, 1).map(policyKey)))]
-  const more = names.length > MAX_NAMES ? ` and ${names.length - MAX_NAMES} more` : ''
-  const listed = `${names.slice(0, MAX_NAMES).join(', ')}${more}`
+  const listed = joinFirst(names, MAX_NAMES)
   return `${counted(calls.length, 'call is', 'calls are')} for ${reason} (${listed}). ${fix}`
 }

@@ -1,6 +1,7 @@
 import { AdmissionError } from '#shared/errors.ts'
 import { type EventStatus, isFinal, type PolicyEvent } from '#shared/events/event.ts'
 import { isMutatingKind, isValidatingKind } from '#shared/policy/types.ts'
+import { joinFirst } from '#shared/tools/listing.ts'
 
 /** The most results in one report. Each takes about three kilobytes of memory. */
 const MAX_REPORT_RESULTS = 200_000
@@ -137,11 +138,7 @@ const MAX_NAME_IMAGES = 5
 export function getResourceName(event: PolicyEvent): string {
   const { phase, verdict, resource } = event
   const { name = '', generateName } = resource
-  if (phase === 'image-review') {
-    const images = imagesIn(event)
-    const more = images.length - MAX_NAME_IMAGES
-    return images.slice(0, MAX_NAME_IMAGES).join(', ') + (more > 0 ? ` and ${more} more` : '')
-  }
+  if (phase === 'image-review') return joinFirst(imagesIn(event), MAX_NAME_IMAGES)
   return generateName && (verdict === 'deny' || name === '') ? `${generateName}*` : name
 }
 

@@ -6,6 +6,7 @@ import { getName, stringAt } from '#shared/json/fields.ts'
 import { CONFIGURING_GROUPS } from '#shared/tools/apiserver/api-version.ts'
 import { isKyvernoDocument, readObjects } from '#shared/tools/apiserver/input/objects.ts'
 import type { InputError, InputObject } from '#shared/tools/apiserver/source.ts'
+import { joinShown } from '#shared/tools/listing.ts'
 import { HIDDEN } from './mask.ts'
 import type { SimulateOptions } from './options.ts'
 
@@ -91,6 +92,5 @@ function describeUnsubmitted(objects: readonly InputObject[]): string {
   const named = objects
     .slice(0, MAX_NAMED)
     .map(({ object, locate }) => `${object.kind} ${getName(object)} (${locate?.('').file})`)
-  const more = objects.length > MAX_NAMED ? ` and ${objects.length - MAX_NAMED} more` : ''
-  return `not submitted, but assumed to exist in the cluster: ${named.join(', ')}${more}. -f takes one path, so repeat it or give a folder; use --existing if the cluster already has them`
+  return `not submitted, but assumed to exist in the cluster: ${joinShown(named, objects.length)}. -f takes one path, so repeat it or give a folder; use --existing if the cluster already has them`
 }

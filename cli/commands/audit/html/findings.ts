@@ -6,6 +6,7 @@ import {
   findPolicy,
   type RunningImage,
 } from '#shared/tools/fleet/audit/report.ts'
+import { joinFirst } from '#shared/tools/listing.ts'
 import type { RowStatus } from '#shared/tools/reports/html/drill-down/page.ts'
 import type { WorkloadFinding } from '#shared/tools/reports/html/drill-down/workloads.ts'
 
@@ -89,6 +90,5 @@ function withoutDigest(image: string): string {
 }
 
 function describePods(pods: readonly string[]): string {
-  const left = pods.length - MAX_NAMED_PODS
-  return `Pods: ${pods.slice(0, MAX_NAMED_PODS).join(', ')}${left > 0 ? ` and ${numberText(left)} more` : ''}`
+  return `Pods: ${joinFirst(pods, MAX_NAMED_PODS, numberText)}`
 }

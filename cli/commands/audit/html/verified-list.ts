@@ -3,6 +3,7 @@ import { numberText } from '#shared/numbers.ts'
 import { printable } from '#shared/text.ts'
 import type { WorkloadGroup } from '#shared/tools/fleet/audit/outage-report.ts'
 import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
+import { joinShown } from '#shared/tools/listing.ts'
 import { renderCard, renderFigure, renderTable } from '#shared/tools/reports/html/summary.ts'
 import { html, type Markup, renderList } from '#shared/tools/reports/html/template.ts'
 import { describeCount, describeRisk } from '../verified-list.ts'
@@ -46,6 +47,5 @@ function nameWorkloads(workloads: WorkloadGroup['workloads']): string {
       ({ namespace, kind, name, detail }) =>
         `${namespace}/${kind}/${name}${detail ? ` (${withoutDigests(detail)})` : ''}`,
     )
-  const rest = workloads.length - names.length
-  return `${names.join(', ')}${rest > 0 ? ` and ${numberText(rest)} more` : ''}`
+  return joinShown(names, workloads.length, numberText)
 }

@@ -5,6 +5,7 @@ import { loadRuntime, type PreparedPolicy, preparePolicy } from '../../../policy
 import { createView } from '../../../policy/request-view.ts'
 import { findTags } from '../../../policy/tags.ts'
 import { groupsOf } from '../../grouped.ts'
+import { joinFirst } from '../../listing.ts'
 import { createImageResolver, isGone, type Resolution } from '../digest-map/resolve.ts'
 import { CONCURRENT_PODS, type EvaluationPorts } from './evaluate-pod.ts'
 import type { Listing } from './listing.ts'
@@ -67,8 +68,7 @@ function toWarning(
   pods: readonly string[],
 ): AuditWarning | undefined {
   const [tag, digest] = [withoutDigest(image), pinnedDigest(image)]
-  const rest = pods.length - MAX_NAMED_PODS
-  const names = `${pods.slice(0, MAX_NAMED_PODS).join(', ')}${rest > 0 ? ` and ${rest} more` : ''}`
+  const names = joinFirst(pods, MAX_NAMED_PODS)
   const got = `${counted(pods.length, 'Pod')} (${names}) got ${digest} from the digest map`
   const warn = (type: AuditWarning['type'], since: string, fix: string): AuditWarning => ({
     type,

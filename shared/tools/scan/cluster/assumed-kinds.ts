@@ -4,6 +4,7 @@ import type { Catalog } from '../../apiserver/catalog.ts'
 import type { ClusterState } from '../../apiserver/context.ts'
 import { loadCatalog } from '../../apiserver/kinds/load.ts'
 import type { InputObject } from '../../apiserver/source.ts'
+import { joinFirst } from '../../listing.ts'
 import { toPlural } from '../../plural.ts'
 import type { ScanDiagnostics } from '../diagnostics.ts'
 import {
@@ -63,11 +64,10 @@ export class AssumedKinds {
   /** Adds one notice for all kinds. */
   report(diagnostics: ScanDiagnostics): void {
     if (this.#assumed.size === 0) return
-    const listed = [...this.#assumed].sort().slice(0, MAX_LISTED_KINDS)
-    const more = this.#assumed.size - listed.length
+    const listed = joinFirst([...this.#assumed].sort(), MAX_LISTED_KINDS)
     diagnostics.notice(
       'assumed',
-      `these custom resources exist under these names, and are valid and stored as written; give their CustomResourceDefinitions to be sure: ${listed.join(', ')}${more > 0 ? ` and ${more} more` : ''}`,
+      `these custom resources exist under these names, and are valid and stored as written; give their CustomResourceDefinitions to be sure: ${listed}`,
     )
   }
 }

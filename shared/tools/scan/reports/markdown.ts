@@ -4,6 +4,7 @@ import { counted, numberText } from '../../../numbers.ts'
 import { printable } from '../../../text.ts'
 import type { InputError } from '../../apiserver/source.ts'
 import { groupsOf, type NonEmpty } from '../../grouped.ts'
+import { joinShown } from '../../listing.ts'
 import { toChunks } from '../../reports/chunks.ts'
 import type { ScanReport } from '../report.ts'
 import { type Cause, type CauseItem, formatExtent, getNote, listCauses } from './common/causes.ts'
@@ -154,9 +155,7 @@ function* formatDiagnostics(groups: readonly NonEmpty<InputError>[]): Section['i
 function formatErrorPlaces(same: NonEmpty<InputError>): string {
   const places = [...new Set(same.flatMap(({ place }) => (place ? formatPlace(place) : [])))]
   if (places.length === 0) return ''
-  const shown = takeFirstFew(places).map(code)
-  const rest = places.length - shown.length
-  return `<br>at ${shown.join(', ')}${rest > 0 ? ` and ${numberText(rest)} more` : ''}`
+  return `<br>at ${joinShown(takeFirstFew(places).map(code), places.length, numberText)}`
 }
 
 /** Formats text as a code span, the only place where it cannot create mentions, links or images. */

@@ -1,4 +1,5 @@
 import { counted } from '../../../../numbers.ts'
+import { joinFirst } from '../../../listing.ts'
 import { type Commands, note, type Problem } from '../../inspect/problems.ts'
 import type { Exclusion, Survey, SurveyedPod } from './survey.ts'
 
@@ -6,9 +7,7 @@ import type { Exclusion, Survey, SurveyedPod } from './survey.ts'
 const MAX_NAMES = 5
 
 export function listSome(all: readonly string[]): string {
-  const names = [...new Set(all)].sort()
-  const more = names.length > MAX_NAMES ? ` and ${names.length - MAX_NAMES} more` : ''
-  return names.slice(0, MAX_NAMES).join(', ') + more
+  return joinFirst([...new Set(all)].sort(), MAX_NAMES)
 }
 
 /**

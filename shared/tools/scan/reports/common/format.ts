@@ -1,5 +1,6 @@
 import { numberText } from '../../../../numbers.ts'
 import type { InputError, InputPlace } from '../../../apiserver/source.ts'
+import { joinShown } from '../../../listing.ts'
 import { formatField, formatObject } from '../../names.ts'
 import type {
   PlacedField,
@@ -38,12 +39,11 @@ export function formatSubject(object: ScannedObject, finding?: MergedFinding): s
   const names = (finding?.objects ?? [object]).flatMap(({ renderedFrom: from }) =>
     from ? from.name + formatOtherPlace(from.release?.place, place) : [],
   )
-  const shown = takeFirstFew(names)
-  const rest = names.length > shown.length ? ` and ${names.length - shown.length} more` : ''
+  const listed = joinShown(takeFirstFew(names), names.length)
   const isElsewhere = place.file === file || /(Chart\.yaml|\.tgz)$/.test(place.file)
   const source = template && isElsewhere ? `${template}, ` : ''
   const type = renderedFrom.type + (names.length > 1 ? 's' : '')
-  return `${formatObject(object)} (${source}${type} ${shown.join(', ')}${rest})`
+  return `${formatObject(object)} (${source}${type} ${listed})`
 }
 
 /** `HelmRelease shop/agent at apps/agent.yaml:2:1`, without a place that is `shown` already. */

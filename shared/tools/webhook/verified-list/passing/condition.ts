@@ -1,5 +1,6 @@
 import { NOT_PASSING } from '../../../apiserver/verified-list.ts'
 import { groupsOf } from '../../../grouped.ts'
+import { joinShown } from '../../../listing.ts'
 import type { WebhookCondition } from '../../types.ts'
 import { askList, findAskedHash, ONLY_REMOVES_FINALIZERS, VERBS } from '../conditions.ts'
 import { CURRENT_NAME, MAX_LISTED_ITEMS } from '../names.ts'
@@ -118,10 +119,9 @@ function formatComment(keys: readonly string[]): string {
   const shown = keys.filter(
     (_, at) => at === 0 || keys.slice(0, at + 1).join(', ').length <= MAX_NAMES_CHARS,
   )
-  const more = shown.length < keys.length ? ` and ${keys.length - shown.length} more` : ''
   const kind = keys.length === 1 ? 'ValidatingPolicy' : 'ValidatingPolicies'
   return [
-    `// Countersign evaluates the ${kind} ${shown.join(', ')}${more} here.`,
+    `// Countersign evaluates the ${kind} ${joinShown(shown, keys.length)} here.`,
     'An error usually means that the object lacks a field that a policy reads.',
     "To get the policy's name and message, send the object without its ownerReferences, with kubectl create --dry-run=server.",
     'Then correct the object, or read the field with .? in the policy, and deploy and sync.\n',
