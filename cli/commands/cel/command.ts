@@ -1,5 +1,5 @@
 import { Command, Option } from 'commander'
-import { CommandError } from '#cli/common/errors.ts'
+import { badInput } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
 import { type Line, readLines } from '#cli/common/lines.ts'
 import { formatOption, print } from '#cli/common/output/print.ts'
@@ -7,7 +7,7 @@ import { formatIssues } from '#shared/cel/compile/compile.ts'
 import { hasFault } from '#shared/cel/fault.ts'
 import { formatValue } from '#shared/cel/library/value-text.ts'
 import type { Issue, Profile } from '#shared/cel/types.ts'
-import { type AdmissionError, toAdmissionError } from '#shared/errors.ts'
+import { toAdmissionError } from '#shared/errors.ts'
 import { type JsonValue, parseJson } from '#shared/json.ts'
 import { CEL_MAX_LINE_BYTES } from '#shared/limits/cel.ts'
 import { readObject } from './inputs.ts'
@@ -93,7 +93,7 @@ function listInputFiles(options: CelOptions): Files {
 /** Rejects options that would have no effect in NDJSON mode, where each line has its inputs. */
 function rejectUnusedOptions({ output, ...options }: CelOptions, files: Files): void {
   if (files.length > 0 || options.var.length > 0 || output !== 'text') {
-    throw invalid(
+    throw badInput(
       'inputs, --var and --output require an expression argument; NDJSON lines have their own',
     )
   }
@@ -106,7 +106,7 @@ async function createRequest(
   files: Files,
 ): Promise<CelRequest> {
   if (kubernetes !== undefined && profile !== 'kubernetes') {
-    throw invalid('--kubernetes requires --profile kubernetes')
+    throw badInput('--kubernetes requires --profile kubernetes')
   }
   const variables = texts.map(parseVariable)
   if (profile !== 'spec') {
@@ -114,7 +114,7 @@ async function createRequest(
     return { profile, expr, variables, ...input }
   }
   if (files.length > 0 || variables.length > 0) {
-    throw invalid(
+    throw badInput(
       '--profile spec does not support inputs or --var; NDJSON lines can bind variables',
     )
   }
@@ -124,7 +124,7 @@ async function createRequest(
 
 async function readInput(io: Io, files: Files): Promise<Input> {
   if (files.filter(({ file }) => file === '-').length > 1) {
-    throw invalid('only one input can be read from standard input')
+    throw badInput('only one input can be read from standard input')
   }
   const input: Partial<Record<InputName, JsonValue>> = {}
   for (const { name, file } of files) input[name] = await readObject(io, file)
@@ -133,14 +133,14 @@ async function readInput(io: Io, files: Files): Promise<Input> {
 
 function parseVariable(text: string): PolicyVariable {
   const match = /^\s*([A-Za-z_]\w*)\s*=(.*)$/s.exec(text)
-  if (match === null) throw invalid(`--var: expected name=expression, got ${JSON.stringify(text)}`)
+  if (match === null) throw badInput(`--var: expected name=expression, got ${JSON.stringify(text)}`)
   const [, name = '', expr = ''] = match
   return { name, expr }
 }
 
 function readMinor(version: string): number {
   const minor = /^v?1\.(\d{1,3})$/.exec(version)?.[1]
-  if (minor === undefined) throw invalid(`--kubernetes: expected a version such as 1.33`)
+  if (minor === undefined) throw badInput(`--kubernetes: expected a version such as 1.33`)
   return Number(minor)
 }
 
@@ -161,10 +161,6 @@ function toData({ record, issues, variables }: CelEvaluation): unknown {
           })),
         }),
   }
-}
-
-function invalid(message: string): AdmissionError {
-  return new CommandError(message)
 }
 
 const HELP = `

@@ -1,8 +1,7 @@
-import { CommandError } from '#cli/common/errors.ts'
+import { badInput } from '#cli/common/errors.ts'
 import { fromTagged } from '#shared/cel/library/tagged.ts'
 import type { Profile, TypeName } from '#shared/cel/types.ts'
 import type { CelValue } from '#shared/cel/values.ts'
-import type { AdmissionError } from '#shared/errors.ts'
 import { getOwn, isJsonObject, type JsonValue } from '#shared/json.ts'
 
 /** The input variables of an admission policy expression. */
@@ -63,7 +62,7 @@ export function toCelRequest(value: JsonValue, profile: Profile): CelRequest {
   const members = new Members(value, '')
   const named = members.optional('profile', text) ?? profile
   const chosen = PROFILES.find((each) => each === named)
-  if (chosen === undefined) throw invalid(`profile must be one of ${PROFILES.join(', ')}`)
+  if (chosen === undefined) throw badInput(`profile must be one of ${PROFILES.join(', ')}`)
   return chosen === 'spec' ? specRequest(members) : policyRequest(members, chosen)
 }
 
@@ -99,7 +98,7 @@ class Members {
   readonly #path: string
 
   constructor(value: JsonValue, path: string) {
-    if (!isJsonObject(value)) throw invalid(`${path === '' ? 'a line' : path} must be an object`)
+    if (!isJsonObject(value)) throw badInput(`${path === '' ? 'a line' : path} must be an object`)
     this.#object = value
     this.#path = path
   }
@@ -111,7 +110,7 @@ class Members {
 
   required<T>(name: string, read: Read<T>): T {
     const value = getOwn(this.#object, name)
-    if (value === undefined) throw invalid(`${this.#at(name)} is missing`)
+    if (value === undefined) throw badInput(`${this.#at(name)} is missing`)
     return read(value, this.#at(name))
   }
 
@@ -121,12 +120,12 @@ class Members {
 }
 
 const text: Read<string> = (value, path) => {
-  if (typeof value !== 'string') throw invalid(`${path} must be a string`)
+  if (typeof value !== 'string') throw badInput(`${path} must be a string`)
   return value
 }
 
 const flag: Read<boolean> = (value, path) => {
-  if (typeof value !== 'boolean') throw invalid(`${path} must be true or false`)
+  if (typeof value !== 'boolean') throw badInput(`${path} must be true or false`)
   return value
 }
 
@@ -135,7 +134,7 @@ const tagged: Read<CelValue> = (value, path) => {
     return fromTagged(value)
   } catch (thrown) {
     if (!(thrown instanceof TypeError)) throw thrown
-    throw invalid(`${path} is not a tagged value such as {"int": "1"}`)
+    throw badInput(`${path} is not a tagged value such as {"int": "1"}`)
   }
 }
 
@@ -165,30 +164,26 @@ const specFunction: Read<SpecFunction> = (value, path) => {
 
 /** Rejects unknown names, because a typo would silently leave the intended variable null. */
 const inputOf: Read<Input> = (value, path) => {
-  if (!isJsonObject(value)) throw invalid(`${path} must be an object`)
+  if (!isJsonObject(value)) throw badInput(`${path} must be an object`)
   const unknown = Object.keys(value).find((key) => !INPUT_NAMES.some((name) => name === key))
   if (unknown === undefined) return value
-  throw invalid(
+  throw badInput(
     `${path} has an unknown field ${unknown}; expected one of ${INPUT_NAMES.join(', ')}`,
   )
 }
 
 function listOf<T>(read: Read<T>): Read<T[]> {
   return (value, path) => {
-    if (!Array.isArray(value)) throw invalid(`${path} must be a list`)
+    if (!Array.isArray(value)) throw badInput(`${path} must be a list`)
     return value.map((item, i) => read(item, `${path}[${i}]`))
   }
 }
 
 function mapOf<T>(read: Read<T>): Read<Readonly<Record<string, T>>> {
   return (value, path) => {
-    if (!isJsonObject(value)) throw invalid(`${path} must be an object`)
+    if (!isJsonObject(value)) throw badInput(`${path} must be an object`)
     return Object.fromEntries(
       Object.entries(value).map(([key, item]) => [key, read(item, `${path}.${key}`)]),
     )
   }
-}
-
-function invalid(message: string): AdmissionError {
-  return new CommandError(message)
 }

@@ -1,5 +1,4 @@
-import { CommandError } from '#cli/common/errors.ts'
-import type { AdmissionError } from '#shared/errors.ts'
+import { badInput } from '#cli/common/errors.ts'
 import { FIRST_STATIC_MINOR } from '#shared/tools/fleet/inspect/static-webhooks.ts'
 
 /** The first version that has manifest-based admission without a feature gate. */
@@ -14,7 +13,7 @@ export function getStaticNotes(
   minor: number | undefined,
 ): string[] {
   if (service !== undefined) {
-    throw refusal('manifest-based admission supports only URLs: remove --service')
+    throw badInput('manifest-based admission supports only URLs: remove --service')
   }
   if (minor === undefined) {
     return [
@@ -22,7 +21,7 @@ export function getStaticNotes(
     ]
   }
   if (minor < FIRST_STATIC_MINOR) {
-    throw refusal(
+    throw badInput(
       `manifest-based admission requires Kubernetes 1.${FIRST_STATIC_MINOR} or newer, and the cluster has 1.${minor}: its API server would not start with these files; use --flavour url`,
     )
   }
@@ -31,8 +30,4 @@ export function getStaticNotes(
         `Kubernetes 1.${minor} reads these manifests only if the feature gate ManifestBasedAdmissionControlConfig is enabled`,
       ]
     : []
-}
-
-function refusal(message: string): AdmissionError {
-  return new CommandError(message)
 }

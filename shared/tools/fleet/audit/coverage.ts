@@ -2,7 +2,7 @@ import type { AdmissionRequest } from '../../../admission/types.ts'
 import { Cache } from '../../../cache.ts'
 import type { ClusterClient, ClusterSession, JsonRecord } from '../../../cluster/types.ts'
 import { AdmissionError } from '../../../errors.ts'
-import { stringAt } from '../../../json/fields.ts'
+import { getName } from '../../../json/fields.ts'
 import { type JsonObject, stringifyJson } from '../../../json.ts'
 import { type Labels, labelsIn, matchesNamespace } from '../../../policy/selector.ts'
 import type { LabelSelector } from '../../../policy/types.ts'
@@ -41,7 +41,7 @@ export class Namespaces {
 
   static async list(source: ObjectSource): Promise<Namespaces> {
     const entries = await source.list('Namespace', (object) => {
-      const name = stringAt(object, 'metadata', 'name')
+      const name = getName(object)
       return [name, { apiVersion: 'v1', kind: 'Namespace', ...object }] as const
     })
     return new Namespaces(new Map(entries), source.isDump)

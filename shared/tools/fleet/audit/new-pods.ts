@@ -1,6 +1,6 @@
 import { findController, type Owner } from '../../../admission/owner.ts'
 import { toImageReviewCluster } from '../../../deployment/image-review-policies.ts'
-import { objectAt, stringAt } from '../../../json/fields.ts'
+import { getName, objectAt } from '../../../json/fields.ts'
 import { isJsonEqual, type JsonObject } from '../../../json.ts'
 import type { Labels } from '../../../policy/selector.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
@@ -143,7 +143,7 @@ async function listRunning(
   const evaluated = await evaluatePods(contents, run)
   const lists = evaluated.map(async (each): Promise<NewPod[]> => {
     const stored = findStored(each)
-    if (stored === undefined || stringAt(stored, 'metadata', 'name') !== each.name) return []
+    if (stored === undefined || getName(stored) !== each.name) return []
     const { owner, group, verdict, validated } = each
     const findings = [...verdict.findings, ...(validated?.findings ?? [])]
     const common = {

@@ -1,4 +1,4 @@
-import { isForbidden, type KubeClient } from '../../../cluster/kube-client.ts'
+import type { KubeClient } from '../../../cluster/kube-client.ts'
 import type { ClusterConfig } from '../../../deployment/config.ts'
 import { objectsAt, stringAt, stringsAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
@@ -18,7 +18,7 @@ import { describeManifest, getCollection } from '../rbac/apply.ts'
 import { createMap, formatMapDeletion } from '../rbac/digest-map.ts'
 import { formatSetupCommand } from '../rbac/verified-list.ts'
 import type { ListStatus } from './report.ts'
-import { describeUnread } from './verified-list.ts'
+import { describeUnread, ifForbidden } from './verified-list.ts'
 
 // This file finds the problems of a cluster's digest map.
 
@@ -147,9 +147,4 @@ export function findMissingTwins(
     describe(alone, 'some tags get no digest even while the functions are up'),
     describe(older, EFFECT),
   ].flat()
-}
-
-function ifForbidden(thrown: unknown): 'forbidden' {
-  if (isForbidden(thrown)) return 'forbidden'
-  throw thrown
 }

@@ -254,7 +254,7 @@ export function describeUnread(
   )
 }
 
-function ifForbidden(thrown: unknown): 'forbidden' {
+export function ifForbidden(thrown: unknown): 'forbidden' {
   if (isForbidden(thrown)) return 'forbidden'
   throw thrown
 }

@@ -1,10 +1,11 @@
 import { textAt } from '#shared/json/fields.ts'
+import { policyKey } from '#shared/policy/types.ts'
 import { getDecidingFields, reportFluxVariable } from '../flux-variables.ts'
 import type { Origin } from '../notes.ts'
 import type { MigrationOptions } from '../plan.ts'
 import { findExceptionUse } from './exception-flags.ts'
 import { listWrittenRules, verifiesImages } from './rules.ts'
-import { listEntries, namesRule, toId } from './validate/exceptions.ts'
+import { listEntries, namesRule } from './validate/exceptions.ts'
 
 const MAYBE_IGNORED =
   'Kyverno may never have applied this exception, because by default it applies none'
@@ -70,7 +71,7 @@ function groupRulesByPolicy(all: readonly Origin[], options: MigrationOptions) {
     const name = textAt(value, 'metadata', 'name') ?? ''
     const namespace =
       value.kind === 'Policy' && (textAt(value, 'metadata', 'namespace') ?? options.namespace)
-    const id = toId({ name, ...(namespace && { namespace }) })
+    const id = policyKey({ name, ...(namespace && { namespace }) })
     const rules = listWrittenRules(root).map(({ rule }) => rule)
     if (rules.length > 0) policies.set(id, [...(policies.get(id) ?? []), ...rules])
   }

@@ -1,4 +1,4 @@
-import { fieldAt, objectAt, stringAt, withMetadata } from '../../../../json/fields.ts'
+import { fieldAt, getName, objectAt, stringAt, withMetadata } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { toControllerUser } from '../../../../policy/workload-pod.ts'
 import { fixedRandom, generatedName, generateUid } from '../../../apiserver/generated.ts'
@@ -34,7 +34,7 @@ export function createNextPod(workload: JsonObject): { pod: JsonObject; owned?: 
 function complete(created: JsonObject, source: { random: () => number }): JsonObject {
   const pod = withDefaultTolerations(withPodDefaults(created))
   const prefix = stringAt(pod, 'metadata', 'generateName')
-  const name = stringAt(pod, 'metadata', 'name') || generatedName(prefix, source)
+  const name = getName(pod) || generatedName(prefix, source)
   const account = stringAt(pod, 'spec', 'serviceAccountName') || 'default'
   const hasToken = fieldAt(pod, 'spec', 'automountServiceAccountToken') !== false
   const completed = withSpec(pod, {

@@ -2,7 +2,7 @@ import { fromBase64Url } from '../../../../bytes.ts'
 import { applyConditions } from '../../../../engine/apply-policies.ts'
 import { listEndedExceptions } from '../../../../engine/messages/ended-exceptions.ts'
 import { apiHost, isReference, parseReference } from '../../../../image/reference.ts'
-import { objectAt, objectsAt, stringAt, withMetadata } from '../../../../json/fields.ts'
+import { getName, objectAt, objectsAt, stringAt, withMetadata } from '../../../../json/fields.ts'
 import { type JsonObject, stringifyJson } from '../../../../json.ts'
 import { KIB } from '../../../../limits/units.ts'
 import { getImages } from '../../../../policy/images.ts'
@@ -164,7 +164,7 @@ export async function createCoverage(
   // A condition that needs a lookup ends in an error, and its policy counts as covering the Pod.
   const lookups = () => () => ({ kind: 'error' as const, message: 'not looked up' })
   return ({ namespace: { name: namespace, labels }, object, sealedImages }) => {
-    const request = toPodCreation({ name: stringAt(object, 'metadata', 'name'), namespace, object })
+    const request = toPodCreation({ name: getName(object), namespace, object })
     const view = createView(request)
     const matching = all.flatMap(({ prepared, namespaceSelector }) =>
       (prepared.policy.namespace ?? namespace) === namespace &&

@@ -1,4 +1,5 @@
 import { textAt, valueAt } from '#shared/json/fields.ts'
+import { policyKey } from '#shared/policy/types.ts'
 import {
   describeFluxVariable,
   findFluxVariable,
@@ -27,10 +28,6 @@ export interface Exemption {
 
 /** Kubernetes' limit for a label, to which autogen cuts the name of a rule. */
 const MAX_RULE_NAME = 63
-
-export function toId({ name, namespace }: Pick<Parent, 'name' | 'namespace'>): string {
-  return namespace === undefined ? name : `${namespace}/${name}`
-}
 
 /** The policies that an exception names, each with the patterns for its rules. */
 export function listEntries({ object }: Origin) {
@@ -74,7 +71,7 @@ export function translateExceptions(rule: ValidateRule, parent: Parent, outer: S
   // Autogen leaves an exception as it is.
   const scope = { ...outer, pod: outer.object, old: { ...outer.old, pod: outer.old.object } }
   const naming = parent.settings.exceptions.flatMap((origin) => {
-    const patterns = listPatterns(origin, toId(parent))
+    const patterns = listPatterns(origin, policyKey(parent))
     const isNamed = (target: Target) => patterns.some((each) => fits(each, getName(target)))
     return scope.targets.some(isNamed) ? [{ origin, isNamed }] : []
   })
