@@ -9,11 +9,17 @@ import {
   type ErrorCode,
   toAdmissionError,
 } from '#shared/errors.ts'
+import { MAX_KEY_VERSIONS } from '#shared/limits/kms.ts'
 import { type CompiledPolicy, getDraft } from '#shared/policy/types.ts'
-import type { CloudKeyPort, KmsKey, KmsPort } from '#shared/ports.ts'
+import type { CloudKey, CloudKeyPort, KmsKey, KmsPort } from '#shared/ports.ts'
 import { createKmsKeys } from '#shared/signature/keys/kms.ts'
-import { resolveKeyReference } from '#shared/signature/keys/kms-reference.ts'
-import { pinCloudKey } from './pin-cloud-key.ts'
+import { importCloudKey } from '#shared/signature/keys/kms-cloud.ts'
+import {
+  getPinnedKeyId,
+  nameCloudKey,
+  resolveKeyReference,
+} from '#shared/signature/keys/kms-reference.ts'
+import { noVersion, tooManyVersions } from '#shared/signature/keys/kms-versions.ts'
 
 /** Deadline for fetching all keys, milliseconds; a user is waiting. */
 const PINNING_MS = 60_000
@@ -133,4 +139,29 @@ async function check(
 ): Promise<void> {
   const port = createPinnedKms(kms, { fetchedAt: '', keys: [key] })
   await createKmsKeys({ port, now, ...config.kms }).publicKey(reference, signal)
+}
+
+/**
+ * Fetches the version that a reference means, or every enabled one. Throws as CloudKeyPort does,
+ * also if only one version is unusable or over the limit, which a build would never make up for.
+ */
+async function pinCloudKey(
+  { version: named, ...key }: CloudKey,
+  allVersions: boolean,
+  port: CloudKeyPort,
+  signal: AbortSignal,
+): Promise<PinnedCloudKey[]> {
+  const name = nameCloudKey(key)
+  const fetchVersion = async (version: string | undefined): Promise<PinnedCloudKey> => {
+    const answer = await port.getPublicKey({ ...key, ...(version && { version }) }, signal)
+    await importCloudKey(answer, key)
+    return { key: getPinnedKeyId(key), ...answer, spki: toBase64(answer.spki) }
+  }
+  if (!allVersions) {
+    return [{ ...(await fetchVersion(named)), ...(named === undefined && { isLatest: true }) }]
+  }
+  const versions = await port.listVersions(key, MAX_KEY_VERSIONS, signal)
+  if (versions.length === 0) throw noVersion(name)
+  if (versions.length > MAX_KEY_VERSIONS) throw tooManyVersions(name)
+  return Promise.all(versions.map(async (each, rank) => ({ ...(await fetchVersion(each)), rank })))
 }

@@ -1,16 +1,21 @@
 import { AdmissionError } from '../errors.ts'
 import { type AddressOptions, createAddressPolicy } from '../http/address.ts'
-import { createGuardedFetch } from '../http/fetch.ts'
+import { type CaFinder, createGuardedFetch } from '../http/fetch.ts'
 import { MAX_ATTESTATION_BYTES, MAX_TRIES, REGISTRY_CALL_TIMEOUT_MS } from '../limits/registry.ts'
 import type { CredentialsPort, FetchPort } from '../ports.ts'
 import { createAuth } from './auth.ts'
 import { createCircuitBreakers } from './circuit-breaker.ts'
 import { SharedDownloads } from './downloads.ts'
 import { REGISTRY_CODES } from './errors.ts'
-import { createCaFinder, type RegistryCa } from './private-cas.ts'
 import { createSession, RecentDescriptors } from './session.ts'
 import { shareQuestions } from './sharing.ts'
-import type { CredentialNames, RegistryClient } from './types.ts'
+import { type CredentialNames, type RegistryClient, toApiHost } from './types.ts'
+
+/** A registry's private CA, as PEM. */
+export interface RegistryCa {
+  host: string
+  ca?: string
+}
 
 export interface RegistryClientOptions extends AddressOptions {
   fetch: FetchPort
@@ -87,5 +92,17 @@ export function createRegistryClient(options: RegistryClientOptions): RegistryCl
 function unnamed(): CredentialsPort {
   return async () => {
     throw new AdmissionError('CONFIG_INVALID', 'named registry credentials are not configured')
+  }
+}
+
+/**
+ * A CA holds for its own host, and for the hosts to which that registry sends its clients: its token
+ * service and its storage. It never vouches for a host in another registry's call.
+ */
+export function createCaFinder(entries: readonly RegistryCa[]): CaFinder {
+  const cas = new Map(entries.map(({ host, ca }) => [toApiHost(host), ca]))
+  return (url, registry = url.host) => {
+    const [own, inherited] = [cas.get(url.host), cas.get(toApiHost(registry))]
+    return own && inherited && own !== inherited ? own + inherited : (own ?? inherited)
   }
 }

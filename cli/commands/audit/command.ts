@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises'
 import { Command } from 'commander'
 import { configOption } from '#cli/common/config-option.ts'
 import { badInput, refuseInterrupted } from '#cli/common/errors.ts'
@@ -12,6 +13,7 @@ import { readFleetStatus } from '#cli/common/status/fleet.ts'
 import { refuseOverwrite } from '#cli/files/overwrite.ts'
 import { auditClusters } from '#functions/fleet/audit.ts'
 import type { ReportApi } from '#shared/events/policy-report.ts'
+import { counted, numberText } from '#shared/numbers.ts'
 import {
   describeNative,
   describeUnforeseen,
@@ -28,10 +30,12 @@ import { forecastOutage } from '#shared/tools/fleet/verified-list/forecast/count
 import { kubernetesYaml } from '#shared/tools/kubernetes-yaml.ts'
 import { renderPage } from './html/page.ts'
 import { type InputOptions, loadInputs } from './inputs.ts'
-import { createProgress } from './progress.ts'
 import { renderReports, saveReports, writeReportsOption } from './reports.ts'
 import { auditSigners, printPoliciesOption, signersOption } from './signers/run.ts'
 import { renderText } from './text.ts'
+
+/** How often a busy audit redraws its progress and lets signals be handled, milliseconds. */
+const TICK_MS = 100
 
 type Writer = (
   report: AuditReport,
@@ -191,3 +195,20 @@ Examples:
   $ countersign audit --policies policies-next   # only what today's policies do not deny
   $ ${DUMP_COMMAND} | countersign audit -f - --cluster prod-eu
 `
+
+/** Shows progress on standard error, if that is a terminal. */
+function createProgress(io: Io, total: number): AuditOptions['onProgress'] {
+  const pods = { listed: 0, evaluated: 0 }
+  let clusters = 0
+  let tickAt = 0
+  io.status?.(`auditing: listing the Pods of ${counted(total, 'cluster')}`)
+  return (step, count) => {
+    pods[step] += count
+    if (step === 'listed') clusters++
+    if (Date.now() < tickAt) return undefined
+    tickAt = Date.now() + TICK_MS
+    const evaluated = `${numberText(pods.evaluated)} of ${counted(pods.listed, 'Pod')} audited`
+    io.status?.(`auditing: ${clusters} of ${counted(total, 'cluster')} listed, ${evaluated}`)
+    return setImmediate()
+  }
+}

@@ -1,14 +1,18 @@
+import path from 'node:path'
 import { joinField } from '#cli/common/output/print.ts'
 import { findPlaceholders } from '#cli/common/placeholder.ts'
+import { examineFolder } from '#cli/common/policy-folder/load.ts'
 import { type ConfigFiles, readConfig, readPolicySettings } from '#cli/config/files.ts'
 import { toDiagnostic as locatePolicyError, readPolicyFolder } from '#cli/config/policy-files.ts'
 import type { PolicySettings } from '#cli/config/policy-settings.ts'
 import { loadTrust } from '#cli/config/trust/store.ts'
+import { isWithin } from '#cli/files/paths.ts'
 import type { TextFile } from '#cli/files/read.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
 import { locateDiagnostic, readYaml } from '#cli/files/yaml.ts'
+import type { Config } from '#shared/deployment/config.ts'
 import { createDeployment } from '#shared/deployment/create.ts'
-import { hasDefault } from '#shared/deployment/defaults.ts'
+import { hasDefault, NEWEST_DEFAULTS } from '#shared/deployment/defaults.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
@@ -19,10 +23,8 @@ import {
   type PolicyError,
   policyId,
 } from '#shared/policy/types.ts'
-import { findAbsentKeys } from './absent-keys.ts'
 import { findKyvernoNotes } from './kyverno-notes.ts'
 import { findMistakes } from './mistakes/find.ts'
-import { applyPolicyFolder } from './policy-folder.ts'
 
 export interface LintDiagnostic extends Omit<PolicyError, 'code'> {
   severity: 'error' | 'warning'
@@ -236,4 +238,46 @@ export function inOrder(diagnostics: readonly LintDiagnostic[]): LintDiagnostic[
   return [...texts.values()].sort(
     (a, b) => compareTexts(a.file, b.file) || a.line - b.line || a.column - b.column,
   )
+}
+
+/** Returns one note if the config lacks a line that `init` writes. Any value of `pin` is a choice. */
+function findAbsentKeys(file: string, { defaults, clusters }: Config): Diagnostic[] {
+  const effects: string[] = []
+  if (defaults !== NEWEST_DEFAULTS)
+    effects.push(
+      `without \`defaults: "${NEWEST_DEFAULTS}"\`, keys that are not set have older defaults, which are less safe`,
+    )
+  if (clusters.some(({ pin }) => pin === undefined))
+    effects.push(
+      'without `pin: pods`, images are also pinned to digests in workloads, which Helm, Terraform and GitOps tools can report as drift',
+    )
+  if (effects.length === 0) return []
+  const next =
+    'Before you add a line, read docs/guides/upgrading.md#settings-that-an-older-project-lacks'
+  return [{ path: file, message: `${effects.join('; ')}. ${next}` }]
+}
+
+/**
+ * Drops the files that `build` would not load from the config's policy folder. The whole folder
+ * decides that, even if only a part of it is linted.
+ */
+async function applyPolicyFolder(
+  files: readonly TextFile[],
+  folder: string | undefined,
+  options: LoadOptions,
+): Promise<{ files: readonly TextFile[]; errors: PolicyError[]; tolerated: PolicyError[] }> {
+  const unchanged = { files, errors: [], tolerated: [] }
+  if (folder === undefined) return unchanged
+  if (!files.some(({ file }) => isWithin(path.resolve(file), path.resolve(folder))))
+    return unchanged
+  const whole = await readPolicyFolder(folder).catch((thrown) => {
+    // The check of the config's references reports a folder that cannot be read.
+    if (!(thrown instanceof AdmissionError)) throw thrown
+  })
+  if (whole === undefined) return unchanged
+  const { setAside, unapplied, errors, tolerated } = await examineFolder(folder, whole, options)
+  // Patches and the other objects of a test would only add errors to the refusal.
+  const names = [...setAside, ...(errors.length > 0 ? unapplied : [])]
+  const dropped = new Set(names.map((file) => path.resolve(file)))
+  return { files: files.filter(({ file }) => !dropped.has(path.resolve(file))), errors, tolerated }
 }

@@ -1,23 +1,25 @@
+import { readdir } from 'node:fs/promises'
 import path from 'node:path'
-import { Command, Option } from 'commander'
+import { Command, InvalidArgumentError, Option } from 'commander'
 import { badInput } from '#cli/common/errors.ts'
+import { readTextOrEmpty } from '#cli/common/gitops/mentions.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
 import { formatOption, print } from '#cli/common/output/print.ts'
 import { createProgressReporter } from '#cli/common/output/progress.ts'
+import { quoteForShell } from '#cli/common/output/shell.ts'
 import { escapePlain } from '#cli/common/output/terminal.ts'
 import { RenamedOption } from '#cli/common/renamed-option.ts'
 import { refuseOverwrite } from '#cli/files/overwrite.ts'
 import { readTextIfThere } from '#cli/files/read.ts'
 import { isThere, type NewContent, writeWhole } from '#cli/files/write.ts'
 import { counted, numberText } from '#shared/numbers.ts'
+import { isNamespace } from '#shared/policy/document/names.ts'
 import { listHints } from '#shared/tools/migrate/hints.ts'
 import { inOrder, migrate } from '#shared/tools/migrate/migration.ts'
-import type { MigrationOptions, MigrationStep } from '#shared/tools/migrate/plan.ts'
-import { formatNote } from '#shared/tools/migrate/policy.ts'
+import type { MigrationOptions, MigrationStep, SourceVersion } from '#shared/tools/migrate/plan.ts'
+import { formatNote, HEADER_START } from '#shared/tools/migrate/policy.ts'
 import { readContext } from './context.ts'
-import { adviseOnEarlierFiles } from './earlier-files.ts'
 import { type Inputs, listInputs, readSources } from './inputs.ts'
-import { parseExceptionNamespace, versionParser } from './option-values.ts'
 import { adviseOnVariables, listFlags } from './pipes.ts'
 import { describeRules, formatReport } from './report.ts'
 import { checkRendered } from './unrendered/check.ts'
@@ -187,3 +189,38 @@ Examples:
   $ kubectl get clusterimagepolicies,trustroots -o yaml | countersign migrate - --unmatched deny
   $ countersign migrate values.yaml --dry-run -o json
 `
+
+/**
+ * Warns of files that an earlier run wrote and this one does not, because the user would copy them
+ * along with the new policies.
+ */
+async function adviseOnEarlierFiles(out: string, written: readonly string[]) {
+  const folder = path.join(out, 'policies')
+  const current = new Set(written)
+  // The folder does not exist on the first run. Any other error is reported when it is written to.
+  const names = await readdir(folder).catch(() => [])
+  const earlier = names
+    .sort()
+    .map((name) => path.join(folder, name))
+    .filter((file) => !current.has(file) && readTextOrEmpty(file).startsWith(`# ${HEADER_START}`))
+  if (earlier.length === 0) return []
+  const them = earlier.length > 1 ? 'them' : 'it'
+  return [
+    `An earlier run wrote ${counted(earlier.length, 'file')} that this run does not. Delete ${them} before you copy the policies, unless you migrated ${them} from other input: ${earlier.map(quoteForShell).join(' ')}`,
+  ]
+}
+
+/** Reads an option's value. The major number shows if a chart version was given by mistake. */
+function versionParser(majors: readonly number[], example: string) {
+  return (text: string): SourceVersion => {
+    const [, major, minor] = /^v?(\d+)\.(\d+)(\.\d+)?$/.exec(text) ?? []
+    if (majors.includes(Number(major))) return { major: Number(major), minor: Number(minor) }
+    throw new InvalidArgumentError(`Expected the version of the app, such as ${example}.`)
+  }
+}
+
+/** Kyverno takes one namespace. A list or a pattern would equal none, and drop every exception. */
+function parseExceptionNamespace(text: string): string {
+  if (text === '*' || text === '' || isNamespace(text)) return text
+  throw new InvalidArgumentError("Expected the name of one namespace, or '*' for all.")
+}

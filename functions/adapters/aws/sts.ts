@@ -5,10 +5,10 @@ import { createGuardedFetch } from '#shared/http/fetch.ts'
 import { MAX_TOKEN_BYTES, REGISTRY_CALL_TIMEOUT_MS } from '#shared/limits/registry.ts'
 import type { LoginCodes } from '../login/codes.ts'
 import { getFetch } from '../ports.ts'
-import type { AwsPlatform } from './client.ts'
+import { getAwsPartition } from '../registry-credentials/hosts.ts'
+import { type AwsPlatform, endpointConfig } from './client.ts'
 import { THROTTLING } from './errors.ts'
 import { signStsForm } from './sts-form.ts'
-import { getStsUrl } from './sts-url.ts'
 
 export interface StsCall<Result> {
   action: string
@@ -69,5 +69,24 @@ function readAnswer<Result>(
     isThrottled ? codes.throttled : codes.refused,
     `${said}${code && ` ${code}`}${advice.get(code) ?? ''}`,
     { status },
+  )
+}
+
+/** The regional endpoint of STS, which is called without a client of the SDK. */
+function getStsUrl(region: string, { env }: AwsPlatform): URL {
+  // With `process.env` itself, the endpoint would be left for an SDK client to find.
+  const { endpoint, useFipsEndpoint, useDualstackEndpoint } = endpointConfig({ ...env }, 'STS', {
+    region,
+  })
+  const { domain, dualStackDomain } = getAwsPartition(region)
+  // In GovCloud, the usual endpoints of STS are its FIPS endpoints.
+  const isAlwaysFips = !useDualstackEndpoint && region.startsWith('us-gov-')
+  const name = `sts${useFipsEndpoint && !isAlwaysFips ? '-fips' : ''}`
+  const suffix = useDualstackEndpoint ? `api.${dualStackDomain}` : domain
+  const text = endpoint ?? `https://${name}.${region}.${suffix}`
+  if (URL.canParse(text)) return new URL(text)
+  throw new AdmissionError(
+    'CONFIG_INVALID',
+    'STS has no URL: check AWS_REGION and AWS_ENDPOINT_URL',
   )
 }

@@ -1,5 +1,6 @@
 import type { CheckedExpression } from '../../cel/types.ts'
 import { valueAt } from '../../json/fields.ts'
+import { isRecord } from '../../json.ts'
 import { quote } from '../../truncate.ts'
 import { allowsUnverified, notaryRevocation, signaturePredicates } from '../document/annotations.ts'
 import { checkCredentials } from '../document/credentials.ts'
@@ -22,7 +23,7 @@ import {
 import { assemble } from './assemble.ts'
 import { addAttestorNotes, addExpiryNotes, addRevocationNotes } from './attestor-notes.ts'
 import { type AttestorContext, compileAttestors, policyHash } from './attestors.ts'
-import { type AutogenVariant, autogenVariants } from './autogen.ts'
+import { AUTOGEN_TEMPLATES, type AutogenVariant, autogenVariants } from './autogen.ts'
 import { addCertificateNotes } from './certificate-notes.ts'
 import { requestEnvironment } from './environment.ts'
 import { compileExpressions } from './expressions.ts'
@@ -38,8 +39,9 @@ import {
   addWholeObjectNotes,
 } from './notes.ts'
 import type { ExpressionOptions } from './policy-environments.ts'
-import { replaceAsText } from './text-autogen.ts'
 import { addValidatingNotes } from './validating-notes.ts'
+
+const POD_FIELDS = /(object|oldObject)\.(spec|metadata)(?!\.namespace(?!\w))/g
 
 /** Kyverno's message, which names its own flag, followed by the equivalent config setting. */
 const NO_HTTP = new Map([
@@ -228,4 +230,17 @@ async function compileVariant(
     errors.report({ ...rest, message: `for ${controllers}${where}: ${error.message}` })
   }
   return policy === undefined ? undefined : { ...policy, autogen: variant.config }
+}
+
+/**
+ * The variant of a ValidatingPolicy. Kyverno replaces `object.spec` and `object.metadata` as text in
+ * the whole spec, messages included, and leaves other spellings such as `object.?spec` alone.
+ * Policies in use rely on both, so the syntax tree is not used here.
+ */
+function replaceAsText(written: unknown, variant: AutogenVariant): AutogenVariant {
+  if (variant.config === 'extract' || !isRecord(written)) return variant
+  const template = AUTOGEN_TEMPLATES[variant.config].join('.')
+  const text = JSON.stringify(written).replace(POD_FIELDS, `$1.${template}.$2`)
+  const { matchConstraints } = variant.spec
+  return { ...variant, spec: { ...JSON.parse(text), matchConstraints } }
 }

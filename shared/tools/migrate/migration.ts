@@ -3,8 +3,8 @@ import { connaisseurPath, migratableKind } from '#shared/policy/document/foreign
 import { isPolicyKind } from '#shared/policy/document/kinds.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { compareTexts } from '#shared/policy/types.ts'
+import { groupsOf } from '#shared/tools/grouped.ts'
 import { planConnaisseur } from './connaisseur/values.ts'
-import { reportDuplicates } from './duplicates.ts'
 import { FileNames } from './file-names.ts'
 import { getDecidingFields, reportFluxVariable } from './flux-variables.ts'
 import { mayApply } from './kyverno/exception-flags.ts'
@@ -241,5 +241,26 @@ export function inOrder(notes: readonly MigrationNote[]): MigrationNote[] {
   const distinct = new Map(notes.map((note) => [JSON.stringify(note), note]))
   return [...distinct.values()].sort(
     (a, b) => compareTexts(a.file, b.file) || a.line - b.line || a.column - b.column,
+  )
+}
+
+/**
+ * Adds a note to each policy that occurs twice in the input, for example in a chart's sources and
+ * in its rendered output.
+ */
+function reportDuplicates(origins: readonly Origin[]): Origin[] {
+  const policies = origins.filter(({ object }) => migratableKind(object.value))
+  const identify = ({ object: { value } }: Origin) =>
+    [value.kind, textAt(value, 'metadata', 'namespace'), textAt(value, 'metadata', 'name')].join()
+  return groupsOf(policies, identify).flatMap(([first, ...others]) =>
+    others.map((other) => {
+      const { file, line } = first.place
+      const at = other.fork().at('metadata', 'name')
+      at.report(
+        'note',
+        `${file}:${line} has a policy of the same name, and a cluster has only one: both are migrated, so leave out the one that you do not use`,
+      )
+      return at
+    }),
   )
 }

@@ -1,4 +1,5 @@
 import { loadRegex } from '../../cel/regex/load.ts'
+import type { Diagnostic } from '../../errors.ts'
 import { isOnTrial } from '../../policy/trial.ts'
 import { type CompiledPolicy, compareTexts } from '../../policy/types.ts'
 import { markTrial } from '../../policy/url-hashes.ts'
@@ -29,9 +30,10 @@ import type {
   WebhookPhase,
 } from './types.ts'
 import { createUrlSegments } from './url-segment.ts'
-import { validateOnce } from './validate-once.ts'
+import { validateWebhookConfiguration } from './validate.ts'
 import { addSettings } from './verified-list/add-settings.ts'
 import { planWithinBudget } from './verified-list/budget.ts'
+import { blankAskedHashes } from './verified-list/conditions.ts'
 import { findList, type planLists } from './verified-list/lists.ts'
 import { noteObstacle } from './verified-list/obstacles.ts'
 import { type PassingList, planPassing, splitByLists } from './verified-list/passing/plan.ts'
@@ -263,4 +265,30 @@ async function buildMutating(policies: readonly Prepared[], run: Run): Promise<W
 
 function sortedByKey(map: Readonly<Record<string, string>>): Record<string, string> {
   return Object.fromEntries(Object.entries(map).sort(([a], [b]) => compareTexts(a, b)))
+}
+
+/**
+ * Validates a configuration without compiling the conditions in `compiled` again, and adds its own
+ * to them if it is valid. The clusters of one plan have the same version, and their conditions
+ * differ only in the hashes of their lists.
+ */
+function validateOnce(
+  configuration: WebhookConfiguration,
+  options: WebhookOptions,
+  compiled: Set<string>,
+): Diagnostic[] {
+  const untried: string[] = []
+  const withoutCompiled = ({ matchConditions = [], ...webhook }: Webhook): Webhook => ({
+    ...webhook,
+    matchConditions: matchConditions.map((condition) => {
+      const blanked = blankAskedHashes(condition.expression)
+      if (compiled.has(blanked)) return { ...condition, expression: 'true' }
+      untried.push(blanked)
+      return condition
+    }),
+  })
+  const webhooks = configuration.webhooks.map(withoutCompiled)
+  const errors = validateWebhookConfiguration({ ...configuration, webhooks }, options)
+  if (errors.length === 0) for (const expression of untried) compiled.add(expression)
+  return errors
 }

@@ -3,8 +3,7 @@ import { afterAll, expect, it } from 'vitest'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { closeServer, listenLocally } from '#cli/http/loopback.ts'
 import { createNodeFetch } from '#functions/adapters/http/fetch.ts'
-import { createRegistryClient } from '#shared/registry/client.ts'
-import { createCaFinder, type RegistryCa } from '#shared/registry/private-cas.ts'
+import { createCaFinder, createRegistryClient, type RegistryCa } from '#shared/registry/client.ts'
 
 const create = () => createDevCertificates({ hosts: ['127.0.0.1'] })
 const [company, other] = await Promise.all([create(), create()])

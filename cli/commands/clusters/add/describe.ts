@@ -6,15 +6,18 @@ import { findControllerNamespaces } from '#shared/tools/fleet/admission-controll
 import { findPluginNamespaces } from '#shared/tools/fleet/recognize.ts'
 import { grouped } from '#shared/tools/grouped.ts'
 import { PLATFORMS, type PlatformName } from '#shared/tools/webhook/platforms.ts'
+import { parseMinor } from '#shared/tools/webhook/version.ts'
 import type { Plan } from '../carry-out.ts'
 import { type Entry, getCaFileName } from '../entries.ts'
 import { excludeNamespaces } from './entry.ts'
 import { ifForbidden } from './inspect.ts'
 import { getContext, type Selected } from './select.ts'
 import type { AddFlags } from './types.ts'
-import { warnOfOldVersion } from './version.ts'
 
 // Turns what a cluster shows into keys of its entry, and says each in the plan.
+
+/** From this version on, match conditions can have all list functions, such as `sort` and `flatten`. */
+const LIST_FUNCTIONS_MINOR = 35
 
 /** The keys that say which cluster this is. A value that the user has set stays, with a warning. */
 export function describeCluster(
@@ -152,4 +155,12 @@ async function listControllers(plan: Plan, client: KubeClient, platform?: Platfo
       warning: `the webhooks cover ${what}, so ${why}: if nothing else runs there, exclude it in webhooks.namespaceSelector`,
     }
   })
+}
+
+/** Says what Countersign cannot do on an older Kubernetes. Throws for a version that it does not support at all. */
+export function warnOfOldVersion(kubernetes: string): string[] {
+  if ((parseMinor(kubernetes) ?? LIST_FUNCTIONS_MINOR) >= LIST_FUNCTIONS_MINOR) return []
+  return [
+    `Kubernetes ${kubernetes} cannot load static webhooks, and lacks newer CEL functions: a match condition or a validation that uses one needs the functions, also during an outage (docs/reference/limits.md#kubernetes-versions)`,
+  ]
 }

@@ -1,6 +1,6 @@
 import path from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import { onStderr } from '#cli/common/deployment.ts'
+import { loadDeployment, onStderr } from '#cli/common/deployment.ts'
 import { badInput } from '#cli/common/errors.ts'
 import type { ExitCode, Io } from '#cli/common/io.ts'
 import { hashToken, newToken } from '#cli/common/logins/token.ts'
@@ -14,6 +14,9 @@ import { nodeHash } from '#functions/adapters/hash-node.ts'
 import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
 import { hashSettings } from '#shared/deployment/settings-hash.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
+import { noteGitOpsPods } from '#shared/tools/fleet/gitops-pods/problems.ts'
+import { listAdmissionObjects } from '#shared/tools/fleet/inspect/cluster/installation.ts'
+import { formatProblem } from '#shared/tools/fleet/inspect/problems.ts'
 import { adviseUpdate } from '#shared/tools/fleet/inspect/static-webhooks.ts'
 import { findPlatformRisks } from '#shared/tools/webhook/platforms.ts'
 import { carryOut, noteFailure, type Plan } from '../carry-out.ts'
@@ -22,11 +25,19 @@ import { type Entry, preview, readDocument } from '../entries.ts'
 import { planLogin } from './accounts.ts'
 import { describeCluster, describeExclusions } from './describe.ts'
 import { inheritSettings, listChanges, type Wanted } from './entry.ts'
-import { warnOfGitOpsPods } from './gitops-pods.ts'
+import type { Inspected } from './inspect.ts'
 import { describeLogins } from './logins.ts'
 import { type Selected, selectClusters } from './select.ts'
 import { type AddFlags, listWantedLogins } from './types.ts'
 import { describeVerifiedList, planList } from './verified-list.ts'
+
+interface GitOpsPodsInput {
+  found: Inspected
+  flags: AddFlags
+  /** The config and the cluster's entry as they will be saved. */
+  config: Config
+  cluster: ClusterConfig
+}
 
 interface Run {
   io: Io
@@ -191,4 +202,22 @@ function needsDeploy(before: Config, after: Config, cluster: ClusterConfig): boo
   if (cluster.controller !== undefined) return !isDeepStrictEqual(known, cluster)
   if ((known.replacements === undefined) !== (cluster.replacements === undefined)) return true
   return hashSettings(before, known, nodeHash) !== hashSettings(after, cluster, nodeHash)
+}
+
+/** Warns of Flux's and Argo CD's own Pods. Any tenant can set their labels, so it excludes nothing. */
+async function warnOfGitOpsPods({
+  found,
+  flags,
+  config,
+  cluster,
+}: GitOpsPodsInput): Promise<string[]> {
+  const { client } = found
+  const read = async () => {
+    // Warnings about the policies are left to `lint`.
+    const { deployment } = await loadDeployment(flags.config, () => undefined)
+    const stored = cluster.replacements ? await listAdmissionObjects(client) : []
+    return { deployment: { ...deployment, config }, hash: nodeHash, stored, now: Date.now() }
+  }
+  const problems = await noteGitOpsPods({ client, cluster, update: adviseUpdate(cluster), read })
+  return problems.map(formatProblem)
 }

@@ -12,8 +12,8 @@ import {
   MUTATING,
   VALIDATING,
 } from '#shared/tools/fleet/inspect/cluster/objects.ts'
+import { PINNING_COST } from '#shared/tools/fleet/inspect/problems.ts'
 import type { Subject } from '#shared/tools/fleet/inspect/wanted.ts'
-import { PINNING_COST } from '#shared/tools/fleet/pinning-cost.ts'
 import {
   applyAccount,
   describeWrite,

@@ -1,5 +1,5 @@
 import { CommandError } from '#cli/common/errors.ts'
-import { FULL_CPU_MEMORY_MB } from '#cli/common/lambda-memory.ts'
+import { FULL_CPU_MEMORY_MB } from '#shared/limits/aws.ts'
 import { ToolFailed } from '../tools.ts'
 
 type Target = keyof typeof SET_MEMORY

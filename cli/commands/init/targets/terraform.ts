@@ -1,4 +1,4 @@
-import { FULL_CPU_MEMORY_MB } from '#cli/common/lambda-memory.ts'
+import { FULL_CPU_MEMORY_MB } from '#shared/limits/aws.ts'
 import { needsKmsSigningKey, type Project } from '../files.ts'
 import type { InitOptions } from '../options.ts'
 import { DEPLOY } from '../package-json.ts'

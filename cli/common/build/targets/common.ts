@@ -6,7 +6,6 @@ import { policyKey } from '#shared/policy/types.ts'
 import { partitionOf } from '#shared/signature/keys/kms-reference.ts'
 import { listAzureLogins } from '../requirements/azure.ts'
 import { findFetchedKeys } from '../requirements/keys.ts'
-import { findGoogleErrors } from './google.ts'
 import { listClusters, type Selection } from './selection.ts'
 
 /** What neither Lambda nor Workers can serve. */
@@ -111,4 +110,20 @@ function listAwsCalls(selection: Selection): { path: string; what: string; regio
       ),
     ),
   ]
+}
+
+/** Lambda and Workers have neither Google's metadata server nor a credential file. */
+function findGoogleErrors({ whole: { kms, registries } }: Selection): Diagnostic[] {
+  const logins = [
+    ...(kms.google === undefined ? [] : [{ login: kms.google, path: 'kms.google' }]),
+    ...registries.credentials.flatMap((login, index) =>
+      login.kind === 'google' ? [{ login, path: `registries.credentials[${index}]` }] : [],
+    ),
+  ]
+  return logins
+    .filter(({ login }) => !login.serviceAccountKeyEnv && !login.workloadIdentityProvider)
+    .map(({ login, path }) => ({
+      path,
+      message: `only a server has ${login.metadataServer ? "Google's metadata server" : 'application default credentials'}: use workloadIdentityProvider or serviceAccountKeyEnv`,
+    }))
 }

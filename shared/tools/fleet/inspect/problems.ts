@@ -44,3 +44,7 @@ export interface Commands {
 export const DEPLOY = 'build and deploy these files'
 export const PUBLISH =
   'sign these policies with `countersign bundle --key KEY --out FILE`, and publish that file'
+
+/** Every advice to pin workloads says this, because its reader is preparing for an outage. */
+export const PINNING_COST =
+  'while the functions are down, Argo CD and Flux cannot apply a pinned workload whose manifest names a tag'

@@ -10,11 +10,10 @@ import type { ScanInput, ScanManifest } from '../input.ts'
 import type { ScanPorts, UnplacedFinding } from '../ports.ts'
 import { readManifests } from '../read/manifests.ts'
 import { listSourceNames } from '../rendered.ts'
-import type { ScanReport } from '../report.ts'
+import type { ScanFinding, ScanReport } from '../report.ts'
 import { loadSuppressions, type Suppressions } from '../suppressions/load.ts'
 import { Applies, type Apply } from './applies.ts'
 import { CoverageCounter } from './coverage.ts'
-import { applyDoubt } from './doubt.ts'
 import { identify, placeFindings } from './place.ts'
 import { ScanClient } from './requests.ts'
 import { buildReport } from './result.ts'
@@ -234,4 +233,24 @@ function getSuppressions(
     now,
     minor: cluster.chain.cluster.minor,
   })
+}
+
+/** Makes the verdicts unknown that values of a release, which only the cluster has, may change. */
+function applyDoubt(
+  { unknownValues, locate }: ScanManifest,
+  findings: ScanFinding[],
+  passed: string[],
+): { findings: ScanFinding[]; passed: string[] } {
+  if (unknownValues?.doubt === undefined) return { findings, passed }
+  const { reason, isCertain, keepsPasses } = unknownValues.doubt
+  const revised = findings.map((finding): ScanFinding => {
+    const { verdict, fields, message } = finding
+    const holds = fields.some(({ path, isAbsent }) => !isAbsent && isCertain(path))
+    if (verdict !== 'fail' || holds) return finding
+    return { ...finding, verdict: 'unknown', message: `${reason}. As rendered: ${message}` }
+  })
+  if (keepsPasses) return { findings: revised, passed }
+  const unknown = { verdict: 'unknown', check: 'values', message: reason, fields: [] } as const
+  const open = passed.map((policy) => ({ ...unknown, policy, place: locate([]) }))
+  return { findings: [...revised, ...open], passed: [] }
 }

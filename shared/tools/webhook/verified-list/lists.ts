@@ -15,18 +15,19 @@ import { checksImages, mutates, type PolicySource } from '../sources.ts'
 import type { WebhookCondition, WebhookOptions } from '../types.ts'
 import { matchesWorkload, PODS } from '../workloads.ts'
 import type { ListTerms } from './conditions.ts'
-import { findDeletionCause } from './deletions.ts'
 import { mayWriteImages } from './filter/image-writes.ts'
 import { describeTerm, type FilterOptions, planFilter } from './filter/plan.ts'
 import { hashFormerList, hashList } from './list-hash.ts'
 import {
   type Cause,
   describeCondition,
+  describeDeletion,
   describeMutating,
   describeNeed,
   MATCHES_BINDING,
   type Obstacle,
 } from './obstacles.ts'
+import { evaluateForDeletion } from './passing/deletions.ts'
 
 /**
  * The part of the verified list that one webhook looks up. A webhook of image policies skips listed
@@ -185,4 +186,25 @@ function matchesPods({ base }: PolicySource, operation: string): boolean {
 function matchesBinding({ base }: PolicySource): boolean {
   const binding = { ...PODS, subresource: 'binding', isNamespaced: true }
   return matchesResource(base.matchConstraints.resourceRules, binding, ['CREATE'])
+}
+
+/**
+ * Says why a Pod cannot be deleted under this policy while the functions are down.
+ *
+ * @param uncopied why the API server cannot evaluate the policy by itself, if it is a ValidatingPolicy
+ */
+function findDeletionCause(policy: Prepared, uncopied: Cause | undefined): Cause | undefined {
+  const { source, failure } = policy
+  if (failure !== 'fail' || mutates(source) || !isCalledForDeletion(policy)) return undefined
+  return checksImages(source) || uncopied ? describeDeletion(uncopied) : undefined
+}
+
+function isCalledForDeletion({ source, conditions }: Prepared): boolean {
+  const { matchConstraints, matchConditions } = source.base
+  const skipsDeletions = matchConditions.some(({ expression }, index) => {
+    const [forPods] = autogenForms(source, index)
+    const isInWebhook = conditions.some((each) => each.expression === forPods?.expression)
+    return isInWebhook && evaluateForDeletion(expression.ast).value === false
+  })
+  return !skipsDeletions && matchesWorkload(matchConstraints.resourceRules, PODS, ['DELETE'])
 }

@@ -1,6 +1,6 @@
-import { FULL_CPU_MEMORY_MB } from '#cli/common/lambda-memory.ts'
 import { hashToken, newToken } from '#cli/common/logins/token.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
+import { FULL_CPU_MEMORY_MB } from '#shared/limits/aws.ts'
 import type { Api } from '#test/cluster/parts/api.ts'
 import { startApiServer } from '#test/cluster/parts/control-plane.ts'
 import { isMissing } from '#test/cluster/parts/programs.ts'

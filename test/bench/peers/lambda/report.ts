@@ -1,4 +1,4 @@
-import { FULL_CPU_MEMORY_MB } from '#cli/common/lambda-memory.ts'
+import { FULL_CPU_MEMORY_MB } from '#shared/limits/aws.ts'
 import { median } from '../../measure.ts'
 import type { Role } from '../contender.ts'
 import { beside, p99, type Verdict } from '../report.ts'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { warnOfOldVersion } from '#cli/commands/clusters/add/version.ts'
+import { warnOfOldVersion } from '#cli/commands/clusters/add/describe.ts'
 
 test.each(['1.30', '1.34'])('a cluster with Kubernetes %s is told what it cannot do', (version) => {
   expect(warnOfOldVersion(version)).toEqual([

@@ -1,13 +1,25 @@
-import { withFields } from '../../../../json/fields.ts'
+import { stringAt, withFields } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import type { GoField, GoType } from '../../../../schema/go/types.ts'
 import { isEmpty, type ValueRewrite } from '../go/decode.ts'
 import { CORE_DEFAULTS } from './core.ts'
 import { DERIVED_DEFAULTS } from './derived.ts'
 import { GROUP_DEFAULTS } from './groups.ts'
-import { getNewerDefaults } from './newer.ts'
-import { LATE_RESOURCES_SINCE, withContainerDefaults } from './pod.ts'
+import { getPullPolicy, LATE_RESOURCES_SINCE, withContainerDefaults } from './pod.ts'
 import type { DefaultsTable, RewriteTable } from './rule.ts'
+
+/** The defaults that later versions than that of the types have added, by their first version. */
+const NEWER_DEFAULTS: readonly (readonly [since: number, defaults: DefaultsTable])[] = [
+  [
+    35,
+    {
+      'core/v1.ImageVolumeSource': (image) => ({
+        pullPolicy: getPullPolicy(stringAt(image, 'reference')),
+      }),
+    },
+  ],
+  [37, { 'apps/v1.RollingUpdateStatefulSetStrategy': { maxUnavailable: 1 } }],
+]
 
 type Change = RewriteTable[string]
 
@@ -80,4 +92,9 @@ function filled(
     copy[name] = defaults[name] ?? null
   }
   return copy ?? struct
+}
+
+function getNewerDefaults(minor: number): DefaultsTable {
+  const tables = NEWER_DEFAULTS.filter(([since]) => since <= minor).map(([, table]) => table)
+  return Object.assign({}, ...tables)
 }

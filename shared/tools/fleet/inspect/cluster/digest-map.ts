@@ -6,12 +6,11 @@ import { getName } from '../../../../json/fields.ts'
 import { isRecord, type JsonObject } from '../../../../json.ts'
 import { compareTexts } from '../../../../policy/types.ts'
 import { DIGEST_MAP, DIGEST_MAP_MINOR } from '../../../webhook/digest-map/format.ts'
-import { PINNING_COST } from '../../pinning-cost.ts'
 import type { Manifest } from '../../rbac/account.ts'
 import { getCollection } from '../../rbac/apply.ts'
 import { MAP_KINDS } from '../../rbac/digest-map.ts'
 import { isOwn } from '../../verified-list/store.ts'
-import { fail, type Problem } from '../problems.ts'
+import { fail, PINNING_COST, type Problem } from '../problems.ts'
 
 // Reads what a cluster has of the digest map.
 

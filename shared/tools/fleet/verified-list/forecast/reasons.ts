@@ -4,7 +4,7 @@ import { type CompiledPolicy, policyKey } from '../../../../policy/types.ts'
 import { MAX_LISTED_ITEMS } from '../../../webhook/verified-list/names.ts'
 import type { Obstacle } from '../../../webhook/verified-list/obstacles.ts'
 import type { BlockReason, RiskReason, WorkloadGroup } from '../../audit/outage-report.ts'
-import { PINNING_COST } from '../../pinning-cost.ts'
+import { PINNING_COST } from '../../inspect/problems.ts'
 import { formatSetupCommand } from '../../rbac/verified-list.ts'
 import type { ReplacedWorkload } from '../workloads.ts'
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { repeatsPredicateType } from '#shared/tools/migrate/policy-controller/cue.ts'
+import { repeatsPredicateType } from '#shared/tools/migrate/policy-controller/authorities.ts'
 import { PROVENANCE } from '#test/fakes/github.ts'
 
 const REPEATED = `predicateType: "${PROVENANCE}"`

@@ -1,3 +1,7 @@
+import { objectAt } from '../../../../../json/fields.ts'
+import { isHugePages } from '../../defaults/pod.ts'
+import { podAmounts } from '../../plugins/amounts.ts'
+import { compareAmounts } from '../../strategy/pod-spec.ts'
 import type { ObjectField, TextRule } from '../field.ts'
 import { checkAnnotations } from '../metadata.ts'
 import { dnsLabelErrors, dnsSubdomainErrors, qualifiedNameErrors } from '../names.ts'
@@ -5,7 +9,6 @@ import { checkLabels } from '../selector.ts'
 import { getSpellingRule, ipErrors, MAX_INT32, messagesIf, patternRule } from '../values.ts'
 import { checkPodAnnotations, checkProfileAnnotations } from './annotations.ts'
 import { checkContainers, getContainers } from './containers.ts'
-import { checkPodResources } from './pod-resources.ts'
 import { checkPodClaims, checkResources } from './resources.ts'
 import { checkAffinity, checkSpread, checkToleration } from './scheduling.ts'
 import { checkHostProcess, checkOs, checkPodSecurity } from './security.ts'
@@ -157,4 +160,37 @@ function checkAddress(address: ObjectField, minor: number): void {
 function checkHostAlias(alias: ObjectField, minor: number): void {
   checkAddress(alias.at('ip'), minor)
   for (const name of alias.at('hostnames').items) name.satisfies(dnsSubdomainErrors)
+}
+
+/** The `resources` of a whole Pod, which have to hold those of its containers. */
+function checkPodResources(spec: ObjectField): void {
+  const resources = spec.at('resources')
+  if (spec.at('os').at('name').text === 'windows') {
+    resources.forbidden('may not be set for a windows pod')
+    return
+  }
+  resources.at('claims').ifSet?.forbidden('claims may not be set for Resources at pod-level')
+  checkResources(resources)
+  for (const side of ['limits', 'requests'] as const) checkSide(spec, side)
+  for (const [index, container] of spec.at('containers').items.entries()) {
+    for (const [name, limit] of container.at('resources').at('limits').entries) {
+      const most = resources.at('limits').key(name)
+      if (!most.isSet || compareAmounts(limit.value, most.value) <= 0) continue
+      limit
+        .movedTo(`${resources.path}.containers[${index}][${name}].limits`)
+        .invalid(`must be less than or equal to pod limits of ${most.text}`)
+    }
+  }
+}
+
+function checkSide(spec: ObjectField, side: 'limits' | 'requests'): void {
+  const totals = podAmounts({ spec: { ...objectAt(spec.value), resources: null } }, side)
+  for (const [name, amount] of spec.at('resources').at(side).entries) {
+    if (name !== 'cpu' && name !== 'memory' && !isHugePages(name))
+      amount.unsupported(['cpu', 'hugepages-', 'memory'], name)
+    // Containers may together have higher limits than their Pod, except for huge pages.
+    const total = side === 'requests' || isHugePages(name) ? totals.get(name) : undefined
+    if (total !== undefined && compareAmounts(total, amount.value) > 0)
+      amount.invalid(`must be greater than or equal to aggregate container ${side} of ${total}`)
+  }
 }
