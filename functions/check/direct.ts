@@ -1,7 +1,7 @@
 import type { App, Bindings } from '#functions/middleware/http.ts'
 import { DRY_RUN_POD } from '#shared/admission/dry-run/pod.ts'
+import { POD_TYPE } from '#shared/admission/pod-type.ts'
 import type { AdmissionResponse } from '#shared/admission/types.ts'
-import { POD_TYPE } from '#shared/admission/workloads.ts'
 import { stringAt } from '#shared/json/fields.ts'
 import { type JsonObject, stringifyJson } from '#shared/json.ts'
 import { MAX_TIMEOUT_SECONDS } from '#shared/limits/review.ts'

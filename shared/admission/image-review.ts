@@ -3,10 +3,10 @@ import { fieldAt } from '../json/fields.ts'
 import { getOwn, isJsonObject, type JsonValue } from '../json.ts'
 import { MAX_REVIEWED_IMAGES } from '../limits/review.ts'
 import { quote } from '../truncate.ts'
+import { REQUESTED_POD_TYPE } from './pod-type.ts'
 import { describe, isAbsent, Reader } from './reader.ts'
 import { cleanAuditAnnotations, denialMessage } from './response.ts'
 import type { AdmissionRequest, Decision } from './types.ts'
-import { REQUESTED_POD_TYPE } from './workloads.ts'
 
 /** `imagepolicy.k8s.io/v1alpha1`: the only version there is. */
 export const IMAGE_REVIEW_API_VERSION = 'imagepolicy.k8s.io/v1alpha1'

@@ -51,19 +51,6 @@ export function findPodKind(group: string, resource: string): PodKind | undefine
   return POD_KINDS.find((each) => each.group === group && each.resource === resource)
 }
 
-/** The members that say that a request is about a Pod. */
-export const POD_TYPE = {
-  kind: { group: '', version: 'v1', kind: 'Pod' },
-  resource: { group: '', version: 'v1', resource: 'pods' },
-}
-
-/** The same with the type that the client asked for, which an API server sends too. */
-export const REQUESTED_POD_TYPE = {
-  ...POD_TYPE,
-  requestKind: POD_TYPE.kind,
-  requestResource: POD_TYPE.resource,
-}
-
 export function isPod({ kind }: AdmissionRequest): boolean {
   return kind.group === '' && kind.kind === 'Pod'
 }

@@ -1,5 +1,5 @@
+import { REQUESTED_POD_TYPE } from '../admission/pod-type.ts'
 import type { AdmissionRequest } from '../admission/types.ts'
-import { REQUESTED_POD_TYPE } from '../admission/workloads.ts'
 import { fieldAt, objectAt } from '../json/fields.ts'
 import { getOwn, isJsonObject, type JsonObject, type JsonValue } from '../json.ts'
 

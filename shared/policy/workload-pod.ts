@@ -1,5 +1,4 @@
 import type { AdmissionRequest, UserInfo } from '../admission/types.ts'
-import { REQUESTED_POD_TYPE } from '../admission/workloads.ts'
 import { getPodTemplate } from '../image/extract.ts'
 import { getName, objectAt } from '../json/fields.ts'
 import { getOwn, isJsonObject } from '../json.ts'
@@ -61,6 +60,10 @@ function getAddedLabels(kind: string, name: string): Record<string, string> {
   return (Object.hasOwn(byKind, kind) && byKind[kind]) || {}
 }
 
+// Validate loads this file at its start, and importing admission/pod-type.ts would add to that.
+const POD = { group: '', version: 'v1', kind: 'Pod' }
+const PODS = { group: '', version: 'v1', resource: 'pods' }
+
 /** The CREATE request for a Pod from the object's template; undefined without a template. */
 export function podOf(request: AdmissionRequest, userInfo: UserInfo): AdmissionRequest | undefined {
   const { uid, object, namespace, kind } = request
@@ -77,7 +80,10 @@ export function podOf(request: AdmissionRequest, userInfo: UserInfo): AdmissionR
   }
   return {
     uid,
-    ...REQUESTED_POD_TYPE,
+    kind: POD,
+    resource: PODS,
+    requestKind: POD,
+    requestResource: PODS,
     ...(namespace !== undefined && { namespace }),
     operation: 'CREATE',
     userInfo,

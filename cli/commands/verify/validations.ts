@@ -1,4 +1,4 @@
-import { POD_TYPE } from '#shared/admission/workloads.ts'
+import { POD_TYPE } from '#shared/admission/pod-type.ts'
 import { findAllChains } from '#shared/cel/chains.ts'
 import { evaluateAll } from '#shared/engine/evaluation.ts'
 import type { Finding } from '#shared/engine/finding.ts'

@@ -1,4 +1,4 @@
-import { POD_TYPE } from '../../admission/workloads.ts'
+import { POD_TYPE } from '../../admission/pod-type.ts'
 import { type Labels, NAMESPACE_NAME_LABEL } from '../../policy/selector.ts'
 import type { CompiledPolicy, LabelSelector } from '../../policy/types.ts'
 import { compileConditionTest } from '../apiserver/expressions/compile.ts'

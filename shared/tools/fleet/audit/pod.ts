@@ -1,5 +1,5 @@
+import { POD_TYPE } from '../../../admission/pod-type.ts'
 import type { AdmissionRequest } from '../../../admission/types.ts'
-import { POD_TYPE } from '../../../admission/workloads.ts'
 import { isDigest } from '../../../bytes.ts'
 import { pinnedDigest } from '../../../image/pin.ts'
 import { listAt, objectAt, objectsAt, stringAt } from '../../../json/fields.ts'

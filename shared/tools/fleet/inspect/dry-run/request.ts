@@ -1,4 +1,4 @@
-import { REQUESTED_POD_TYPE } from '../../../../admission/workloads.ts'
+import { REQUESTED_POD_TYPE } from '../../../../admission/pod-type.ts'
 import type { JsonObject } from '../../../../json.ts'
 
 /**
