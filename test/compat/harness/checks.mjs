@@ -73,8 +73,9 @@ export function compareRecorded(file, name, value, compare) {
 }
 
 /** Checks rows of `[command line, what is kept of the answer besides its exit code]`, in order. */
-export async function checkOutputs(file, rows, compare) {
-  const answers = await runMany(rows.map(([line]) => words(line)))
+export async function checkOutputs(file, rows, compare, options) {
+  const runs = rows.map(([line]) => words(line))
+  const answers = await runMany(runs, options)
   for (const [index, [line, keep]] of rows.entries()) {
     const name = `${index + 1}. ${withPlaceholders(line)}`
     const title = `${file} ${name}`
@@ -91,7 +92,7 @@ export async function checkOutputs(file, rows, compare) {
       const first = answers[index] && judge(answers[index])
       if (first && holds(first)) return first
       // No release promised that commands can share a process, so a failed one gets its own.
-      const second = judge(await countersign(words(line)))
+      const second = judge(await countersign(runs[index], options))
       // A command such as init refuses a second run, which says less than the first.
       return holds(second) ? second : (first ?? second)
     })

@@ -12,7 +12,7 @@ const KINDS = {
   'batch/v1': 'CronJob Job',
   'events.k8s.io/v1': 'Event',
   'admissionregistration.k8s.io/v1':
-    '*MutatingWebhookConfiguration *ValidatingWebhookConfiguration *ValidatingAdmissionPolicy *ValidatingAdmissionPolicyBinding',
+    '*MutatingWebhookConfiguration *ValidatingWebhookConfiguration *ValidatingAdmissionPolicy *ValidatingAdmissionPolicyBinding *MutatingAdmissionPolicy *MutatingAdmissionPolicyBinding',
   'openreports.io/v1alpha1': 'Report *ClusterReport',
   'wgpolicyk8s.io/v1alpha2': 'PolicyReport *ClusterPolicyReport',
 }
@@ -33,14 +33,18 @@ const FIXED = {
   '/api': { versions: ['v1'] },
   '/apis': { groups: listGroups() },
   '/apis/authorization.k8s.io/v1/selfsubjectaccessreviews': { status: { allowed: true } },
-  '/version': { major: '1', minor: '34', gitVersion: 'v1.34.0' },
 }
+
+/** The first minor version of Kubernetes that serves MutatingAdmissionPolicy v1. */
+const MUTATING_POLICY_MINOR = 36
 
 const refuse = (code, reason) => [code, { kind: 'Status', code, reason, message: reason }]
 
 /** It emits `write` with each object that it has stored. */
 export class Cluster extends EventEmitter {
   objects = []
+  /** The minor version of Kubernetes. */
+  minor = 34
   /** Turns a webhook's URL into the one that leads to it from this process. */
   locate = (url) => url
   #tls
@@ -72,11 +76,15 @@ export class Cluster extends EventEmitter {
     return JSON.parse(text).response
   }
 
-  #answer({ method, url }, body) {
+  #answer({ method, url, headers }, body) {
     const { pathname, searchParams } = new URL(url, 'https://cluster')
     if (pathname in FIXED) return [200, FIXED[pathname]]
+    if (pathname === '/version')
+      return [200, { major: '1', minor: String(this.minor), gitVersion: `v1.${this.minor}.0` }]
     const [, apiVersion, namespace, resource, name] = PATH.exec(pathname) ?? []
-    const served = RESOURCES.filter((each) => each.apiVersion === apiVersion)
+    const served = RESOURCES.filter((each) => each.apiVersion === apiVersion).filter(
+      ({ kind }) => this.minor >= MUTATING_POLICY_MINOR || !kind.startsWith('MutatingAdmission'),
+    )
     if (served.length > 0 && !resource)
       return [200, { groupVersion: apiVersion, resources: served }]
     const kind = served.find((each) => each.name === resource)?.kind
@@ -90,23 +98,28 @@ export class Cluster extends EventEmitter {
     }
     if (kind === 'Pod' && searchParams.has('dryRun')) return this.#admit(body)
     const stored = all.find(({ metadata }) => metadata.name === (name ?? body.metadata.name))
-    if (method === 'POST') return stored ? refuse(409, 'AlreadyExists') : this.#store(body)
-    if (stored === undefined)
-      return method === 'PATCH' ? this.#store(body) : refuse(404, 'NotFound')
+    const write = (object) =>
+      searchParams.has('dryRun') ? [200, object] : this.#store(object, stored)
+    if (method === 'POST') return stored ? refuse(409, 'AlreadyExists') : write(body)
+    if (stored === undefined) return method === 'PATCH' ? write(body) : refuse(404, 'NotFound')
     if (method === 'GET') return [200, stored]
     const { resourceVersion } = body.metadata ?? body.preconditions ?? {}
     if (resourceVersion && resourceVersion !== stored.metadata.resourceVersion)
       return refuse(409, 'Conflict')
-    this.objects = this.objects.filter((each) => each !== stored)
-    if (method === 'DELETE') return [200, stored]
-    return this.#store({ ...stored, ...body, metadata: { ...stored.metadata, ...body.metadata } })
+    if (method === 'DELETE') {
+      this.objects = this.objects.filter((each) => each !== stored)
+      return [200, stored]
+    }
+    if (headers['content-type'] === 'application/merge-patch+json')
+      return write(mergePatch(stored, body))
+    return write({ ...stored, ...body, metadata: { ...stored.metadata, ...body.metadata } })
   }
 
-  #store(object) {
+  #store(object, replaced) {
     const { uid = randomUUID() } = object.metadata
     const metadata = { ...object.metadata, uid, resourceVersion: String(this.#version++) }
     const stored = { ...object, metadata }
-    this.objects.push(stored)
+    this.objects = [...this.objects.filter((each) => each !== replaced), stored]
     this.emit('write', stored)
     return [200, stored]
   }
@@ -147,6 +160,17 @@ export function createReview(object, request) {
       ...request,
     },
   }
+}
+
+/** RFC 7386. */
+function mergePatch(target, patch) {
+  if (typeof patch !== 'object' || Array.isArray(patch)) return patch
+  const merged = { ...target }
+  for (const [key, value] of Object.entries(patch)) {
+    if (value === null) delete merged[key]
+    else merged[key] = mergePatch(merged[key], value)
+  }
+  return merged
 }
 
 function listGroups() {

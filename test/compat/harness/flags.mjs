@@ -29,7 +29,8 @@ const SAMPLES = [
 /** `--record` reads the flags from the help, and leaves out those that the `earlier` releases have recorded. */
 export async function checkFlags(...earlier) {
   const commands = getRecorded('commands')
-  for (const [command, { base, flags }] of isRecording ? await readCommands([[]]) : []) {
+  const listed = isRecording ? await readAllCommands(earlier) : []
+  for (const [command, { base, flags }] of listed) {
     const known = earlier.flatMap((each) => each[command] ?? [])
     const added = flags.filter((flag) => !known.some((each) => each.flags.includes(flag)))
     if (added.length > 0 || known.length === 0) commands[command] = { base, flags: added }
@@ -60,6 +61,17 @@ function isParsed(answer) {
   return (
     answer?.code === 2 && answer.err.includes(UNKNOWN[0]) && !/unknown command/.test(answer.err)
   )
+}
+
+/** Throws if a released command is missing, since the help may have a layout that hides new ones too. */
+async function readAllCommands(earlier) {
+  const listed = await readCommands([[]])
+  const missing = earlier
+    .flatMap(Object.keys)
+    .find((each) => !listed.some(([name]) => name === each))
+  if (missing)
+    throw new Error(`the command ${missing} was not found in the help: adapt readCommands`)
+  return listed
 }
 
 /** These commands and all below them, as `[name, { base, flags }]`. */

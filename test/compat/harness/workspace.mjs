@@ -27,8 +27,17 @@ export const checkout = path.resolve(args.find((arg) => !arg.startsWith('--')) ?
 export const program = path.join(checkout, 'dist/cli/countersign.mjs')
 
 if (!existsSync(program)) refuse(`${program} does not exist: give a checkout with dist built`)
-if (isRecording) {
-  const commit = JSON.parse(readFileSync(path.join(harness, '../releases.json'), 'utf8'))[release]
+if (isRecording) refuseOtherCheckout()
+
+/** A release whose commit is null is still being prepared, so its version has to do. */
+function refuseOtherCheckout() {
+  const readJson = (...parts) => JSON.parse(readFileSync(path.join(...parts), 'utf8'))
+  const commit = readJson(harness, '../releases.json')[release]
+  if (commit === null) {
+    const { version } = readJson(checkout, 'package.json')
+    if (version.split('-')[0] === release) return
+    refuse(`${checkout} has version ${version}: record from a checkout of ${release}`)
+  }
   const head = execFileSync('git', ['-C', checkout, 'rev-parse', 'HEAD'], { encoding: 'utf8' })
   if (!head.startsWith(commit))
     refuse(`${checkout} is at another commit: record from a checkout of ${commit}`)
@@ -146,12 +155,12 @@ export async function waitForEvent(running, name) {
 }
 
 /** Runs commands in one process. If that process ends early, the later answers are missing. */
-export async function runMany(runs) {
+export async function runMany(runs, options) {
   const folder = mkdtempSync(path.join(scratch, 'runs-'))
   const [list, answers] = ['runs', 'answers'].map((name) => path.join(folder, name))
   writeFileSync(list, JSON.stringify(runs))
   writeFileSync(answers, '')
-  await node(path.join(harness, 'many.mjs'), [program, list, answers])
+  await node(path.join(harness, 'many.mjs'), [program, list, answers], options)
   return parseLog(read(answers))
 }
 
