@@ -49,7 +49,9 @@ export async function prepareDryRunAnswer(
     tryLogins,
   }: { deployment: Deployment; hash: HashPort; tryLogins?: TryLogins },
 ): Promise<AnswerDryRun> {
-  const { config } = deployment
+  // The token and the sealing key of `dev` are in no file, so no files would match their hashes.
+  const config = bindings.devSettings ?? deployment.config
+  const configured = bindings.devSettings?.clusters.find(({ name }) => name === cluster.name)
   const answer = formatDryRunAnswer(path, hash)
   const report: FunctionReport = {
     phase,
@@ -60,14 +62,15 @@ export async function prepareDryRunAnswer(
     sequence: bindings.sequence,
     cluster: cluster.name,
     mode: cluster.mode ?? 'enforce',
-    config: hashAccess(config, cluster, hash),
-    settings: hashSettings(config, cluster, hash),
+    config: hashAccess(config, configured ?? cluster, hash),
+    settings: hashSettings(config, configured ?? cluster, hash),
     expires:
       bindings.expiresAt === undefined ? undefined : new Date(bindings.expiresAt).toISOString(),
     trial: hasTrialEnded(path, call, deployment) ? 'ended' : undefined,
     keys: phase === 'validate' ? describePinnedKeys(config, hash) : undefined,
     replacements: cluster.replacements && 'on',
     baseName: cluster.webhooks?.baseName ?? DEFAULT_BASE_NAME,
+    dev: bindings.devSettings && 'on',
   }
   const isAsked =
     stringAt(request.object, 'metadata', 'annotations', TRY_LOGINS_ANNOTATION) === 'true'

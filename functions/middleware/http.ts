@@ -2,6 +2,7 @@ import type { Hono } from 'hono/tiny'
 import type { ClientCertificate } from '#functions/adapters/ports.ts'
 import type { WaitUntil } from '#functions/events/emit.ts'
 import type { Bytes } from '#shared/bytes.ts'
+import type { Config } from '#shared/deployment/config.ts'
 import type { InstanceState } from '#shared/engine/instance.ts'
 import type { AdmissionError } from '#shared/errors.ts'
 
@@ -50,6 +51,8 @@ export interface Bindings {
   sequence?: number | undefined
   /** When that bundle expires, epoch milliseconds. */
   expiresAt?: number | undefined
+  /** Set by `dev`, to its config as it was before `dev` added its own token and sealing key. */
+  devSettings?: Config | undefined
   /** Set if `/readyz` should fail, to the reason. */
   notReady?: string | undefined
   /** Registers background work with the runtime. If absent, the work runs detached. */

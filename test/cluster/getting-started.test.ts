@@ -43,6 +43,7 @@ describeCluster('the page on getting started', () => {
     // As the page says, `dev` may still remember that the image had no signature.
     await vi.waitFor(() => paste(step('Switch to Deny', 3)), { timeout: 60_000, interval: 1000 })
     expect(printed()).toMatch(/validate allow .*Pod\/api .*seal open calls \{"registry":0/)
+    await paste(step('Switch to Deny', 4))
     await paste(step('Troubleshooting'))
 
     await paste(step('Clean up'))

@@ -133,14 +133,16 @@ class DevServer implements App {
   }
 
   async use({ deployment, warnings }: DeploymentFiles): Promise<void> {
-    const config = await toDevConfig(deployment.config, this.#identity.token)
+    const devSettings = selectServed(deployment.config)
+    const config = await toDevConfig(devSettings, this.#identity.token)
     const local: Deployment = await createDeployment(
       config,
       deployment.policies,
       deployment.background,
     )
     const platform = serverPlatform(this.#env, this.#log ?? createDevLog(this.#io, local))
-    this.#app = createApp(local, platform, ALL_PHASES)
+    const app = createApp(local, platform, ALL_PHASES)
+    this.#app = { fetch: (request, bindings) => app.fetch(request, { ...bindings, devSettings }) }
     this.#io.err(listErrors(warnings))
   }
 
@@ -160,20 +162,24 @@ class DevServer implements App {
 }
 
 /**
+ * The settings that `dev` serves. Its reviews do not come from the configured clusters, so it writes
+ * no Events to them and reads none of their pull secrets. Its policies are those being edited on
+ * disk, not those of a policy bundle.
+ */
+function selectServed({ policyBundle: _, ...config }: Config): Config {
+  const clusters = config.clusters.map(({ events: _, pullSecrets: _login, ...cluster }) => cluster)
+  return { ...config, clusters }
+}
+
+/**
  * Adds the development token to every cluster and switches to a per-process sealing key, so that
- * development seals are invalid in production and need no KMS. Its reviews do not come from the
- * configured clusters, so it writes no Events to them and reads none of their pull secrets.
+ * development seals are invalid in production and need no KMS.
  */
 async function toDevConfig(config: Config, token: string): Promise<Config> {
   const hash = await hashToken(token)
-  const clusters = config.clusters.map(({ events: _, pullSecrets: _login, ...cluster }) => ({
-    ...cluster,
-    tokens: [...cluster.tokens, hash],
-  }))
+  const clusters = config.clusters.map((each) => ({ ...each, tokens: [...each.tokens, hash] }))
   const key = { kind: 'secrets', secrets: [{ id: 'dev', env: SEAL_SECRET }] } as const
-  // Serve the policies being edited on disk, not those of a policy bundle.
-  const { policyBundle: _, ...rest } = config
-  return { ...rest, clusters, outcomes: { ...config.outcomes, key } }
+  return { ...config, clusters, outcomes: { ...config.outcomes, key } }
 }
 
 function formatBanner(

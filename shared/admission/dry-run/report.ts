@@ -44,6 +44,8 @@ export interface FunctionReport {
    * Absent in earlier builds.
    */
   baseName?: string | undefined
+  /** `on` from `countersign dev`, whose hashes leave out its extra token and its sealing key. */
+  dev?: string | undefined
 }
 
 /** The default suffix of webhook and configuration names. */
@@ -94,6 +96,7 @@ const LATER_FIELDS = [
   'keys',
   'replacements',
   'baseName',
+  'dev',
 ]
 
 /** Reads the `KEY=VALUE` words of a warning. */

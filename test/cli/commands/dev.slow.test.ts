@@ -4,10 +4,15 @@ import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
+import { readDeployment } from '#cli/common/deployment.ts'
 import { createApiServer } from '#cli/emulators/apiserver/server.ts'
 import { LocalSigstore } from '#cli/emulators/sigstore/authority.ts'
 import { closeServer, listenLocally } from '#cli/http/loopback.ts'
 import { run } from '#cli/program.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import { DRY_RUN_POD } from '#shared/admission/dry-run/pod.ts'
+import { listFunctionReports } from '#shared/admission/dry-run/report.ts'
+import { compareWithFiles, describeFiles } from '#shared/tools/fleet/inspect/functions/compare.ts'
 import { DEV_SAYS } from '#test/sentences/status.ts'
 import { BROKEN_PATCH, mutatingPolicy, setTeam } from '#test/shared/tools/scan/mutations.ts'
 import { validatingPolicy, yamlOf } from '#test/shared/tools/scan/scanned.ts'
@@ -85,7 +90,7 @@ async function start(...args: string[]): Promise<void> {
 const urlOf = (verb: string) =>
   new RegExp(`^  ${verb} +(https://\\S+)$`, 'm').exec(output)?.[1] ?? ''
 
-async function submit(name: string, image = 'registry.example.com/a:1') {
+async function admit(name: string, { image = 'registry.example.com/a:1', dryRun = false } = {}) {
   const ca = await readFile(path.join(folder, 'state/ca.pem'), 'utf8')
   const webhook = (verb: string) => ({
     name: `${verb}.countersign.dev`,
@@ -105,10 +110,13 @@ async function submit(name: string, image = 'registry.example.com/a:1') {
     metadata: { name, namespace: 'shop' },
     spec: { containers: [{ name: 'a', image }] },
   }
-  const admission = await server.admit({ operation: 'CREATE', object })
+  const admission = await server.admit({ operation: 'CREATE', object, dryRun })
   server.close()
-  return admission.message
+  return admission
 }
+
+const submit = async (name: string, image?: string) =>
+  (await admit(name, image === undefined ? {} : { image })).message
 
 const denial = (name: string) =>
   `admission webhook "validate.countersign.dev" denied the request: Policy names failed: the name ${name} is taken`
@@ -271,6 +279,29 @@ describe('dev', () => {
     )
     server.close()
     await said(/^\d\d:\d\d:\d\d image-review deny prod\/shop\/v1\/Pod {2}\d+ ms/m)
+  })
+
+  test.each([
+    { name: 'that it serves in full', added: '', differences: [] },
+    {
+      name: 'with a policy bundle, which it leaves out',
+      added: `policyBundle:
+  url: https://bundles.example.com/policies
+  key: { kms: "awskms:///alias/bundle" }
+`,
+      differences: ['access', 'settings'],
+    },
+  ])('differs in $differences from files $name', async ({ added, differences }) => {
+    const file = path.join(folder, 'countersign.yaml')
+    await writeFile(file, CONFIG + added)
+    await start()
+    const { deployment } = await readDeployment(file)
+    const cluster = deployment.config.clusters[0]!
+    const files = describeFiles({ deployment, cluster, hash: nodeHash })
+    const { warnings } = await admit(DRY_RUN_POD, { dryRun: true })
+    const reports = listFunctionReports(warnings.join('\n'), () => true)
+    expect(reports.map(({ phase, dev }) => `${phase} ${dev}`)).toEqual(['mutate on', 'validate on'])
+    for (const report of reports) expect(compareWithFiles(report, files)).toEqual(differences)
   })
 
   test('takes over a changed policy, and keeps the last good set when one has an error', async () => {

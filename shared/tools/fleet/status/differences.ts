@@ -8,6 +8,8 @@ import { ENDS_SOON_MS } from './files.ts'
 
 const SAME_CODE =
   'deploy this build of Countersign (a server needs a new image), or run status with the build that is deployed'
+const DEV_SETTINGS =
+  'run `countersign dev` with these files, or deploy them if they have policyBundle, clusters[].events or clusters[].pullSecrets, which dev leaves out'
 
 /**
  * The problems of the functions' version, build and settings, and of a policy bundle that expires
@@ -24,7 +26,14 @@ export function listSettingsProblems(
   const hasOtherSettings = (report: FunctionReport) =>
     differsIn(report, files, report.settings === undefined ? 'access' : 'settings')
   const [expires] = reports.flatMap((each) => each.expires ?? []).sort()
+  const isDev = reports.some(({ dev }) => dev !== undefined)
   return [
+    isDev &&
+      note(
+        'other-config',
+        'the functions are `countersign dev`, which accepts an extra token and seals with a temporary key',
+        'deploy these files before you rely on this cluster, because dev is not for production',
+      ),
     // Another build protects the cluster all the same, but it may lack a fix that this one has.
     builds.length > 0 &&
       note(
@@ -36,7 +45,7 @@ export function listSettingsProblems(
       fail(
         'other-config',
         'the functions were deployed with settings that differ from those in your files, such as tokens, cidrs, pin or registries',
-        DEPLOY,
+        isDev ? DEV_SETTINGS : DEPLOY,
       ),
     comparable.length < reports.length &&
       note(

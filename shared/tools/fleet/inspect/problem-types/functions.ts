@@ -20,7 +20,7 @@ export const FUNCTION_PROBLEMS = {
   'other-config': {
     ...about('functions', ['fail', 'note'], 'difference'),
     meaning:
-      'The functions have other [settings](#settings). It is a note if they could not be compared, as with another version.',
+      'The functions have other [settings](#settings). It is a note if they could not be compared, as with another version, and for the extra token and the temporary sealing key of `dev`.',
     advice: 'Deploy',
   },
   'other-build': {

@@ -32,6 +32,12 @@ const REPORT = {
 test.each([
   ['the same settings', {}, []],
   ['other settings', { settings: 'd' }, ['fail other-config']],
+  ['the token and the sealing key of dev', { dev: 'on' }, ['note other-config']],
+  [
+    'other settings in dev',
+    { dev: 'on', settings: 'd' },
+    ['note other-config', 'fail other-config'],
+  ],
   ['an earlier build of the same version', { settings: undefined }, ['note other-config']],
   [
     'an earlier build and other tokens',
