@@ -11,11 +11,11 @@ const CONFIG = fileURLToPath(new URL('./record.config.ts', import.meta.url))
 /** Signatures of one test with the same result. A test of a limit verifies hundreds of one kind, and cosign needs a process for each. */
 const MAX_ALIKE = 10
 
-/** Runs the verifier's tests, always from the first seed, and returns the signatures that they verified. */
+/** Runs the verifier's tests with all their variants, always from the first seed, and returns the signatures that they verified. */
 export async function collectFixtures(workspace: Workspace): Promise<Fixture[]> {
   const folder = path.join(workspace.folder, 'fixtures')
   mkdirSync(folder)
-  const env = { FIXTURES_FOLDER: folder }
+  const env = { FIXTURES_FOLDER: folder, TEST_FULL: '1', TEST_SEED: '1', TEST_SCALE: '1' }
   succeeded(
     await workspace.run(process.execPath, [VITEST, 'run', `--config=${CONFIG}`, '--reporter=dot'], {
       env,
