@@ -86,8 +86,12 @@ const FORMS = [
 function drawExpression(random: Random): string {
   const ofRequest = random.pick(OPERANDS.filter((each) => /^(object|request)/.test(each)))
   const other = random.pick(OPERANDS)
-  const [a, b] = random.chance(0.7) ? [ofRequest, other] : [other, ofRequest]
-  const text = random.pick(FORMS).replace(/\b[AB]\b/g, (name) => `dyn(${name === 'A' ? a : b})`)
+  const isRequestFirst = random.chance(0.7)
+  const form = random.pick(FORMS)
+  // A constant null, list or map as an index does not compile, so there would be no policy to compare.
+  const isNoIndex = form.includes('[?B]') && /^(null|[[{])/.test(other)
+  const [a, b] = isRequestFirst && !isNoIndex ? [ofRequest, other] : [other, ofRequest]
+  const text = form.replace(/\b[AB]\b/g, (name) => `dyn(${name === 'A' ? a : b})`)
   return random.chance(0.7) ? `!(${text})` : text
 }
 
