@@ -81,9 +81,9 @@ outage, as of the last refresh, when the list expires, and which policies would 
 A cluster is reached by the kubeconfig context in clusters[].context, or else by its name.
 
 Exit codes: 0 every cluster is "protected", "audit-only" or "covers-nothing", 1 a cluster has
-the status "differs", "fails-closed" or "not-protected", 2 none has, but one is "unknown", or bad
-input. So a cluster that denies nothing can give 0: in JSON, check that its enforcement is "denies".
-webhooks.forceIgnore and upcoming expiries are only notes.
+the status "differs", "fails-closed" or "not-protected", 2 a cluster is "unknown", or bad input.
+If both 1 and 2 apply, the exit code is 1. A cluster that denies nothing can give 0: in JSON, check
+that its enforcement is "denies". webhooks.forceIgnore and upcoming expiries are only notes.
 
 Examples:
   $ countersign status
