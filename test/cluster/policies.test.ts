@@ -92,7 +92,16 @@ describeCluster('policies', () => {
       validatingPolicy({ name: 'owner' }, [OWNED, 'is not yours'], {}, NEW),
     ]
 
+    // From Kubernetes 1.37 on, a resize must fit the Pod's Node.
+    const node = {
+      apiVersion: 'v1',
+      kind: 'Node',
+      metadata: { name: 'a' },
+      status: { allocatable: { cpu: '4', memory: '1Gi' } },
+    }
+
     beforeAll(async () => {
+      await stage.plane.send('POST', '/api/v1/nodes', node)
       const advised = await Promise.all(
         written.map(async (each) => followAdvice(each, (await load([each])).warnings)),
       )
