@@ -3,32 +3,26 @@ import type { JsonObject } from '../../../../json.ts'
 import type { GoField, GoType } from '../../../../schema/go/types.ts'
 import { isEmpty, type ValueRewrite } from '../go/decode.ts'
 import { CORE_DEFAULTS } from './core.ts'
-import { DERIVED_DEFAULTS } from './derived.ts'
+import { DERIVED_DEFAULTS, DERIVED_SINCE_37 } from './derived.ts'
 import { GROUP_DEFAULTS } from './groups.ts'
 import { getPullPolicy, LATE_RESOURCES_SINCE, withContainerDefaults } from './pod.ts'
 import type { DefaultsTable, RewriteTable } from './rule.ts'
 
-/** The defaults that later versions than that of the types have added, by their first version. */
-const NEWER_DEFAULTS: readonly (readonly [since: number, defaults: DefaultsTable])[] = [
-  [
-    35,
-    {
-      'core/v1.ImageVolumeSource': (image) => ({
-        pullPolicy: getPullPolicy(stringAt(image, 'reference')),
-      }),
-    },
-  ],
-  [37, { 'apps/v1.RollingUpdateStatefulSetStrategy': { maxUnavailable: 1 } }],
-]
+const DEFAULTS_SINCE_35: DefaultsTable = {
+  'core/v1.ImageVolumeSource': (image) => ({
+    pullPolicy: getPullPolicy(stringAt(image, 'reference')),
+  }),
+}
 
 type Change = RewriteTable[string]
 
 /** Gives a value the defaults of its type, and then the type's entry in `afterwards`. */
 export function defaulter(minor: number, afterwards: RewriteTable): ValueRewrite {
-  const defaults = { ...CORE_DEFAULTS, ...GROUP_DEFAULTS, ...getNewerDefaults(minor) }
+  const defaults = { ...CORE_DEFAULTS, ...GROUP_DEFAULTS, ...(minor >= 35 && DEFAULTS_SINCE_35) }
   const derived: RewriteTable = {
     ...DERIVED_DEFAULTS,
     ...(minor >= LATE_RESOURCES_SINCE && { 'core/v1.Pod': withContainerDefaults }),
+    ...(minor >= 37 && DERIVED_SINCE_37),
   }
   const plans = new Map<GoType, Change[]>()
   const reached = new Map<GoType, boolean>()
@@ -92,9 +86,4 @@ function filled(
     copy[name] = defaults[name] ?? null
   }
   return copy ?? struct
-}
-
-function getNewerDefaults(minor: number): DefaultsTable {
-  const tables = NEWER_DEFAULTS.filter(([since]) => since <= minor).map(([, table]) => table)
-  return Object.assign({}, ...tables)
 }

@@ -54,6 +54,10 @@ export const DERIVED_DEFAULTS: RewriteTable = {
   'batch/v1.Job': withJobDefaults,
 }
 
+export const DERIVED_SINCE_37: RewriteTable = {
+  'apps/v1.StatefulSetUpdateStrategy': whenRolling({ partition: 0, maxUnavailable: 1 }),
+}
+
 export function withJobDefaults(job: JsonObject): JsonObject {
   return fillIn(withTemplateLabels(job), 'spec', jobDefaults(objectAt(job, 'spec')))
 }
