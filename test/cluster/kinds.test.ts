@@ -1,8 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { objectAt, withMetadata } from '#shared/json/fields.ts'
 import { type JsonObject, stringifyJson } from '#shared/json.ts'
+import { isReview, UNSENT_REVIEWS_MINOR } from '#shared/policy/unlabelled.ts'
 import { DecodeError, type TypeSchema } from '#shared/schema/types.ts'
-import { formatApiVersion } from '#shared/tools/apiserver/api-version.ts'
+import { formatApiVersion, getTypeMeta } from '#shared/tools/apiserver/api-version.ts'
 import type { ServedResource } from '#shared/tools/apiserver/catalog.ts'
 import { findChanges } from '#shared/tools/apiserver/changes.ts'
 import { builtInResources } from '#shared/tools/apiserver/kinds/built-in.ts'
@@ -18,7 +19,13 @@ import {
   schemaOfKind,
   startReferenceServer,
 } from './parts/api-documents.ts'
-import { isNewerKind, withoutNewerDefaults, withoutNewerFields } from './parts/newer.ts'
+import {
+  isNewerKind,
+  withoutEmbeddedStructs,
+  withoutEmptyDevices,
+  withoutNewerDefaults,
+  withoutNewerFields,
+} from './parts/newer.ts'
 import { MISSING } from './parts/programs.ts'
 import { samplesOf } from './parts/samples.ts'
 import { SERVER_MINOR } from './parts/version.ts'
@@ -64,6 +71,7 @@ const BUILT_IN = builtInResources(SERVER_MINOR).filter(
 const WITNESSED = [...BUILT_IN, catalog.resourceOf('example.com/v1', 'Gadget')!].filter(
   ({ gvr, verbs }) => verbs.includes('create') && gvr.group !== 'admissionregistration.k8s.io',
 )
+const isSent = ({ gvr }: ServedResource) => SERVER_MINOR < UNSENT_REVIEWS_MINOR || !isReview(gvr)
 /** The model answers these with 404. Only a kubelet writes them. */
 const NEWER_SUBRESOURCES = SERVER_MINOR >= 37 ? ['csinodes/status'] : []
 const MUTATING_PLUGINS =
@@ -122,7 +130,7 @@ describe.skipIf(MISSING.length > 0)('the kinds of the simulator', () => {
       expectSchema(resource.kind.schema, publishedSchema(resource), title, new Set()),
   )
 
-  testVariants(titled(WITNESSED), ([, { gvr }]) =>
+  testVariants(titled(WITNESSED.filter(isSent)), ([, { gvr }]) =>
     ['pods', 'deployments', 'services'].includes(gvr.resource),
   )('%s is decoded, defaulted and converted alike', async (_, resource) => {
     const { gvk } = resource.kind
@@ -141,6 +149,14 @@ describe.skipIf(MISSING.length > 0)('the kinds of the simulator', () => {
     expect([...differences]).toEqual([])
     expect(shown).toBeGreaterThan(50)
   })
+
+  test.each(titled(WITNESSED.filter(({ gvr }) => isReview(gvr))))(
+    '%s reaches a webhook only before Kubernetes 1.37',
+    async (_, resource) => {
+      const { seen } = await witness(pathOf(resource), getTypeMeta(resource.kind.gvk))
+      expect(seen.length > 0).toBe(isSent(resource))
+    },
+  )
 
   test.each([[[104, 105, null]], [[]], [[256]], [[1.5]], [[{}]]])(
     'bytes that are written as the list %j are decoded alike',
@@ -172,12 +188,12 @@ function differencesFrom(
       if (theirs === undefined) return `not shown in ${gvr.version}: ${message}`
       return findChanges(
         comparable(withoutNewerDefaults(theirs.object)),
-        comparable(catalog.convert(ours, kind, to)),
+        comparable(withoutEmptyDevices(catalog.convert(ours, kind, to))),
       ).map((change) => stringifyJson({ ...change }))
     })
   } catch (thrown) {
     if (!(thrown instanceof DecodeError)) throw thrown
-    return message.endsWith(`: ${thrown.message}`)
+    return withoutEmbeddedStructs(message).endsWith(`: ${thrown.message}`)
       ? []
       : [`${thrown.message} instead of ${message}`]
   }
