@@ -8,7 +8,7 @@ import { CORE_DEFAULTS } from '#shared/tools/apiserver/kinds/defaults/core.ts'
 import { DERIVED_DEFAULTS } from '#shared/tools/apiserver/kinds/defaults/derived.ts'
 import { GROUP_DEFAULTS } from '#shared/tools/apiserver/kinds/defaults/groups.ts'
 import { decodeStruct } from '#shared/tools/apiserver/kinds/go/decode.ts'
-import { TYPES_MINOR } from '#shared/tools/apiserver/kinds/load.ts'
+import { loadCatalog, TYPES_MINOR } from '#shared/tools/apiserver/kinds/load.ts'
 import { NEWEST_MINOR } from '#shared/tools/apiserver/versions.ts'
 import { holding, kindOf, valueAt } from './served.ts'
 
@@ -105,6 +105,17 @@ describe('defaults', () => {
     ['Invalid', 'IfNotPresent'],
   ])('the image %s is pulled %s', (image, imagePullPolicy) => {
     expect(defaulted('Pod', 'spec.containers.0', { image })).toMatchObject({ imagePullPolicy })
+  })
+
+  test.each([
+    [36, 'RollingUpdate', { partition: 0 }],
+    [37, 'RollingUpdate', { partition: 0, maxUnavailable: 1 }],
+    [37, 'OnDelete', { partition: 0 }],
+  ])('in 1.%i, a StatefulSet under %s has the rollingUpdate %j', async (minor, type, expected) => {
+    const catalog = await loadCatalog({ minor, definitions: [] })
+    const { kind } = catalog.resourceOf('apps/v1', 'StatefulSet')!
+    const object = kind.withDefaults(holding('spec.updateStrategy', { type, rollingUpdate: {} }))
+    expect(valueAt(object, 'spec.updateStrategy.rollingUpdate')).toEqual(expected)
   })
 
   test('the overhead of a RuntimeClass is not rounded', () => {
