@@ -138,6 +138,9 @@ function checkRules(rules: ObjectField): void {
       if (count.number <= 0) count.invalid('must be greater than zero')
     checkAtMost(policy.at('periodSeconds'), MAX_PERIOD_SECONDS)
   }
+  const tolerance = rules.at('tolerance')
+  if (parseAmount(tolerance.value).value < 0n)
+    tolerance.invalid('must be greater than or equal to 0')
 }
 
 function checkAtMost(field: ObjectField, most: number): void {
