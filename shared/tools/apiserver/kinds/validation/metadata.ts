@@ -44,6 +44,9 @@ const ANY_FINALIZER = new Set([
   'policy',
 ])
 
+/** From Kubernetes 1.35 on, the `generateName` of these need only fit into a URL's path. */
+const ANY_PREFIX = new Set(['deviceclasses.resource.k8s.io', 'replicationcontrollers'])
+
 /** `old` is the stored metadata, and not set on creation. */
 export function checkMetadata(
   metadata: ObjectField,
@@ -56,14 +59,20 @@ export function checkMetadata(
     key === 'services'
       ? getServiceNameRule(minor)
       : (NAME_RULES[key] ?? NAME_RULES[gvr.group] ?? dnsSubdomainErrors)
-  checkObjectMeta(metadata, old.isSet ? pathSegmentErrors : rule)
+  const nameRule = old.isSet ? pathSegmentErrors : rule
+  const takesAnyPrefix = minor >= 35 && ANY_PREFIX.has(key)
+  checkObjectMeta(metadata, nameRule, takesAnyPrefix ? pathSegmentErrors : nameRule)
   if (old.isSet) checkUpdate(metadata, old)
   if (kind.custom || ANY_FINALIZER.has(key) || ANY_FINALIZER.has(gvr.group)) return
   for (const finalizer of metadata.at('finalizers').items) checkFinalizerDomain(finalizer)
 }
 
-export function checkObjectMeta(metadata: ObjectField, nameRule: TextRule): void {
-  metadata.at('generateName').ifFilled?.satisfies(asPrefix(nameRule))
+export function checkObjectMeta(
+  metadata: ObjectField,
+  nameRule: TextRule,
+  prefixRule: TextRule = nameRule,
+): void {
+  metadata.at('generateName').ifFilled?.satisfies(asPrefix(prefixRule))
   metadata.at('name').require('name or generateName is required')?.satisfies(nameRule)
   metadata.at('namespace').ifFilled?.satisfies(dnsLabelErrors)
   metadata.at('generation').nonNegative()
