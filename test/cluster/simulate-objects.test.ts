@@ -37,6 +37,10 @@ const UNMODELLED: Record<string, Record<string, RegExp>> = {
 const REVERSED_SINCE: Record<string, number> = {
   'fields of disabled features are dropped': 35,
   'the name of a Service starts with a letter': 36,
+  'an int32 may overflow': 36,
+  'a float may overflow': 36,
+  'an integer may have a fractional minimum': 36,
+  'an integer may have the largest int64 as its maximum': 36,
 }
 
 /** The rows that the chain leaves undecided from this version on. */

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { gadgets, withSpec } from '../apiserver/kinds/definition.ts'
 import { deployment, object, pod } from './objects.ts'
 import { policy, scanned, yamlOf } from './scanned.ts'
 
@@ -221,6 +222,57 @@ test.each([
     'pass pass pass fail',
     of('admissionregistration.k8s.io/v1', 'ValidatingWebhookConfiguration', {
       metadata: { name: 'a.static.k8s.io' },
+    }),
+  ],
+  [
+    'a ReplicationController with a name and an invalid generateName',
+    'fail pass pass pass',
+    of('v1', 'ReplicationController', {
+      metadata: { name: 'a', generateName: 'Wrong' },
+      spec: { template: template() },
+    }),
+  ],
+  [
+    'a ConfigMap with those',
+    'fail fail fail fail',
+    of('v1', 'ConfigMap', { metadata: { name: 'a', generateName: 'Wrong' } }),
+  ],
+  [
+    'an example beside the types of an int-or-string',
+    'pass pass fail fail',
+    gadgets(
+      withSpec({
+        'x-kubernetes-int-or-string': true,
+        anyOf: [{ type: 'integer' }, { type: 'string', example: '10%' }],
+      }),
+    ),
+  ],
+  [
+    'an example for the metadata of a custom resource',
+    'pass pass fail fail',
+    gadgets({
+      schema: {
+        openAPIV3Schema: {
+          type: 'object',
+          properties: { metadata: { type: 'object', example: {} } },
+        },
+      },
+    }),
+  ],
+  [
+    'a default that overflows its int32',
+    'pass pass fail fail',
+    gadgets(withSpec({ type: 'integer', format: 'int32', default: 2 ** 31 })),
+  ],
+  [
+    'a negative tolerance',
+    'pass fail fail fail',
+    of('autoscaling/v2', 'HorizontalPodAutoscaler', {
+      spec: {
+        scaleTargetRef: { apiVersion: 'apps/v1', kind: 'Deployment', name: 'a' },
+        maxReplicas: 1,
+        behavior: { scaleDown: { tolerance: '-1' } },
+      },
     }),
   ],
   ['maxUnavailable: 2', 'pass pass pass pass', statefulSet(2)],

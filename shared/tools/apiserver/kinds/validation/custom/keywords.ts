@@ -55,7 +55,7 @@ export function checkDefinedSchema(root: ObjectField, context: ChainContext): vo
   const all = [...getSubschemas({ schema: root }, true)]
   const isSound = root.passes(() => {
     const isReadable = !all.some(({ schema }) => isUnreadable(schema))
-    if (isReadable && root.passes(() => checkStructural(root)))
+    if (isReadable && root.passes(() => checkStructural(root, context.cluster.minor)))
       checkDefaults(root.holding({ ...objectAt(root.value), [EMBEDDED]: true }), context)
     all.forEach(checkKeywords)
   })
@@ -232,7 +232,7 @@ function checkDefaults(field: ObjectField, context: ChainContext, isInMetadata =
       node.field.invalid('must not have unknown fields')
     const isValid =
       field.passes(() => visitNodes(node, checkEmbedded)) &&
-      field.passes(() => checkOpenApiAlone(node))
+      field.passes(() => checkOpenApiAlone(node, context.cluster.minor))
     if (isValid) new RuleRun(context).check(node)
   }
   if (field.has('items')) checkDefaults(field.at('items'), context, isInMetadata)

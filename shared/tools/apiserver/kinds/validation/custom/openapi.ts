@@ -14,13 +14,16 @@ import { quoted } from '../printed.ts'
 import { childNodes, INT_OR_STRING, isUnchanged, type SchemaNode } from './node.ts'
 import { getFormat, getPattern } from './strings.ts'
 
-export function checkOpenApi(node: SchemaNode): void {
+export function checkOpenApi(node: SchemaNode, minor: number): void {
   if (isUnchanged(node)) return
   const { field, schema } = node
   checkType(node)
-  if (field.isSet) checkCombinations(node)
+  if (field.isSet) checkCombinations(node, minor)
   if (typeof field.value === 'string') checkString(node)
-  if (!Number.isNaN(getNumber(field.value))) checkNumber(node)
+  if (!Number.isNaN(getNumber(field.value))) {
+    if (minor >= 36) checkRanges(node)
+    checkNumber(node)
+  }
   const choices = listAt(schema, 'enum')
   if (choices.length > 0 && !choices.some((choice) => equals(choice, field.value))) {
     field.unsupported(
@@ -30,7 +33,7 @@ export function checkOpenApi(node: SchemaNode): void {
   }
   if (isJsonObject(field.value))
     checkSize(field, 'properties', schema.minProperties, schema.maxProperties)
-  for (const child of childNodes(node, 'dotted')) checkOpenApi(child)
+  for (const child of childNodes(node, 'dotted')) checkOpenApi(child, minor)
   if (Array.isArray(field.value)) checkSize(field, 'items', schema.minItems, schema.maxItems)
   for (const name of isJsonObject(field.value) ? stringsAt(schema, 'required') : []) {
     if (fieldAt(field.value, name) === undefined) field.at(name).missing()
@@ -38,10 +41,10 @@ export function checkOpenApi(node: SchemaNode): void {
 }
 
 /** Validates a value as a document of its own, so that the details of errors name its fields from there. */
-export function checkOpenApiAlone(node: SchemaNode): void {
+export function checkOpenApiAlone(node: SchemaNode, minor: number): void {
   const { path, value } = node.field
   const field = new ObjectField(value)
-  checkOpenApi({ ...node, field })
+  checkOpenApi({ ...node, field }, minor)
   node.field.adopt(
     field.errors.map((error) => ({
       ...error,
@@ -95,6 +98,33 @@ function checkString({ field, schema }: SchemaNode): void {
     wrongType(field, stringAt(schema, 'format'), field.text)
 }
 
+const MAX_FLOAT32 = 3.4028235e38
+
+/** A number and its bounds must fit the type and the format of their schema. */
+function checkRanges({ field, schema }: SchemaNode): void {
+  const format = stringAt(schema, 'format')
+  const formats = schema.type === 'integer' ? ['int32', 'int64'] : ['float']
+  const expected = `${schema.type} ${formats.includes(format) ? `with format ${format}` : '(default format)'}`
+  // Bounds are stored as floats, so the largest int64 is rounded out of its range.
+  const numbers = {
+    Checked: field.value,
+    MultipleOf: getNumber(schema.multipleOf),
+    'Minimum boundary': getNumber(schema.minimum),
+    'Maximum boundary': getNumber(schema.maximum),
+  }
+  for (const [name, value] of Object.entries(numbers))
+    if (isOutOfRange(value, schema))
+      field.movedTo('').invalid(`${name} value must be of type ${expected} in ${field.path}`, '')
+}
+
+function isOutOfRange(value: JsonValue, { type, format }: JsonObject): boolean {
+  const number = getNumber(value)
+  if (type === 'number') return format === 'float' && Math.abs(number) > MAX_FLOAT32
+  if (type !== 'integer' || Number.isNaN(number)) return false
+  if (format === 'int32') return number !== (number | 0)
+  return typeof value !== 'bigint' && (!Number.isInteger(number) || Math.abs(number) >= 2 ** 63)
+}
+
 /** The relative error that `multipleOf` tolerates in a quotient of floats. */
 const EPSILON = 1e-9
 
@@ -128,10 +158,10 @@ function checkSize(field: ObjectField, noun: string, least?: JsonValue, most?: J
 }
 
 /** `anyOf`, `oneOf`, `allOf` and `not`. Where no alternative fits, the errors of the first are shown. */
-function checkCombinations({ field, schema }: SchemaNode): void {
+function checkCombinations({ field, schema }: SchemaNode, minor: number): void {
   const must = (what: string) => field.movedTo('').invalid(`${quoted(field.path)} must ${what}`, '')
   const tried = (keyword: string) => {
-    const errors = objectsAt(schema, keyword).map((branch) => errorsUnder(branch, field))
+    const errors = objectsAt(schema, keyword).map((branch) => errorsUnder(branch, field, minor))
     const valid = errors.filter(({ length }) => length === 0).length
     return { errors, valid, isFailed: errors.length > 0 && valid === 0 }
   }
@@ -149,12 +179,16 @@ function checkCombinations({ field, schema }: SchemaNode): void {
   field.adopt(allOf.errors.flat())
   if (allOf.valid < allOf.errors.length)
     must(`validate all the schemas (allOf)${allOf.isFailed ? '. None validated' : ''}`)
-  if (isJsonObject(schema.not) && errorsUnder(schema.not, field).length === 0)
+  if (isJsonObject(schema.not) && errorsUnder(schema.not, field, minor).length === 0)
     must('not validate the schema (not)')
 }
 
-function errorsUnder(schema: JsonObject, { value, path }: ObjectField): FieldError[] {
+function errorsUnder(
+  schema: JsonObject,
+  { value, path }: ObjectField,
+  minor: number,
+): FieldError[] {
   const field = new ObjectField(value, path)
-  checkOpenApi({ field, schema })
+  checkOpenApi({ field, schema }, minor)
   return field.errors
 }

@@ -34,8 +34,8 @@ export function customCheck({ kind, subresource }: ServedResource): KindCheck {
     for (const [key, text] of wrong) object.at(key).invalid(`must be ${text}`, object.at(key).text)
     if (wrong.length > 0) return
     const root = { field: object, schema, old: old.value ?? undefined }
-    if (subresource === 'status') checkStatus(root)
-    else checkOpenApi(root)
+    if (subresource === 'status') checkStatus(root, context.cluster.minor)
+    else checkOpenApi(root, context.cluster.minor)
     checkReplicas(object, objectAt(kind.custom?.version, 'subresources', 'scale'))
     visitNodes(root, (node) => {
       checkEmbedded(node)
@@ -52,9 +52,9 @@ export function customCheck({ kind, subresource }: ServedResource): KindCheck {
   }
 }
 
-function checkStatus(root: SchemaNode): void {
+function checkStatus(root: SchemaNode, minor: number): void {
   const status = childNodes(root).find(({ field }) => field.path === 'status')
-  if (status) checkOpenApiAlone(status)
+  if (status) checkOpenApiAlone(status, minor)
 }
 
 /** Rules rely on types and sizes, so they do not run if those are wrong. */

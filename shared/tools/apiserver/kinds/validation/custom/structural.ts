@@ -10,8 +10,11 @@ import { getPattern } from './strings.ts'
 
 const ROOT = 'at the root'
 const MEMBER = 'for specified object fields'
-/** These keywords say nothing about a value. */
-const REMARKS = ['example', 'externalDocs']
+
+/** The keywords that the API server ignores where a schema may have nothing else. */
+function listIgnored(minor: number): string[] {
+  return minor < 36 ? ['example', 'externalDocs'] : []
+}
 
 /** What the keywords that give structure must be inside `allOf`, `anyOf`, `oneOf` and `not`. */
 const IN_BRANCHES = new Map(
@@ -23,9 +26,9 @@ const IN_BRANCHES = new Map(
 )
 
 /** The API server sorts these errors by their text. */
-export function checkStructural(schema: ObjectField): void {
+export function checkStructural(schema: ObjectField, minor: number): void {
   const root = new ObjectField(schema.value, schema.path)
-  checkNode(root, ROOT)
+  checkNode(root, ROOT, minor)
   for (const branch of getBranches(root)) checkDeclared(branch, root)
   schema.adopt(root.errors.sort((a, b) => (fieldErrorText(a) < fieldErrorText(b) ? -1 : 1)))
 }
@@ -42,22 +45,23 @@ export function requireType(schema: ObjectField, expected: string, condition: st
   if (type.text !== expected) type.require(detail)?.invalid(detail)
 }
 
-function checkNode(schema: ObjectField, where: string): void {
+function checkNode(schema: ObjectField, where: string, minor: number): void {
   if (!isJsonObject(schema.value)) return
   const type = schema.at('type')
-  if (schema.has('items')) checkNode(schema.at('items'), 'for specified array items')
+  if (schema.has('items')) checkNode(schema.at('items'), 'for specified array items', minor)
   else if (type.text === 'array') schema.at('items').missing('must be specified')
   if (schema.has('properties'))
-    for (const [, member] of schema.at('properties').entries) checkNode(member, MEMBER)
-  if (schema.has('additionalProperties')) checkNode(schema.at('additionalProperties'), MEMBER)
+    for (const [, member] of schema.at('properties').entries) checkNode(member, MEMBER, minor)
+  if (schema.has('additionalProperties'))
+    checkNode(schema.at('additionalProperties'), MEMBER, minor)
   if (schema.has(INT_OR_STRING))
     for (const keyword of [PRESERVE, EMBEDDED])
       schema.at(keyword).ifFilled?.invalid(`must be false if ${INT_OR_STRING} is true`)
-  checkValueRules(schema, true)
+  checkValueRules(schema, minor, true)
   if (schema.has(EMBEDDED)) checkEmbedding(schema)
   else if (!schema.has(INT_OR_STRING) && !schema.has(PRESERVE))
     type.require(`must not be empty ${where}`)
-  if (where === ROOT) checkRoot(schema)
+  if (where === ROOT) checkRoot(schema, minor)
   if (where === ROOT || schema.has(EMBEDDED)) checkResourceFields(schema.at('properties'))
 }
 
@@ -68,12 +72,12 @@ function checkEmbedding(schema: ObjectField): void {
     schema.at('properties').require(`must not be empty if ${EMBEDDED} is true without ${PRESERVE}`)
 }
 
-function checkRoot(schema: ObjectField): void {
+function checkRoot(schema: ObjectField, minor: number): void {
   schema.at('additionalProperties').ifSet?.forbidden(`must not be used ${ROOT}`)
   if (schema.at('type').text !== 'object')
     schema.at('type').ifFilled?.invalid(`must be object ${ROOT}`)
   const metadata = schema.at('properties').key('metadata')
-  const allowed = ['type', 'default', 'properties', ...REMARKS]
+  const allowed = ['type', 'default', 'properties', ...listIgnored(minor)]
   if (
     metadata.keys.some((keyword) => !allowed.includes(keyword)) ||
     metadata.at('properties').keys.some((name) => name !== 'name' && name !== 'generateName')
@@ -92,21 +96,21 @@ function checkResourceFields(properties: ObjectField): void {
 }
 
 /** An int-or-string may name its two types in `anyOf`, also within the first `allOf`. */
-function checkValueRules(schema: ObjectField, mayNameTypes: boolean): void {
+function checkValueRules(schema: ObjectField, minor: number, mayNameTypes: boolean): void {
   const pattern = schema.has('pattern') && getPattern(objectAt(schema.value))
   if (typeof pattern === 'string')
     schema.at('pattern').invalid(`must be a valid regular expression, but isn't: ${pattern}`)
   for (const branch of getBranches(schema)) {
     const place = branch.path.slice(schema.path.length)
-    const isTypeList = mayNameTypes && namesBothTypes(schema.at('anyOf'))
+    const isTypeList = mayNameTypes && namesBothTypes(schema.at('anyOf'), minor)
     if (!isTypeList || !place.startsWith('.anyOf'))
-      checkBranch(branch, mayNameTypes && place === '.allOf[0]')
+      checkBranch(branch, minor, mayNameTypes && place === '.allOf[0]')
   }
 }
 
-function namesBothTypes({ items }: ObjectField): boolean {
+function namesBothTypes({ items }: ObjectField, minor: number): boolean {
   const isPlain = ({ keys }: ObjectField) =>
-    keys.every((key) => key === 'type' || REMARKS.includes(key))
+    keys.every((key) => key === 'type' || listIgnored(minor).includes(key))
   return (
     items.length === 2 &&
     items.map((each) => each.at('type').text).join() === 'integer,string' &&
@@ -114,11 +118,11 @@ function namesBothTypes({ items }: ObjectField): boolean {
   )
 }
 
-function checkBranch(branch: ObjectField, mayNameTypes = false): void {
-  checkValueRules(branch, mayNameTypes)
-  if (branch.has('items')) checkBranch(branch.at('items'))
+function checkBranch(branch: ObjectField, minor: number, mayNameTypes = false): void {
+  checkValueRules(branch, minor, mayNameTypes)
+  if (branch.has('items')) checkBranch(branch.at('items'), minor)
   for (const [name, member] of branch.at('properties').entries) {
-    checkBranch(member)
+    checkBranch(member, minor)
     if (name === 'metadata') member.forbidden('must not be specified in a nested context')
   }
   for (const keyword of branch.keys) {

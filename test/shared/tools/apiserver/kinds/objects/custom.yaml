@@ -186,6 +186,21 @@ nothing passes an integer schema with a fractional factor:
   of: oven
   with: { spec.eggs: 1 }
   refused: must be positive
+the largest int32 fits its format:
+  of: oven
+  with: { spec.loaves: 2147483647 }
+an int32 may overflow:
+  of: oven
+  with: { spec.loaves: 2147483648 }
+a float may overflow:
+  of: oven
+  with: { spec.crumbs: 1.5e+39 }
+an integer may have a fractional minimum:
+  of: oven
+  with: { spec.rolls: 2 }
+an integer may have the largest int64 as its maximum:
+  of: oven
+  with: { spec.grains: 2 }
 a default fits its schema:
   of: definition
   with: { spec.versions.0.schema.openAPIV3Schema.properties.rolls.default: [1] }

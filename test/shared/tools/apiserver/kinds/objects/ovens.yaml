@@ -64,6 +64,10 @@ spec:
                 yeast: { type: number, multipleOf: 2.5 }
                 flour: { type: number, minimum: 1.5 }
                 eggs: { type: integer, multipleOf: 0.5 }
+                loaves: { type: integer, format: int32 }
+                crumbs: { type: number, format: float }
+                rolls: { type: integer, minimum: 1.5 }
+                grains: { type: integer, maximum: 9223372036854775807 }
                 max-heat: { type: integer }
                 humidity: { type: number, x-kubernetes-validations: [{ rule: self * 2.0 <= 2.0 }] }
                 vent:
