@@ -14,7 +14,7 @@ export type Size = typeof LARGE
 export const IMAGE_OWNERS = ['shop', 'platform', 'vendor'] as const
 
 /** A policy that reads another system needs settings, and that system. */
-const READS_OUTSIDE = /\b(resource|http|image|globalContext)\.[A-Z]/
+const READS_OUTSIDE = /\b(resource|http|image|globalContext)\.[A-Z]|\bnamespaceObject\b/
 
 /** No Pod passes both this policy and `forbid-cpu-limits`. */
 const CONTRADICTING = 'require-qos-guaranteed'
