@@ -16,8 +16,18 @@ export const IMAGE_OWNERS = ['shop', 'platform', 'vendor'] as const
 /** A policy that reads another system needs settings, and that system. */
 const READS_OUTSIDE = /\b(resource|http|image|globalContext)\.[A-Z]|\bnamespaceObject\b/
 
-/** No Pod passes both this policy and `forbid-cpu-limits`. */
-const CONTRADICTING = 'require-qos-guaranteed'
+/** With these policies of the library, a listed Pod would be denied or would call a function. */
+const LEFT_OUT = [
+  // No Pod passes both this policy and `forbid-cpu-limits`.
+  'require-qos-guaranteed',
+  // These deny the workloads' registry and capabilities.
+  'restrict-image-registries',
+  'drop-cap-net-raw',
+  // The verified list cannot copy these.
+  'check-sa',
+  'disallow-capabilities-strict',
+  'ensure-readonly-hostpath',
+]
 
 const POD_RULE = {
   apiGroups: [''],
@@ -86,7 +96,7 @@ function readLibrary(library: string): JsonObject[] {
     .filter(
       ({ kind, spec }) => kind === 'ValidatingPolicy' && !READS_OUTSIDE.test(JSON.stringify(spec)),
     )
-    .filter((policy) => getName(policy) !== CONTRADICTING)
+    .filter((policy) => !LEFT_OUT.includes(getName(policy)))
     .map((policy) => ({ ...policy, spec: { ...policy.spec, validationActions: ['Deny'] } }))
   if (policies.length === 0)
     throw new Error(`${library} has no ValidatingPolicy in a folder whose name ends in -vpol`)
