@@ -1,4 +1,4 @@
-import type { Agent, ClientRequest, RequestOptions } from 'node:http'
+import type { Agent, RequestOptions } from 'node:http'
 import { connect, isIP, type Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { readNetworkError } from '#shared/http/errors.ts'
@@ -81,7 +81,10 @@ export async function openConnection(
 ): Promise<Duplex> {
   signal?.throwIfAborted()
   try {
-    if (isSocks(proxy)) return await openSocksTunnel(proxy, destination, signal)
+    if (isSocks(proxy)) {
+      const { openSocksTunnel } = await import('./socks.ts')
+      return await openSocksTunnel(proxy, destination, signal)
+    }
     const socket = dial(proxy)
     const abort = () => socket.destroy(new Error('aborted'))
     signal?.addEventListener('abort', abort)
@@ -140,30 +143,6 @@ function requestTunnel(socket: Socket, proxy: ProxyServer, to: Destination): Pro
       else reject(refusal(proxy, to, statusCode))
     })
     request.end()
-  })
-}
-
-async function openSocksTunnel(
-  proxy: ProxyServer,
-  { host, port }: Destination,
-  signal: AbortSignal | undefined,
-): Promise<Duplex> {
-  const { SocksProxyAgent } = await import('socks-proxy-agent')
-  // Go lets the proxy resolve the server's name, which this library calls socks5h.
-  const url = new URL(`socks5h://${formatAddress(proxy)}`)
-  url.username = encodeURIComponent(proxy.login?.username ?? '')
-  url.password = encodeURIComponent(proxy.login?.password ?? '')
-  const agent = new SocksProxyAgent(url)
-  // It would keep the brackets of an IPv6 address.
-  agent.proxy.host = proxy.host
-  signal?.throwIfAborted()
-  // The library needs the request only for TLS and timeouts, and neither is left to it.
-  const opening = agent.connect({} as ClientRequest, { host, port, secureEndpoint: false })
-  return new Promise((resolve, reject) => {
-    signal?.addEventListener('abort', reject)
-    opening
-      .then((socket) => resolve(signal?.aborted ? socket.destroy() : socket), reject)
-      .finally(() => signal?.removeEventListener('abort', reject))
   })
 }
 
