@@ -4,20 +4,20 @@ const KB = 1000
 
 /** Bytes of minified code; milliseconds from the start of the import in a fresh process. */
 export interface BundleBudget {
-  eagerBytes?: number
+  startBytes?: number
   totalBytes?: number
   firstAnswerMs?: number
 }
 
 /**
- * Limits per function bundle. A Worker is uploaded whole. A Lambda bundle's bytes are those that
- * every deployment loads; preloaded chunks show in the time.
+ * Limits per function bundle. A Worker is uploaded whole. A Lambda bundle's bytes are all that
+ * every deployment loads at its start, with a tenth to spare.
  * Times leave a quarter for noise, and are of a deployment that does not load the AWS SDK.
  */
 export const BUDGETS: Readonly<Record<BundleName, BundleBudget>> = {
-  'lambda/validate': { eagerBytes: 215 * KB, firstAnswerMs: 75 },
-  'lambda/mutate': { eagerBytes: 400 * KB, firstAnswerMs: 140 },
-  'lambda/image-review': { eagerBytes: 400 * KB, firstAnswerMs: 140 },
+  'lambda/validate': { startBytes: 282 * KB, firstAnswerMs: 75 },
+  'lambda/mutate': { startBytes: 414 * KB, firstAnswerMs: 140 },
+  'lambda/image-review': { startBytes: 414 * KB, firstAnswerMs: 140 },
   // Cloudflare's free plan takes 3 MB after gzip, so this much fits with room for the policies.
   worker: { totalBytes: 3000 * KB },
   'controller-worker': { totalBytes: 3000 * KB },
@@ -43,13 +43,12 @@ export interface Measured extends BundleReport, Timings {
 export function compare(report: BundleReport & Timings): Measured {
   const budget = BUDGETS[report.name]
   const over: string[] = []
-  for (const [name, what] of [
-    ['eagerBytes', 'loaded at the start'],
-    ['totalBytes', 'in all'],
+  for (const [bytes, limit, what] of [
+    [countStartBytes(report), budget.startBytes, 'loaded at the start'],
+    [report.totalBytes, budget.totalBytes, 'in all'],
   ] as const) {
-    const limit = budget[name]
-    if (limit !== undefined && report[name] > limit) {
-      over.push(`${kilobytes(report[name])} ${what}, at most ${kilobytes(limit)}`)
+    if (limit !== undefined && bytes > limit) {
+      over.push(`${kilobytes(bytes)} ${what}, at most ${kilobytes(limit)}`)
     }
   }
   const { firstAnswerMs: ms = 0 } = report
@@ -57,6 +56,11 @@ export function compare(report: BundleReport & Timings): Measured {
     over.push(`${ms.toFixed(1)} ms to the first answer, at most ${budget.firstAnswerMs} ms`)
   }
   return { ...report, over }
+}
+
+/** The report has the two parts of a function's start apart, as it was released. */
+export function countStartBytes({ eagerBytes, aheadBytes }: BundleReport): number {
+  return eagerBytes + aheadBytes
 }
 
 /** `126 KB`. */

@@ -26,7 +26,7 @@ import { type Deployment, getClusterPolicies } from '#shared/deployment/deployme
 import { AdmissionError } from '#shared/errors.ts'
 import { counted } from '#shared/numbers.ts'
 import { type CompiledPolicy, policyKey, policyKeys } from '#shared/policy/types.ts'
-import { BUDGETS, compare, kilobytes, type Measured } from './budgets.ts'
+import { BUDGETS, compare, countStartBytes, kilobytes, type Measured } from './budgets.ts'
 import { CEL_BUDGETS, type CelBundle, measureCelBundles } from './cel-sizes.ts'
 import { coldStartMs } from './cold-start.ts'
 
@@ -160,7 +160,6 @@ async function writeBundles(
   }
   const begun = await missingFolders(outDir)
   try {
-    // Fail on an unwritable folder before the slow bundling step.
     await makeFolder(outDir)
     return await bundleFunctions({ deployment, outDir, platform: target && TARGETS[target] })
   } catch (thrown) {
@@ -188,7 +187,7 @@ function text(io: Io, { deployment, policies, clusters, bundles, cel = [] }: Bui
   if (io.env[DEPLOYING_VARIABLE] && cel.length === 0) return `${bold(head)}\n`
   const rows = bundles.map((bundle) => row(io, bundle))
   const size = kilobytes(bundles[0]?.deploymentBytes ?? 0)
-  const legend = `Preloaded code is also loaded at a cold start. The total includes code that is loaded only when needed.\nYour config and policies add ${size} to each bundle.`
+  const legend = `The total includes code that is loaded only when needed.\nYour config and policies add ${size} to each bundle.`
   const celRows = cel.map((bundle) => celRow(io, bundle))
   return `${bold(head)}\n${rows.join('')}${dim(legend)}\n${celRows.join('')}`
 }
@@ -205,11 +204,10 @@ function overText(io: Io, over: readonly string[]): string {
 }
 
 function row(io: Io, bundle: Measured): string {
-  const { name, entry, eagerBytes, aheadBytes, totalBytes, loadMs, firstAnswerMs, over } = bundle
+  const { name, entry, totalBytes, loadMs, firstAnswerMs, over } = bundle
   const budget = BUDGETS[name]
   const sizes = [
-    `${kilobytes(eagerBytes)} at cold start${formatBudget(budget.eagerBytes)}`,
-    ...(aheadBytes === 0 ? [] : [`${kilobytes(aheadBytes)} preloaded`]),
+    `${kilobytes(countStartBytes(bundle))} at cold start${formatBudget(budget.startBytes)}`,
     `${kilobytes(totalBytes)} in total${formatBudget(budget.totalBytes)}`,
     ...(loadMs === undefined ? [] : [`load ${loadMs.toFixed(1)} ms`]),
     ...(firstAnswerMs === undefined

@@ -17,11 +17,13 @@ describe('compare', () => {
   test.each<[BundleReport & Timings, string[]]>([
     [fits, []],
     [{ ...fits, loadMs: 999, firstAnswerMs: 75 }, []],
-    [{ ...fits, eagerBytes: 216_000 }, ['216 KB loaded at the start, at most 215 KB']],
+    [{ ...fits, eagerBytes: 262_000 }, []],
+    [{ ...fits, eagerBytes: 263_000 }, ['283 KB loaded at the start, at most 282 KB']],
+    [{ ...fits, aheadBytes: 133_000 }, ['283 KB loaded at the start, at most 282 KB']],
     [{ ...fits, firstAnswerMs: 75.04 }, ['75.0 ms to the first answer, at most 75 ms']],
     [
-      { ...fits, name: 'lambda/mutate', eagerBytes: 400_001, firstAnswerMs: 140 },
-      ['400 KB loaded at the start, at most 400 KB'],
+      { ...fits, name: 'lambda/mutate', eagerBytes: 394_001, firstAnswerMs: 140 },
+      ['414 KB loaded at the start, at most 414 KB'],
     ],
     [{ ...fits, name: 'worker', totalBytes: 3_000_000 }, []],
     [{ ...fits, name: 'worker', totalBytes: 3_001_000 }, ['3001 KB in all, at most 3000 KB']],
