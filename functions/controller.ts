@@ -21,8 +21,7 @@ import { refreshCluster, syncCluster } from '#shared/tools/fleet/sync/sync.ts'
 import { describeShortage } from '#shared/tools/fleet/verified-list/late.ts'
 import type { RefreshPorts } from '#shared/tools/fleet/verified-list/refresh.ts'
 import type { ListResult } from '#shared/tools/fleet/verified-list/result.ts'
-import manifest from '../package.json' with { type: 'json' }
-import { BUILD } from './adapters/build.ts'
+import { BUILD, VERSION } from './adapters/build.ts'
 import { connectLogin } from './adapters/cluster-login/connect.ts'
 import { findTokenEnd } from './adapters/cluster-login/end.ts'
 import { openLogin } from './adapters/cluster-login/open.ts'
@@ -37,7 +36,7 @@ import { createVaultRenewal, type Renewal } from './vault-renewal.ts'
 /** One run, milliseconds: below the 15 minutes that a cron trigger lasts. */
 const MAX_RUN_MS = 14 * 60_000
 
-const CODE_VERSION = { version: manifest.version, build: BUILD }
+const CODE_VERSION = { version: VERSION, build: BUILD }
 
 /**
  * Runs the tasks of one cluster and logs the result. It never rejects. `timeMs` is the time until

@@ -13,10 +13,9 @@ import {
 import { COMMAND_LINE_ONLY, isUpward, LAYERS, layerOf } from './architecture/layers.ts'
 
 /** Packages that one of our files imports at most, because everybody else goes through that file. */
-const SINGLE_IMPORTER = [
-  ...['kms', 'ecr', 'ecr-public', 's3', 'eventbridge'].map((name) => `@aws-sdk/client-${name}`),
-  'esbuild',
-]
+const SINGLE_IMPORTER = ['kms', 'ecr', 'ecr-public', 's3', 'eventbridge'].map(
+  (name) => `@aws-sdk/client-${name}`,
+)
 
 /** Answers `yaml.parse` in a policy. The only way from a function to the YAML parser, which is too large to load at the start. */
 const YAML_OF_POLICIES = 'shared/cluster/yaml.ts'
@@ -121,6 +120,10 @@ describe('architecture', () => {
     expect([...importers].slice(1)).toEqual([])
   })
 
+  test('the product compiles nothing, so an install needs no esbuild', () => {
+    expect(imports.filter(({ to }) => to === 'esbuild').map(({ from }) => from)).toEqual([])
+  })
+
   test.each(TESTS_ONLY)('%s is imported by tests only', (name) => {
     expect(imports.filter(({ to }) => to === name).map(({ from }) => from)).toEqual([])
   })
@@ -135,7 +138,7 @@ describe('architecture', () => {
   test('the controller answers no review, and reaches nothing of the command line', () => {
     const reached = [...reachableFrom(controllers, imports)]
     const foreign =
-      /^(cli\/|shared\/tools\/scan\/|functions\/(app|mutate|validate|image-review)\.ts|(commander|esbuild|zod)$)/
+      /^(cli\/|shared\/tools\/scan\/|functions\/(app|mutate|validate|image-review)\.ts|(commander|zod)$)/
     expect(reached).toContain('shared/tools/fleet/sync/sync.ts')
     expect(reached.filter((name) => foreign.test(name))).toEqual([])
   })
@@ -146,7 +149,7 @@ describe('architecture', () => {
       imports.filter(({ to }) => to !== YAML_OF_POLICIES),
     )
     expect(loaded).toContain('hono')
-    expect(['yaml', 'commander', 'esbuild', 'zod'].filter((name) => loaded.has(name))).toEqual([])
+    expect(['yaml', 'commander', 'zod'].filter((name) => loaded.has(name))).toEqual([])
   })
 
   test('what parses YAML for policies is loaded when one asks', () => {
@@ -159,13 +162,16 @@ describe('architecture', () => {
   test('no function refreshes a trusted root, and the command line loads what does when it is asked to', () => {
     const isTuf = (name: string) => /^(tuf-js|@tufjs|@sigstore\/tuf)(\/|$)/.test(name)
     expect([...reachableFrom([...entries, ...controllers], imports)].filter(isTuf)).toEqual([])
-    const atOnce = imports.filter(({ to, isType, isDynamic }) => isTuf(to) && !isType && !isDynamic)
-    expect(atOnce.map(({ from, to }) => `${from} → ${to}`)).toEqual([])
+    const commands = files.filter((file) => file.startsWith('cli/commands/'))
+    const atOnce = imports.filter(({ isType, isDynamic }) => !isType && !isDynamic)
+    // Of `@sigstore/tuf`, only a file of data is imported.
+    expect([...reachableFrom(commands, atOnce)].filter(isTuf)).toEqual(['@sigstore/tuf'])
     expect(imports.filter(({ to }) => to === 'tuf-js')).not.toEqual([])
   })
 
   test('only sign and attest load the packages that sign, and not for their help', () => {
-    const isSigning = (name: string) => /^(@sigstore\/|@noble\/ciphers|oauth4webapi)/.test(name)
+    const isSigning = (name: string) =>
+      /^(@sigstore\/(?!tuf$)|@noble\/ciphers|oauth4webapi)/.test(name)
     const importers = imports.filter(({ to }) => isSigning(to)).map(({ from }) => from)
     expect(importers).not.toEqual([])
     expect(importers.filter((file) => !file.startsWith('cli/commands/sign/'))).toEqual([])

@@ -2,27 +2,34 @@ import { createHash } from 'node:crypto'
 import { readdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 
-// A build is named by its sources. What esbuild makes of them also depends on where the
-// dependencies are installed, and so differs between machines.
-
 /** The length of a build's name, in hex digits. The other hashes that functions report have as many. */
 const BUILD_DIGITS = 12
 
-/** Other files, such as an editor's backups, are not compiled. */
-const SOURCE_FILE = /\.(ts|json|css)$/
+/** The product, and the scripts that compile it. */
+const FOLDERS = ['cli', 'functions', 'shared', 'infra/scripts']
 
-/** Hashes the sources of the command line, which only a checkout has. */
-export function hashCliSources(root: string): string {
-  return hashFolders(root, ['cli'])
+/** Other files, such as an editor's backups, are not compiled. */
+const SOURCE_FILE = /\.(ts|mjs|json|css)$/
+
+interface LockFile {
+  packages: Record<string, { version?: string; optional?: boolean }>
 }
 
-/** Names the build of the package in `root`. `cliHash` comes from `hashCliSources`. */
-export function hashPackageCode(root: string, cliHash: string): string {
+/** Names the build of the checkout in `root`, by its version, its sources and the locked versions of its libraries. */
+export function hashPackageCode(root: string): string {
   // An install may rewrite the rest of the manifest, such as its scripts.
-  const { dependencies = {} } = JSON.parse(readFileSync(path.join(root, 'package.json'), 'utf8'))
-  const pins = Object.entries(dependencies).map((pin) => pin.join('@'))
-  const parts = [cliHash, hashFolders(root, ['functions', 'shared']), ...pins.sort()]
+  const { version } = JSON.parse(readFileSync(path.join(root, 'package.json'), 'utf8'))
+  const parts = [version, hashFolders(root, FOLDERS), ...listLockedVersions(root)]
   return createHash('sha256').update(parts.join('\n')).digest('hex').slice(0, BUILD_DIGITS)
+}
+
+/** An install may rewrite the rest of the lock file, such as the packages for other platforms. */
+function listLockedVersions(root: string): string[] {
+  const lock: LockFile = JSON.parse(readFileSync(path.join(root, 'package-lock.json'), 'utf8'))
+  return Object.entries(lock.packages)
+    .filter(([folder, { optional }]) => folder !== '' && !optional)
+    .map(([folder, { version }]) => `${folder}@${version}`)
+    .sort()
 }
 
 function hashFolders(root: string, folders: readonly string[]): string {

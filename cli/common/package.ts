@@ -1,11 +1,8 @@
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { BUILD } from '#functions/adapters/build.ts'
-import { hashCliSources, hashPackageCode } from './code-hash.ts'
-
-/** esbuild replaces this name, because the package lacks the sources of the command line. */
-declare const COUNTERSIGN_CLI_HASH: string | undefined
+import { BUILD, VERSION } from '#functions/adapters/build.ts'
+import { hashPackageCode } from './code-hash.ts'
 
 /** The folder of this package, which is a different number of levels up from the sources and from the built executable. */
 export function packageRoot(): string {
@@ -24,24 +21,22 @@ export function describeManualFolder(): string {
 }
 
 export function packageVersion(): string {
-  const text = readFileSync(path.join(packageRoot(), 'package.json'), 'utf8')
-  // It is our own manifest, and npm does not pack one without a version.
-  return (JSON.parse(text) as { version: string }).version
+  return VERSION
 }
 
 /** The build of the command that is running. */
 export function packageBuild(): string {
-  return BUILD ?? hashInstalledCode()
+  return BUILD ?? hashSources()
 }
 
-let installedHash: string | undefined
+/** The build that a checkout's sources would make now. An installed package has no sources. */
+export function hashCheckout(): string | undefined {
+  return existsSync(path.join(packageRoot(), 'cli/main.ts')) ? hashSources() : undefined
+}
 
-/** The build of functions that are compiled now. It is the command's, unless the sources were changed since. */
-export function hashInstalledCode(): string {
-  const root = packageRoot()
-  installedHash ??= hashPackageCode(
-    root,
-    typeof COUNTERSIGN_CLI_HASH === 'string' ? COUNTERSIGN_CLI_HASH : hashCliSources(root),
-  )
-  return installedHash
+let sourcesHash: string | undefined
+
+function hashSources(): string {
+  sourcesHash ??= hashPackageCode(packageRoot())
+  return sourcesHash
 }

@@ -1,6 +1,6 @@
+import { VERSION } from '#functions/adapters/build.ts'
 import type { ScanReport } from '#shared/tools/scan/report.ts'
 import { REPORT_FORMATS, renderReport } from '#shared/tools/scan/reports/formats.ts'
-import manifest from '../../package.json' with { type: 'json' }
 import { flag, type OptionReaders, oneOf, readOptions, refuse } from './arguments.ts'
 import { toInputFiles } from './inputs.ts'
 import type { RenderFormat, RenderOptions } from './types.ts'
@@ -21,6 +21,6 @@ export async function render(
     const { formatBaseline } = await import('#shared/tools/scan/suppressions/baseline.ts')
     return formatBaseline(report)
   }
-  const settings = { files, hasColor, version: manifest.version, now: Date.now() }
+  const settings = { files, hasColor, version: VERSION, now: Date.now() }
   return [...(await renderReport(chosen, report, settings))].join('')
 }

@@ -1,4 +1,4 @@
-import { BUILD } from '#functions/adapters/build.ts'
+import { BUILD, VERSION } from '#functions/adapters/build.ts'
 import {
   createKms,
   isStored,
@@ -12,7 +12,6 @@ import type { Deployment } from '#shared/deployment/deployment.ts'
 import { type Description, describeDeployment } from '#shared/deployment/description.ts'
 import { listTrusted, type Trusted } from '#shared/deployment/trusted.ts'
 import { withTimeout } from '#shared/timeout.ts'
-import manifest from '../../package.json' with { type: 'json' }
 
 /** The time for the sealing key, milliseconds. A version must describe itself while its key service is down. */
 const SEALING_KEY_TIMEOUT_MS = 5000
@@ -35,7 +34,7 @@ export async function describeVersion(
   platform: Platform,
 ): Promise<{ trusted: Trusted[]; description: Description }> {
   const { hash } = platform
-  const code = { version: manifest.version, build: BUILD }
+  const code = { version: VERSION, build: BUILD }
   const variables = await fingerprintVariables(deployment.config, platform).catch(() => undefined)
   return {
     trusted: listTrusted(deployment, hash),

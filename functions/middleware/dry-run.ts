@@ -17,8 +17,7 @@ import { hashAccess, hashSettings } from '#shared/deployment/settings-hash.ts'
 import type { EngineCall } from '#shared/engine/types.ts'
 import { stringAt } from '#shared/json/fields.ts'
 import type { HashPort } from '#shared/ports.ts'
-import manifest from '../../package.json' with { type: 'json' }
-import { BUILD } from '../adapters/build.ts'
+import { BUILD, VERSION } from '../adapters/build.ts'
 import type { DeadlineVariables } from './deadline.ts'
 import type { Bindings } from './http.ts'
 import { hasTrialEnded } from './trial.ts'
@@ -55,7 +54,7 @@ export async function prepareDryRunAnswer(
   const answer = formatDryRunAnswer(path, hash)
   const report: FunctionReport = {
     phase,
-    version: manifest.version,
+    version: VERSION,
     build: BUILD,
     policySet,
     source: getSource(bindings),

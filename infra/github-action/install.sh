@@ -15,7 +15,9 @@ if [ ! -f "$copy/built" ]; then
   cp -R package.json package-lock.json tsconfig.json cli functions shared "$copy"
   cp -R infra/scripts infra/countersign.schema.json "$copy/infra"
   cd "$copy"
-  npm ci --omit=dev --ignore-scripts --no-audit --no-fund --loglevel=error
+  node "$GITHUB_ACTION_PATH/drop-test-tools.mjs"
+  # The libraries are devDependencies, which npm leaves out under NODE_ENV=production.
+  npm ci --include=dev --ignore-scripts --no-audit --no-fund --loglevel=error
   node infra/scripts/build.mjs --cli
   touch built
 fi

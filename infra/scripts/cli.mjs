@@ -1,17 +1,12 @@
 // Builds the command line for a quick start. Node spends over a millisecond on each file that it
 // loads, which for a small scan can be more than all the rest.
-import { copyFileSync, readdirSync, readFileSync } from 'node:fs'
+import { chmod, rm } from 'node:fs/promises'
 import path from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { build } from 'esbuild'
+import { defineBuild, root } from './checkout.mjs'
+import { listLibraries } from './libraries.mjs'
 
-const root = path.resolve(fileURLToPath(new URL('../..', import.meta.url)))
-
-/**
- * Every scan loads the first four packages, 80 files in all, and every config needs a small part of
- * zod. The others stay external, installed beside dist.
- */
-const BUNDLED = ['commander', 'ignore', 'picocolors', 'yaml', 'zod']
+const outdir = path.join(root, 'dist/cli')
 
 /** These and their imports become one file. */
 const CORE = ['#cli/commands/scan/command.ts', '#cli/commands/scan/run.ts']
@@ -21,9 +16,9 @@ const PROJECT = '#cli/commands/scan/project/configured.ts'
 const WITHOUT_PROJECT =
   /^(shared.(cel|schema|yaml|tools.(apiserver|scan))|cli.(commands.scan|render|sources))\b(?!.(kyverno|project))/
 
-/** The bundled packages are CommonJS, and `require` Node's own modules. */
+/** Some libraries are CommonJS, and `require` Node's own modules. */
 const BANNER = `#!/usr/bin/env node
-import{createRequire as __cr}from'node:module';const require=__cr(import.meta.url);`
+const require=process.getBuiltinModule;`
 
 /**
  * esbuild makes a chunk for each set of `import()`s that share a file, which cuts the core into over
@@ -48,50 +43,39 @@ const undividedCore = {
   },
 }
 
-/** The licence of a bundled package has to go along with its code. */
-const licences = {
-  name: 'licences',
-  setup({ onEnd, initialOptions: { outdir } }) {
-    onEnd(({ errors }) => {
-      if (errors.length > 0) return
-      for (const name of BUNDLED) {
-        const folder = path.join(root, 'node_modules', name)
-        const licence = readdirSync(folder).find((file) => file.startsWith('LICENSE'))
-        copyFileSync(path.join(folder, licence), path.join(outdir, `${name}.LICENSE.txt`))
-      }
-    })
-  },
-}
-
-const { dependencies } = JSON.parse(readFileSync(path.join(root, 'package.json'), 'utf8'))
-
-/**
- * Computes the source hashes that are compiled into the command, with the same code that computes
- * them for the functions.
- */
-async function defineBuild() {
-  const { outputFiles } = await build({
+/** Writes the command with all its libraries into dist/cli, and returns the folders of those. */
+export async function buildCli(buildName) {
+  const options = {
     absWorkingDir: root,
-    entryPoints: ['cli/common/code-hash.ts'],
+    outdir,
+    bundle: true,
+    platform: 'node',
+    target: 'node20',
     format: 'esm',
-    write: false,
-  })
-  const module = `data:text/javascript;base64,${Buffer.from(outputFiles[0].contents).toString('base64')}`
-  const { hashCliSources, hashPackageCode } = await import(module)
-  const cliHash = hashCliSources(root)
-  return {
-    COUNTERSIGN_CLI_HASH: JSON.stringify(cliHash),
-    COUNTERSIGN_BUILD: JSON.stringify(hashPackageCode(root, cliHash)),
+    // With its ES modules, the AWS SDK keeps its named exports, and loses what is not used.
+    mainFields: ['module', 'main'],
+    conditions: ['module'],
+    // `debug` takes this if it is there, which it is only for a test tool.
+    external: ['supports-color'],
+    outExtension: { '.js': '.mjs' },
+    banner: { js: BANNER },
+    define: defineBuild(buildName),
+    minifyWhitespace: true,
+    lineLimit: 200,
+    metafile: true,
+    logLevel: 'warning',
   }
-}
-
-/** Where esbuild's options for the command line differ from those for the other programs. */
-export const CLI_OPTIONS = {
-  packages: 'bundle',
-  external: Object.keys(dependencies).filter((name) => !BUNDLED.includes(name)),
-  plugins: [undividedCore, licences],
-  banner: { js: BANNER },
-  define: await defineBuild(),
-  minifyWhitespace: true,
-  lineLimit: 200,
+  await rm(outdir, { recursive: true, force: true })
+  const results = await Promise.all([
+    build({
+      ...options,
+      entryPoints: [{ in: 'cli/main.ts', out: 'countersign' }],
+      splitting: true,
+      chunkNames: '[name]-[hash]',
+      plugins: [undividedCore],
+    }),
+  ])
+  // `npm link` sets this mode only once, and every build writes the file anew.
+  await chmod(path.join(outdir, 'countersign.mjs'), 0o755)
+  return results.flatMap(({ metafile }) => listLibraries(metafile))
 }

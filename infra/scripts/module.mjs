@@ -1,12 +1,12 @@
 // Builds what `import 'countersign'` gives. Its dependencies are bundled, so that one set of files
 // serves Node, bundlers and a browser without an import map.
 import { execFileSync } from 'node:child_process'
-import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { build } from 'esbuild'
+import { defineBuild, nameBuild, root } from './checkout.mjs'
+import { formatLicences, listLibraries } from './libraries.mjs'
 
-const root = path.resolve(fileURLToPath(new URL('../..', import.meta.url)))
 const outdir = path.join(root, 'dist/module')
 const typesFolder = path.join(outdir, 'types')
 const ENTRY = 'cli/module/countersign.ts'
@@ -22,23 +22,13 @@ const { metafile } = await build({
   platform: 'browser',
   target: 'es2023',
   format: 'esm',
+  define: defineBuild(await nameBuild()),
   minifyWhitespace: true,
   metafile: true,
   logLevel: 'warning',
 })
-writeFileSync(path.join(outdir, 'LICENSES.txt'), licencesOf(Object.keys(metafile.inputs)))
+writeFileSync(path.join(outdir, 'LICENSES.txt'), formatLicences(listLibraries(metafile)))
 declare([ENTRY])
-
-function licencesOf(inputs) {
-  const folders = inputs.flatMap((file) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file) ?? [])
-  const texts = [...new Set(folders)].sort().flatMap((folder) => [
-    folder.split('node_modules/').at(-1),
-    ...readdirSync(path.join(root, folder))
-      .filter((name) => /^licen[cs]e/i.test(name))
-      .map((name) => readFileSync(path.join(root, folder, name), 'utf8')),
-  ])
-  return texts.join('\n\n')
-}
 
 /**
  * Writes the declarations of these sources, then of those that the declarations import. Left to

@@ -34,15 +34,7 @@ commit=$(git -C "$root" rev-parse HEAD)
 
 make_package() {
   (cd "$root" && npm pack --loglevel error --pack-destination "$out" >&2)
-  # `npm sbom --omit dev` would also leave out what both the product and its tests depend on.
-  mkdir "$work/countersign"
-  cp "$root/package.json" "$root/package-lock.json" "$work/countersign/"
-  (
-    cd "$work/countersign"
-    npm pkg delete devDependencies scripts
-    npm prune --package-lock-only --offline --ignore-scripts --no-audit --no-fund --loglevel error >&2
-    npm sbom --sbom-format cyclonedx --package-lock-only >"$out/$sbom"
-  )
+  tar -xzOf "$out/$packed" package/dist/sbom.cdx.json >"$out/$sbom"
 }
 
 # push_package: prints the reference of the packed file as an OCI artifact, which can be signed.
@@ -52,26 +44,22 @@ push_package() {
     --annotation "org.opencontainers.image.created=$created" --format 'go-template={{.reference}}')
 }
 
-# make_layer CPU: installs the package with the dependencies of the lock file, which the SBOM lists.
+# make_layer: the package has no native code, so one layer serves every architecture.
 make_layer() {
-  local prefix=$work/$1/usr/local
+  local prefix=$work/layer/usr/local
   local package=$prefix/lib/node_modules/countersign
   mkdir -p "$package" "$prefix/bin"
   tar -xzf "$out/$packed" -C "$package" --strip-components 1
-  cp "$root/package-lock.json" "$package/"
-  # npm 10 runs `prepare` despite --ignore-scripts, and the package has nothing to prepare with.
-  (cd "$package" && npm pkg delete scripts.prepare &&
-    npm ci --omit dev --ignore-scripts --os linux --cpu "$1" --no-audit --no-fund --loglevel error >&2)
   chmod 755 "$package/dist/cli/countersign.mjs"
   ln -s ../lib/node_modules/countersign/dist/cli/countersign.mjs "$prefix/bin/countersign"
-  tar -c -C "$work/$1" --sort name --mtime "$created" --owner 0 --group 0 --numeric-owner usr |
-    gzip -n >"$work/$1.tgz"
+  tar -c -C "$work/layer" --sort name --mtime "$created" --owner 0 --group 0 --numeric-owner usr |
+    gzip -n >"$work/layer.tgz"
 }
 
-# push_platform ARCHITECTURE CPU: prints the image's reference. CPU is npm's name for the architecture.
+# push_platform ARCHITECTURE: prints the image's reference.
 push_platform() {
   # The user is a number, so that Kubernetes can check runAsNonRoot.
-  crane mutate "$base" --platform "linux/$1" --repo "$repository" --append "$work/$2.tgz" \
+  crane mutate "$base" --platform "linux/$1" --repo "$repository" --append "$work/layer.tgz" \
     --entrypoint countersign --cmd=--help --user 1000:1000 \
     --label "org.opencontainers.image.version=$version" \
     --label "org.opencontainers.image.revision=$commit" \
@@ -82,11 +70,9 @@ push_platform() {
 push_image() {
   local amd64 arm64
   base=${base%@*}@$(crane digest "$base")
-  make_layer x64 &
-  make_layer arm64
-  wait $!
-  amd64=$(push_platform amd64 x64)
-  arm64=$(push_platform arm64 arm64)
+  make_layer
+  amd64=$(push_platform amd64)
+  arm64=$(push_platform arm64)
   # crane cannot push an index without a tag. The version's tag waits for the signatures.
   crane index append --manifest "$amd64" --manifest "$arm64" --tag "$repository:commit-$commit"
 }

@@ -1,6 +1,7 @@
 // Prepares a checkout: installs the locked dependencies and rebuilds `dist`. Silent and fast when
-// both are up to date. `--no-build` stops after the dependencies. `--prepare` also builds the module,
-// for npm's script of that name: the only one that runs in an install from git, as by pre-commit.
+// both are up to date. `--no-build` stops after the dependencies, and `--functions` builds only the
+// functions. `--prepare` also builds the module, for npm's script of that name: the only one that
+// runs in an install from git, as by pre-commit.
 import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import {
@@ -72,6 +73,7 @@ const SOURCES = [
   'test/conformance',
   'test/generator',
   'package.json',
+  'package-lock.json',
 ]
 
 function sourceFiles(where) {
@@ -111,12 +113,18 @@ function refuseLinkToTemporaryClone() {
 const has = (name) => existsSync(path.join(root, 'node_modules', name))
 const isPreparing = process.argv.includes('--prepare')
 const caller = isPreparing ? process.env.npm_command : undefined
-const isJustInstalled = caller === 'install' && has('esbuild')
-// `npm ci` is what `install` itself runs, and without the devDependencies nothing can be built.
-if (caller === 'ci' || (isJustInstalled && !has('typescript'))) process.exit()
+// Only npm writes that file, and no other package manager installs the versions of package-lock.json.
+const isJustInstalled = caller === 'install' && has('.package-lock.json') && has('esbuild')
+// `npm ci` is what `install` itself runs.
+if (caller === 'ci') process.exit()
 
 checkNode()
 if (isPreparing) refuseLinkToTemporaryClone()
 if (!isJustInstalled) install()
-if (!process.argv.includes('--no-build')) buildIfNeeded('infra/scripts/build.mjs', 'dist')
+if (process.argv.includes('--functions')) {
+  const { updateFunctions } = await import('./functions.mjs')
+  await updateFunctions()
+} else if (!process.argv.includes('--no-build')) {
+  buildIfNeeded('infra/scripts/build.mjs', 'dist')
+}
 if (isPreparing) buildIfNeeded('infra/scripts/module.mjs', 'dist/module')

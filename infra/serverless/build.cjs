@@ -1,7 +1,7 @@
 // Reads the output of `countersign build`. cli/common/build/requirements/types.ts has its format.
 const { existsSync, readFileSync } = require('node:fs')
 const path = require('node:path')
-const { parse } = require('yaml')
+const { parse } = require('../../dist/templates/yaml.cjs')
 const { version } = require('../../package.json')
 
 /** Returns the requirements and the folder as `build`, or an `error` that says why it cannot. */

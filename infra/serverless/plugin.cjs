@@ -1,7 +1,7 @@
 // The osls plugin that turns the output of `countersign build` into functions, roles and alarms.
 const { readFileSync, writeFileSync } = require('node:fs')
 const path = require('node:path')
-const { parseDocument } = require('yaml')
+const { parseDocument } = require('../../dist/templates/yaml.cjs')
 const { readBuild } = require('./build.cjs')
 const { orderChanges } = require('./order.cjs')
 const { readGiven } = require('./parameters.cjs')

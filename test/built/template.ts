@@ -8,7 +8,7 @@ import { deploymentOf } from '#test/contract/deploy.ts'
 export type Template = (deployment: Deployment, outDir: string) => Promise<void>
 
 /**
- * Builds once for many deployments: bundling takes longer than playing a case, and a deployment is one string in an entry. The build has no
+ * Builds once for many deployments: writing all files takes longer than playing a case, and a deployment is one string in an entry. The build has no
  * policy at all, so whatever a build might leave out for want of a policy that needs it would be missed by every case.
  */
 export async function buildTemplate(

@@ -8,7 +8,6 @@ import { succeeded } from '#test/cluster/parts/workspace.ts'
 import { ROOT } from '#test/docs/pages.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
 import { commitSources, INSTALL_MS, installsIn } from './installs.ts'
-import { listPinnable, readLock, TESTED } from './locked.ts'
 import { copyPackedFile, type Scratch, scratch } from './scratch.ts'
 import { expectEveryTargetBuilds, initProject, readPin } from './targets.ts'
 
@@ -100,14 +99,6 @@ describe('the packed file', () => {
     expect(templates.filter((file) => !existsSync(installed(file)))).toEqual([])
   })
 
-  test('brings the tested version of every dependency', () => {
-    const manifests = readdirSync(installed(''), { recursive: true, encoding: 'utf8' })
-      .filter((name) => /node_modules\/(@[^/]+\/)?[^/.][^/]*\/package\.json$/.test(name))
-      .map((name) => JSON.parse(readFileSync(installed(name), 'utf8')))
-    expect(manifests.map(({ name }) => name)).toContain('@smithy/core')
-    expect(listPinnable(TESTED)).toEqual(expect.arrayContaining(listPinnable(manifests)))
-  })
-
   test('brings no test, emulator or deploy tool', () => {
     const tools = [...Object.keys(devDependencies), 'workerd', 'wrangler', 'aws-cdk-lib']
     const needless = ['test', 'infra/node_modules', ...tools.map((name) => `node_modules/${name}`)]
@@ -146,7 +137,6 @@ test('installs a commit over HTTPS, whose projects pin that commit and build', {
   const env = { GIT_SSL_CAINFO: host.path('ca') }
   succeeded(project.run('npm', ['install', remote], env))
   expect(readFileSync(project.path('package-lock.json'), 'utf8')).toContain(remote)
-  expect(listPinnable(readLock(project.path('package-lock.json')))).toEqual(listPinnable(TESTED))
   expectWorking(project.path('node_modules/.bin/countersign'))
   expectEveryTargetBuilds(home, project.path('node_modules/.bin/countersign'), remote, {
     countersign: project.path('node_modules/countersign'),

@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto'
 import { cpSync, existsSync, readdirSync, readFileSync, statSync, symlinkSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
+import { packageVersion } from '#cli/common/package.ts'
 import { CLI } from '#test/clients/parts/judges.ts'
 import { serveRegistry } from '#test/clients/parts/registries.ts'
 import { serveSigstore } from '#test/clients/parts/sigstore-services.ts'
@@ -13,7 +14,7 @@ import { EMAIL, startIssuer } from '#test/fakes/oidc.ts'
 import { signingConfigOf } from '#test/fakes/signing-services.ts'
 import { copySources, Scratch, scratch } from './scratch.ts'
 
-const VERSION = '9.8.7'
+const VERSION = packageVersion()
 const PACKED = `countersign-${VERSION}.tgz`
 const INSTALLED = 'usr/local/lib/node_modules/countersign'
 
@@ -71,7 +72,6 @@ beforeAll(async () => {
   cpSync(`${ROOT}/dist`, clone.path('dist'), { recursive: true })
   symlinkSync(`${ROOT}/node_modules`, clone.path('node_modules'))
   clone.output('npm', 'pkg', 'delete', 'scripts.prepare')
-  clone.output('npm', 'version', VERSION, '--no-git-tag-version')
   clone.output('git', 'init')
   clone.output('git', 'commit', '--allow-empty', '--message=release')
 })
@@ -177,20 +177,13 @@ describe('a release', () => {
     })
     const root = await unpackImage(arch)
     expect(existsSync(root.path('etc/os-release'))).toBe(true)
-    expect(readdirSync(root.path(`${INSTALLED}/node_modules/@esbuild`))).toEqual([`linux-${cpu}`])
     const names = readdirSync(root.path('usr'), { recursive: true, encoding: 'utf8' })
     expect(names.filter((name) => !(statSync(root.path(`usr/${name}`)).mode & 0o004))).toEqual([])
 
-    const readJson = (file: string) => JSON.parse(readFileSync(file, 'utf8'))
-    const { components } = readJson(made(`countersign-${VERSION}.cdx.json`))
-    const listed = components.map((each: Record<string, string>) => `${each.name}@${each.version}`)
-    const installed = names
-      .filter((name) => /countersign\/.*node_modules\/(@[^/]+\/)?[^/]+\/package\.json$/.test(name))
-      .map((name) => readJson(root.path(`usr/${name}`)))
-      .map(({ name, version }) => `${name}@${version}`)
-    expect(listed).not.toContainEqual(expect.stringMatching(/^vitest@/))
-    expect(installed).toContainEqual(expect.stringMatching(/^hono@/))
-    expect(installed.filter((each) => !listed.includes(each))).toEqual([])
+    expect(readFileSync(root.path(`${INSTALLED}/dist/sbom.cdx.json`), 'utf8')).toBe(
+      readFileSync(made(`countersign-${VERSION}.cdx.json`), 'utf8'),
+    )
+    expect(names.filter((name) => name.includes('countersign/node_modules'))).toEqual([])
 
     if (cpu !== process.arch) return
     // The base has no Node, so the entrypoint runs with this machine's.

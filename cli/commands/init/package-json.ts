@@ -12,22 +12,16 @@ export const COUNTERSIGN = 'node_modules/.bin/countersign'
 
 export const DEPLOY = 'npm run deploy'
 
-type Manifest = Partial<Record<'dependencies' | 'devDependencies', Record<string, string>>>
-
 /** Creates a package.json that pins Countersign, and the tools in the versions it is tested with. */
 export async function createPackageJson(
   spec: string,
   tools: readonly string[],
   scripts: Readonly<Record<string, string>> = {},
 ): Promise<NewFile> {
-  const read = async (name: string): Promise<Manifest> =>
-    JSON.parse(await readFile(path.join(packageRoot(), name), 'utf8'))
-  const [own, infra] = await Promise.all([read('package.json'), read('infra/package.json')])
-  const versions: Record<string, string> = {
-    ...own.dependencies,
-    ...infra.devDependencies,
-    countersign: spec,
-  }
+  const infra: { devDependencies: Record<string, string> } = JSON.parse(
+    await readFile(path.join(packageRoot(), 'infra/package.json'), 'utf8'),
+  )
+  const versions: Record<string, string> = { ...infra.devDependencies, countersign: spec }
   const pinned = ['countersign', ...tools].sort().map((name) => {
     const version = versions[name]
     if (version === undefined) throw new TypeError(`no version of ${name} is pinned`)

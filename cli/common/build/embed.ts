@@ -1,54 +1,33 @@
-import { type Plugin, transform } from 'esbuild'
 import { type Deployment, formatDeployment } from '#shared/deployment/deployment.ts'
-
-/** What esbuild calls the module that holds the deployment. */
-export const DEPLOYMENT_MODULE = 'countersign:deployment'
-
-/** The string literal that stands for the deployment in compiled code. */
-const PLACEHOLDER = '"countersign-deployment-placeholder"'
-
-const SOURCE = `export const text = ${PLACEHOLDER}`
+import type { CompiledFile } from './compiled.ts'
 
 /**
- * An esbuild plugin that provides the deployment's module, with a placeholder for its text. The code
- * is compiled without the deployment, so every deployment runs the code that was tested.
+ * The string literal that stands for the deployment in compiled code. The code is compiled without
+ * the deployment, so every deployment runs the code that was tested.
  */
-export const PLACEHOLDER_PLUGIN: Plugin = {
-  // `compileCached` knows a plugin by its name.
-  name: `countersign: ${SOURCE}`,
-  setup({ onResolve, onLoad }) {
-    onResolve({ filter: /^countersign:deployment$/ }, () => ({
-      path: 'deployment',
-      namespace: 'countersign',
-    }))
-    onLoad({ filter: /^deployment$/, namespace: 'countersign' }, () => ({
-      contents: SOURCE,
-      loader: 'js',
-    }))
-  },
-}
-
-interface CodeFile {
-  name: string
-  contents: string
-}
+export const PLACEHOLDER = '"countersign-deployment-placeholder"'
 
 /** Puts the deployment in the place of the placeholder, and tells by how much the files grew. */
-export async function embedDeployment(
-  code: readonly CodeFile[],
+export function embedDeployment(
+  code: readonly CompiledFile[],
   deployment: Deployment,
-): Promise<{ files: CodeFile[]; addedBytes: number }> {
-  const count = code.flatMap(({ contents }) => contents.split(PLACEHOLDER).slice(1)).length
-  if (count !== 1) throw new TypeError(`the code has ${count} places for the deployment`)
-  // esbuild chooses the quotes that need the fewest escapes.
-  const source = `x=${JSON.stringify(formatDeployment(deployment))}`
-  const { code: statement } = await transform(source, { minify: true, target: 'es2022' })
-  const literal = statement.slice('x='.length, statement.lastIndexOf(';'))
+): { files: CompiledFile[]; addedBytes: number } {
+  const holders = code.filter(({ contents }) => contents.includes(PLACEHOLDER))
+  const around = holders.flatMap(({ contents }) => contents.toString().split(PLACEHOLDER))
+  if (around.length !== 2) throw new TypeError('the code must have one place for the deployment')
+  const literal = quote(formatDeployment(deployment))
+  const contents = Buffer.from(around.join(literal))
   return {
-    files: code.map(({ name, contents }) => ({
-      name,
-      contents: contents.replace(PLACEHOLDER, () => literal),
-    })),
-    addedBytes: Buffer.byteLength(literal) - PLACEHOLDER.length,
+    files: code.map((file) => (holders.includes(file) ? { name: file.name, contents } : file)),
+    addedBytes: literal.length - PLACEHOLDER.length,
   }
+}
+
+/**
+ * JSON needs the fewest escapes in single quotes. The literal is ASCII, because one other character
+ * would make V8 keep the whole file with two bytes for each.
+ */
+function quote(text: string): string {
+  const toEscape = (unit: string) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`
+  return `'${text.replace(/['\\]/g, '\\$&').replace(/[^ -~]/g, toEscape)}'`
 }

@@ -1,13 +1,16 @@
 import { rm } from 'node:fs/promises'
 import path from 'node:path'
-import type { BuildOptions, Metafile } from 'esbuild'
-import { hashInstalledCode, packageRoot } from '#cli/common/package.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { hasVerifyingController } from '#shared/deployment/logins.ts'
-import { compileCached } from './cache.ts'
-import { findEagerFiles, findStartFiles, isOfAwsSdk } from './chunks.ts'
-import { DEPLOYMENT_MODULE, embedDeployment, PLACEHOLDER_PLUGIN } from './embed.ts'
+import {
+  BUNDLE_NAMES,
+  type BundleName,
+  type BundleSizes,
+  readCompiledFiles,
+  readCompiledSizes,
+} from './compiled.ts'
+import { embedDeployment } from './embed.ts'
 import {
   assertReplaceable,
   assertRequirementsReplaceable,
@@ -15,22 +18,11 @@ import {
   removeBundle,
   replaceBundles,
 } from './folders.ts'
-import { mergeChunks } from './merge-chunks.ts'
 import { describeRequirements, listFunctions } from './requirements/describe.ts'
 import { REQUIREMENTS_FILE, SERVING_FILE, UNCHECKED_FILE } from './requirements/types.ts'
 import { listControllerCas, listRegistryCas, listWorkerCas } from './targets/workers.ts'
 
-/** The Lambda functions that answer reviews. One Worker does the work of all three. */
-export const REVIEW_LAMBDAS = ['lambda/mutate', 'lambda/validate', 'lambda/image-review'] as const
-
-const BUNDLE_NAMES = [
-  ...REVIEW_LAMBDAS,
-  'worker',
-  'lambda/controller',
-  'controller-worker',
-] as const
-
-export type BundleName = (typeof BUNDLE_NAMES)[number]
+export type { BundleName }
 
 /** Location and sizes of a written function bundle. */
 export interface BundleReport extends BundleSizes {
@@ -50,36 +42,6 @@ export interface BundleOptions {
   /** Only this platform's bundles are built. Both when absent. */
   platform?: 'lambda' | 'workers' | undefined
 }
-
-const ENTRIES: Readonly<Record<BundleName, string>> = {
-  'lambda/mutate': 'lambda/mutate.ts',
-  'lambda/validate': 'lambda/validate.ts',
-  'lambda/image-review': 'lambda/image-review.ts',
-  worker: 'worker.ts',
-  'lambda/controller': 'lambda/controller.ts',
-  'controller-worker': 'controller-worker.ts',
-}
-
-/** Nearly every first review needs these lazy modules, so they join a Lambda's start chunk. */
-const COMMON = [
-  'functions/adapters/http/fetch.ts',
-  'functions/events/emit.ts',
-  'functions/middleware/trial.ts',
-  'shared/engine/existing/controlled.ts',
-  'shared/engine/kept-tags.ts',
-]
-const VERIFYING = [...COMMON, 'shared/signature/keys/kms-aws.ts']
-
-const AHEAD: Readonly<Record<BundleName, readonly string[]>> = {
-  'lambda/mutate': VERIFYING,
-  'lambda/validate': COMMON,
-  'lambda/image-review': VERIFYING,
-  worker: [],
-  'lambda/controller': [],
-  'controller-worker': [],
-}
-
-const ROOT = packageRoot()
 
 /** Why no Worker can be built (Workers trust only public CAs), or undefined if one can. */
 export function explainMissingWorker({ config }: Deployment): string | undefined {
@@ -106,8 +68,8 @@ export function explainMissingControllerWorker({ config }: Deployment): string |
 }
 
 /**
- * Builds a deployment's function bundles, each with handlers, engine, policies and config embedded,
- * and writes what the Lambda functions need beside them.
+ * Writes a deployment's function bundles, which are the compiled functions with the policies and the
+ * config added, and writes what the Lambda functions need beside them.
  * Bundles that do not apply to the deployment are skipped and their earlier output is removed.
  * Writes all or none. Throws `CONFIG_INVALID` if an output folder holds other files.
  */
@@ -137,7 +99,7 @@ export async function bundleFunctions(options: BundleOptions): Promise<BundleRep
   const workerFunctions = describeRequirements(deployment, inWorkers).functions
   const requirements = { ...describeRequirements(deployment, built), workerFunctions }
   const contents = `${JSON.stringify(requirements, null, 2)}\n`
-  const made = await Promise.all(selected.map((name) => bundle(name, options)))
+  const made = selected.map((name) => bundle(name, options))
   await replaceBundles([...made, { file, contents }])
   for (const name of unmade) await removeBundle(path.resolve(outDir, name))
   // A stopped `deploy` leaves these files to keep its build from getting traffic. That build has
@@ -147,37 +109,13 @@ export async function bundleFunctions(options: BundleOptions): Promise<BundleRep
   return made.map(({ report }) => report)
 }
 
-async function bundle(
+function bundle(
   name: BundleName,
   { deployment, outDir }: BundleOptions,
-): Promise<NewBundle & { report: BundleReport }> {
+): NewBundle & { report: BundleReport } {
   const outdir = path.resolve(outDir, name)
-  const isLambda = name.startsWith('lambda/')
-  const { files: compiled, outputs } = await compileCached(name, {
-    ...(isLambda ? LAMBDA : WORKER),
-    absWorkingDir: ROOT,
-    entryPoints: [{ in: path.join('functions', 'runtimes', ENTRIES[name]), out: 'index' }],
-    // Nothing is written there.
-    outdir: path.join(ROOT, 'dist', name),
-    bundle: true,
-    splitting: true,
-    format: 'esm',
-    minify: true,
-    target: 'es2022',
-    outExtension: { '.js': '.mjs' },
-    chunkNames: '[name]-[hash]',
-    legalComments: 'external',
-    logLevel: 'silent',
-    define: { COUNTERSIGN_BUILD: JSON.stringify(hashInstalledCode()) },
-    plugins: [PLACEHOLDER_PLUGIN],
-  })
-  // A Worker opens no files.
-  const merged = isLambda
-    ? await mergeChunks(compiled, outputs, { banner: BANNER, ahead: AHEAD[name] })
-    : compiled
-  const code = merged.map(({ path: file, text }) => ({ name: path.basename(file), contents: text }))
-  const { files, addedBytes } = await embedDeployment(code, deployment)
-  const sizes = measureSizes(code, outputs, AHEAD[name])
+  const { files, addedBytes } = embedDeployment(readCompiledFiles(name), deployment)
+  const sizes = readCompiledSizes(name)
   return {
     folder: outdir,
     files: name === 'lambda/controller' ? [...files, listSchedules(deployment)] : files,
@@ -197,72 +135,4 @@ function listSchedules({ config }: Deployment): NewBundle['files'][number] {
     controller ? [{ name, controller }] : [],
   )
   return { name: 'schedules.mjs', contents: `export default ${JSON.stringify(clusters)}\n` }
-}
-
-type Target = Pick<BuildOptions, 'platform' | 'mainFields' | 'conditions' | 'banner' | 'external'>
-
-/** Some CommonJS dependencies of the KMS client ask for built-in modules by `require`. */
-const BANNER = 'const require=process.getBuiltinModule;'
-
-const LAMBDA: Target = {
-  platform: 'node',
-  mainFields: ['module', 'main'],
-  // Without `module`, the SDK's clients of STS and SSO are CommonJS, and the chunk that is made of
-  // such a module lacks the named exports that the credential providers ask for.
-  conditions: ['module', 'node', 'import'],
-  banner: { js: BANNER },
-}
-
-const WORKER: Target = {
-  platform: 'browser',
-  mainFields: ['browser', 'module', 'main'],
-  conditions: ['workerd', 'worker', 'browser'],
-  external: ['node:*', 'cloudflare:*'],
-}
-
-/** Bytes of minified code on disk. Only `deploymentBytes` includes the embedded deployment. */
-interface BundleSizes {
-  /** Config and compiled policies. */
-  deploymentBytes: number
-  /** Code loaded at cold start, without what is loaded ahead. */
-  eagerBytes: number
-  /** Code that every deployment loads ahead, because nearly every first review needs it. */
-  aheadBytes: number
-  /** Everything but the AWS SDK. */
-  ownBytes: number
-  /** Everything. */
-  totalBytes: number
-}
-
-/** Measures a function bundle. A merged chunk is included in the file it was merged into. */
-function measureSizes(
-  files: NewBundle['files'],
-  outputs: Metafile['outputs'],
-  ahead: readonly string[],
-): BundleSizes {
-  const written = new Map(files.map(({ name, contents }) => [name, Buffer.byteLength(contents)]))
-  const deploymentBytes = Object.values(outputs).reduce(
-    (sum, { inputs }) => sum + (inputs[DEPLOYMENT_MODULE]?.bytesInOutput ?? 0),
-    0,
-  )
-  const bytesOf = (some: Iterable<string>) =>
-    [...some].reduce((sum, file) => sum + (written.get(path.basename(file)) ?? 0), -deploymentBytes)
-  const sdkBytes = Object.values(outputs)
-    .flatMap(({ inputs }) => Object.entries(inputs))
-    .reduce((sum, [file, { bytesInOutput }]) => sum + (isOfAwsSdk(file) ? bytesInOutput : 0), 0)
-  // esbuild also writes the chunks of imports in dead code, and they are uploaded like the others.
-  const totalBytes = bytesOf(Object.keys(outputs).filter((file) => file.endsWith('.mjs')))
-  const eager = findEagerFiles(outputs)
-  const start = findStartFiles(outputs, ahead)
-  const aheadBytes = [...start]
-    .filter((file) => !eager.has(file))
-    .flatMap((file) => Object.values(outputs[file]?.inputs ?? {}))
-    .reduce((sum, { bytesInOutput }) => sum + bytesInOutput, 0)
-  return {
-    deploymentBytes,
-    eagerBytes: bytesOf(start) - aheadBytes,
-    aheadBytes,
-    ownBytes: totalBytes - sdkBytes,
-    totalBytes,
-  }
 }

@@ -103,9 +103,7 @@ async function download(
 ): Promise<Uint8Array[] | Failure> {
   await mkdir(path.join(scratch, 'targets'))
   await writeFile(path.join(scratch, 'root.json'), root)
-  // Both are large, and few commands need them.
-  const { Updater } = await import('tuf-js')
-  const { DownloadHTTPError } = await import('tuf-js/dist/error.js')
+  const { Updater, DownloadHTTPError } = await import('./tuf-js.ts')
   const fetcher = createFetcher({ folder: scratch, signal, answer, httpError: DownloadHTTPError })
   const updater = createUpdater(Updater, { scratch, mirror, fetcher })
   try {

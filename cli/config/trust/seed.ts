@@ -1,8 +1,7 @@
-import { readFileSync } from 'node:fs'
-import { createRequire } from 'node:module'
+import seeds from '@sigstore/tuf/seeds.json' with { type: 'json' }
 import { type Bytes, fromBase64, utf8 } from '#shared/bytes.ts'
 import { fieldAt } from '#shared/json/fields.ts'
-import { type JsonValue, parseJson } from '#shared/json.ts'
+import type { JsonValue } from '#shared/json.ts'
 import { PUBLIC_GOOD } from './mirror.ts'
 import newestRoot from './newest-root.json' with { type: 'json' }
 
@@ -25,10 +24,8 @@ export interface Seed {
  * and to start a refresh. Throws `TypeError` if the package's layout has changed.
  */
 export function loadPublicGoodSeed(): Seed {
-  const file = createRequire(import.meta.url).resolve('@sigstore/tuf/seeds.json')
-  const seeds = fieldAt(parseJson(readFileSync(file, 'utf8')), PUBLIC_GOOD)
-  const root = bytesOf(fieldAt(seeds, 'root.json'))
-  const trustedRoot = bytesOf(fieldAt(seeds, 'targets', TRUSTED_ROOT))
+  const root = bytesOf(fieldAt(seeds, PUBLIC_GOOD, 'root.json'))
+  const trustedRoot = bytesOf(fieldAt(seeds, PUBLIC_GOOD, 'targets', TRUSTED_ROOT))
   if (root === undefined || trustedRoot === undefined) {
     throw new TypeError('@sigstore/tuf has no copy of the public-good instance')
   }

@@ -2,28 +2,15 @@
 // Kubernetes version of `TYPES_MINOR`.
 import { readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { fileURLToPath } from 'node:url'
-import { build } from 'esbuild'
+import { importSource, root } from '../checkout.mjs'
 import { goSource } from './go-source.mjs'
 import { tableLines } from './lines.mjs'
 
-const root = fileURLToPath(new URL('../../..', import.meta.url))
-
-async function importClusterPart(name) {
-  const { outputFiles } = await build({
-    entryPoints: [path.join(root, 'test/cluster/parts', name)],
-    bundle: true,
-    format: 'esm',
-    platform: 'node',
-    write: false,
-  })
-  const code = Buffer.from(outputFiles[0].contents).toString('base64')
-  return import(`data:text/javascript;base64,${code}`)
-}
-
 async function askServer() {
-  const { Workspace } = await importClusterPart('workspace.ts')
-  const { readApiDocuments, startReferenceServer } = await importClusterPart('api-documents.ts')
+  const { Workspace } = await importSource('test/cluster/parts/workspace.ts')
+  const { readApiDocuments, startReferenceServer } = await importSource(
+    'test/cluster/parts/api-documents.ts',
+  )
   const workspace = new Workspace()
   try {
     const api = await startReferenceServer(workspace)

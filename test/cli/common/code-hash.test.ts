@@ -2,11 +2,20 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { hashCliSources, hashPackageCode } from '#cli/common/code-hash.ts'
+import { hashPackageCode } from '#cli/common/code-hash.ts'
 
-const dependencies = { hono: '4.0.0', yaml: '2.0.0' }
+const LOCKED = {
+  'node_modules/hono': { version: '4.0.0' },
+  'node_modules/hono/node_modules/ms': { version: '2.0.0' },
+  'node_modules/@esbuild/linux-x64': { version: '0.1.0', optional: true },
+}
+const lock = (changes: object) => ({
+  'package-lock.json': JSON.stringify({ packages: { ...LOCKED, ...changes } }),
+})
 const FILES = {
-  'package.json': JSON.stringify({ scripts: { prepare: 'build' }, dependencies }),
+  ...lock({}),
+  'package.json': JSON.stringify({ version: '1.0.0', scripts: { prepare: 'build' } }),
+  'infra/scripts/build.mjs': 'build()\n',
   'cli/main.ts': 'run()\n',
   'functions/validate.ts': 'validate()\n',
   'shared/policy/decide.ts': 'allow()\ndeny()\n',
@@ -21,16 +30,21 @@ function hashWith(changes: Record<string, string | undefined>): string {
     mkdirSync(path.dirname(path.join(root, file)), { recursive: true })
     writeFileSync(path.join(root, file), text)
   }
-  return hashPackageCode(root, hashCliSources(root))
+  return hashPackageCode(root)
 }
 
 test.each([
   ['in another folder', {}],
   ['with the line endings of Windows', { 'shared/policy/decide.ts': 'allow()\r\ndeny()\r\n' }],
   [
-    'after an install has rewritten the manifest',
-    { 'package.json': JSON.stringify({ dependencies: { yaml: '2.0.0', hono: '4.0.0' } }) },
+    'after an install has rewritten the lock file',
+    lock({
+      '': { version: '9.0.0' },
+      'node_modules/hono': { version: '4.0.0', peer: true },
+      'node_modules/@esbuild/linux-x64': undefined,
+    }),
   ],
+  ['after an install has rewritten the manifest', { 'package.json': '{"version": "1.0.0"}' }],
   ['with other tests and docs', { 'test/a.test.ts': 'test()', 'docs/a.md': '# A' }],
   [
     'with files that editors and tools leave behind',
@@ -48,10 +62,10 @@ test.each([
     "a file's name",
     { 'shared/policy/decide.ts': undefined, 'shared/policy/do.ts': 'allow()\ndeny()\n' },
   ],
-  [
-    'a dependency',
-    { 'package.json': JSON.stringify({ dependencies: { ...dependencies, hono: '4.0.1' } }) },
-  ],
+  ['the version', { 'package.json': '{"version": "1.0.1"}' }],
+  ['a build script', { 'infra/scripts/build.mjs': 'minify()\n' }],
+  ['a library', lock({ 'node_modules/hono': { version: '4.0.1' } })],
+  ["a library's library", lock({ 'node_modules/hono/node_modules/ms': { version: '2.0.1' } })],
 ])('a change to %s makes another build', (_, changes) => {
   const build = hashWith(changes)
   expect(build).toMatch(/^[0-9a-f]{12}$/)

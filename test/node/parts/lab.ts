@@ -11,7 +11,7 @@ import { hashOf } from '#test/fakes/review.ts'
 import { startControlPlane, startNode } from './cluster.ts'
 import { MIRROR, ORIGIN, REGISTRY, startImages } from './images.ts'
 import type { Sandbox } from './sandbox.ts'
-import { buildServerImage, downloadDependencies } from './server-image.ts'
+import { buildServerImage } from './server-image.ts'
 
 /** A bound for what hangs, far above what a busy machine takes. */
 export const WAIT = { timeout: 240_000, interval: 500 }
@@ -44,10 +44,7 @@ export function podOf(name: string, image: string, spec: object = {}, container:
 /** A cluster with one node, a registry, and the image of a project that wants all images signed. */
 export async function startLab(sandbox: Sandbox) {
   const { run, attempt } = sandbox
-  const downloading = downloadDependencies(sandbox)
-  // npm runs outside the sandbox, so it has to end before a failure removes its folder.
-  const downloaded = Promise.allSettled([downloading])
-  const { images, built } = await startParts(sandbox, downloading).finally(() => downloaded)
+  const { images, built } = await startParts(sandbox)
 
   const countersign = (line: string) => attempt(`${process.execPath} ${CLI} ${line}`)
   const create = (object: object, flags = '') =>
@@ -87,12 +84,12 @@ export async function startLab(sandbox: Sandbox) {
 }
 
 /** Starts the registry, the control plane and the node, while the image is built. */
-async function startParts(sandbox: Sandbox, mounts: Promise<string>) {
+async function startParts(sandbox: Sandbox) {
   const tls = await createDevCertificates({ hosts: ['127.0.0.1'] })
   const images = await startImages(sandbox)
   await images.push(PAUSE, 'pause')
   writeProject(sandbox, tls.ca, images.publicKey)
-  const built = buildServerImage(sandbox, `${SERVER_IMAGE.repository}:${SERVER_IMAGE.tag}`, mounts)
+  const built = buildServerImage(sandbox, `${SERVER_IMAGE.repository}:${SERVER_IMAGE.tag}`)
   // `install` reports a failed build.
   built.catch(() => undefined)
   await startControlPlane(sandbox, tls)

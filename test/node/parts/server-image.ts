@@ -1,7 +1,6 @@
 import { cpSync, mkdirSync, realpathSync, symlinkSync } from 'node:fs'
 import path from 'node:path'
 import { findProgram } from '#test/cluster/parts/programs.ts'
-import { succeeded } from '#test/cluster/parts/workspace.ts'
 import { ROOT } from '#test/docs/pages.ts'
 import { copyPackedFile, Scratch } from '#test/package/scratch.ts'
 import { installBusybox } from './images.ts'
@@ -9,18 +8,14 @@ import type { Sandbox } from './sandbox.ts'
 
 const CONTAINERFILE = path.join(ROOT, 'infra/server/Containerfile')
 
-/** What the Containerfile's steps and the tests run in the image, beside Node and npm. */
+/** What the Containerfile's steps and the tests run in the image, beside Node. */
 const COMMANDS = ['sh', 'env', 'tar', 'gzip', 'cp', 'ln', 'chmod', 'cat']
 
 /** The conda prefix with Node 24, buildah and its network helper. */
 const findPrefix = () => path.resolve(realpathSync(findProgram('node24')!), '../..')
 
-/** Builds the Containerfile with the workspace's config and policies, and pushes the image. `mounts` is from `downloadDependencies`. */
-export async function buildServerImage(
-  sandbox: Sandbox,
-  image: string,
-  mounts: Promise<string>,
-): Promise<void> {
+/** Builds the Containerfile with the workspace's config and policies, and pushes the image. */
+export async function buildServerImage(sandbox: Sandbox, image: string): Promise<void> {
   const { workspace, run } = sandbox
   const inside = (name: string) => path.join(workspace.folder, name)
   const project = new Scratch(workspace.folder, 'project-')
@@ -46,22 +41,8 @@ export async function buildServerImage(
     run(`buildah build ${trusting} --pull=never --network=host --isolation=chroot ${args}`, { env })
 
   await build(`--tag=node:24-slim ${await writeBaseImage(sandbox)}`)
-  await build(`${await mounts} --file=${CONTAINERFILE} --tag=${image} ${project.folder}`)
+  await build(`--file=${CONTAINERFILE} --tag=${image} ${project.folder}`)
   await run(`buildah push ${trusting} --tls-verify=false --compression-level=1 ${image}`, { env })
-}
-
-/** The sandbox reaches no registry, so npm installs from a cache. Returns the flags that mount it. */
-export async function downloadDependencies({ workspace }: Sandbox): Promise<string> {
-  const outside = new Scratch(workspace.folder, 'npm-')
-  for (const name of ['package.json', 'dist/cli/package-lock.json'])
-    cpSync(path.join(ROOT, name), outside.path(path.basename(name)))
-  const npm = async (line: string) => succeeded(await outside.start('npm', line.split(' '), {}))
-  await npm('pkg delete scripts.prepare')
-  await npm(`ci --omit=dev --ignore-scripts --cache=${outside.path('cache')}`)
-  // The cache knows each package by its URL.
-  const { stdout: registry } = await npm('config get registry')
-  outside.write({ npmrc: `offline=true\ncache=/npm-cache\nregistry=${registry}` })
-  return `-v ${outside.path('cache')}:/npm-cache -v ${outside.path('npmrc')}:/root/.npmrc:ro`
 }
 
 /** Writes the sources of a stand-in for `node:24-slim`, and returns their folder. */
@@ -72,18 +53,16 @@ async function writeBaseImage({ workspace, run }: Sandbox): Promise<string> {
       'FROM scratch\nCOPY root /\nENV PATH=/usr/local/bin:/bin',
     ),
   )
-  // npm finds its config by the user's home.
   workspace.write('base/root/etc/passwd', 'root:x:0:0::/root:/bin/sh\n')
   const inImage = (name: string) => path.join(folder, 'root', name)
   const prefix = findPrefix()
   const node = `${prefix}/bin/node`
   const libraries = (await run(`ldd ${node}`)).match(/\/\S+/g)!.map((file) => path.resolve(file))
-  for (const file of [node, `${prefix}/lib/node_modules/npm`, ...libraries])
+  for (const file of [node, ...libraries])
     cpSync(file, inImage(file.replace(prefix, '/usr/local')), {
       recursive: true,
       dereference: true,
     })
-  symlinkSync('../lib/node_modules/npm/bin/npm-cli.js', inImage('usr/local/bin/npm'))
   installBusybox(inImage(''), COMMANDS)
   for (const name of ['usr/bin', 'tmp']) mkdirSync(inImage(name), { recursive: true })
   symlinkSync('/bin/env', inImage('usr/bin/env'))

@@ -1,8 +1,7 @@
 import path from 'node:path'
 import { build, type Metafile } from 'esbuild'
 import { requireBuiltins } from './builtins.ts'
-import type { Compiled } from './cache.ts'
-import { ENTRY, findSdkFiles, findStartFiles } from './chunks.ts'
+import { type CodeFile, ENTRY, findSdkFiles, findStartFiles } from './chunks.ts'
 
 /** The esbuild namespace that serves the first pass's output from memory. */
 const WRITTEN = 'countersign-written'
@@ -40,26 +39,26 @@ interface Group {
  * awaits lazy chunks, which could not import from it meanwhile.
  */
 export async function mergeChunks(
-  files: Compiled['files'],
+  files: readonly CodeFile[],
   outputs: Metafile['outputs'],
   { banner, ahead }: MergeOptions,
-): Promise<Compiled['files']> {
+): Promise<CodeFile[]> {
   const isModule = (file: string) => outputs[file]?.entryPoint !== undefined
   const toNames = (some: readonly string[]) =>
     some.map((file) => path.basename(file)).filter((name) => name !== ENTRY)
   let code: Code = new Map(
     files
-      .filter((file) => file.path.endsWith('.mjs'))
-      .map((file) => [path.basename(file.path), file.text.replace(banner, '')]),
+      .filter(({ name }) => name.endsWith('.mjs'))
+      .map(({ name, contents }) => [name, contents.replace(banner, '')]),
   )
   for (const group of [[...findStartFiles(outputs, ahead)], findSdkFiles(outputs)]) {
     const chunks = toNames(group.filter((file) => !isModule(file)))
     code = await mergeGroup(code, { chunks, modules: toNames(group.filter(isModule)) })
   }
   return files.flatMap((file) => {
-    if (!file.path.endsWith('.mjs')) return file
-    const text = code.get(path.basename(file.path))
-    return text === undefined ? [] : { path: file.path, text: banner + requireBuiltins(text) }
+    if (!file.name.endsWith('.mjs')) return file
+    const text = code.get(file.name)
+    return text === undefined ? [] : { name: file.name, contents: banner + requireBuiltins(text) }
   })
 }
 

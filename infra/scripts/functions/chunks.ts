@@ -3,6 +3,11 @@ import type { Metafile } from 'esbuild'
 
 type Outputs = Metafile['outputs']
 
+export interface CodeFile {
+  name: string
+  contents: string
+}
+
 export const ENTRY = 'index.mjs'
 
 /** Most deployments on Lambda call KMS, and the other clients of the SDK share most of its code. */

@@ -1,0 +1,60 @@
+// Compiles the functions into dist/functions. `countersign build` adds a config and its policies to them.
+import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import path from 'node:path'
+import { brotliCompressSync, constants } from 'node:zlib'
+import { defineBuild, importSource, nameBuild, readJson, root } from './checkout.mjs'
+import { listLibraries } from './libraries.mjs'
+
+const { BUNDLE_NAMES, CEL_BUNDLE_NAMES, CODE_FILE, INDEX_FILE } = await importSource(
+  'cli/common/build/compiled.ts',
+)
+
+/** The window has to span the functions, to find what they share. A higher quality takes many seconds. */
+const BROTLI = {
+  [constants.BROTLI_PARAM_LGWIN]: constants.BROTLI_MAX_WINDOW_BITS,
+  [constants.BROTLI_PARAM_QUALITY]: 6,
+}
+
+/** Compiles the functions, unless they are those of the current sources. */
+export async function updateFunctions() {
+  const buildName = await nameBuild()
+  if (existsSync(path.join(root, INDEX_FILE)) && readJson(INDEX_FILE).build === buildName) return
+  console.error('Building dist/functions …')
+  await buildFunctions(buildName)
+}
+
+/** Returns the folders of the libraries that are in them. */
+export async function buildFunctions(buildName) {
+  const { compileFunction } = await importSource('infra/scripts/functions/compile.ts')
+  const { compileCel } = await importSource('infra/scripts/functions/cel.ts')
+  const bundles = await Promise.all([
+    ...BUNDLE_NAMES.map(async (name) => ({
+      name,
+      ...(await compileFunction(root, name, defineBuild(buildName))),
+    })),
+    ...CEL_BUNDLE_NAMES.map(async (name) => ({ name, ...(await compileCel(root, name)) })),
+  ])
+  const libraries = bundles.flatMap(({ metafile }) => listLibraries(metafile))
+  writeBundles(bundles, buildName)
+  return libraries
+}
+
+function writeBundles(bundles, buildName) {
+  const index = { build: buildName, files: {}, sizes: {} }
+  let end = 0
+  for (const bundle of bundles) {
+    index.sizes[bundle.name] = bundle.sizes
+    index.files[bundle.name] = bundle.files.map(({ name, contents }) => {
+      const start = end
+      end += Buffer.byteLength(contents)
+      return { name, start, end }
+    })
+  }
+  const code = bundles.flatMap(({ files }) => files.map(({ contents }) => contents)).join('')
+  const folder = path.dirname(path.join(root, INDEX_FILE))
+  rmSync(folder, { recursive: true, force: true })
+  mkdirSync(folder, { recursive: true })
+  writeFileSync(path.join(root, CODE_FILE), brotliCompressSync(code, { params: BROTLI }))
+  // The index comes last, so that a build that was interrupted is never used.
+  writeFileSync(path.join(root, INDEX_FILE), JSON.stringify(index))
+}

@@ -1,0 +1,72 @@
+// Finds the libraries in a bundle, and reads what the lock file and their folders say about them.
+import { readdirSync, readFileSync } from 'node:fs'
+import path from 'node:path'
+import { readJson, root } from './checkout.mjs'
+
+const { packages: LOCKED } = readJson('package-lock.json')
+
+/**
+ * Returns the folders of the libraries whose code is in a bundle, as the lock file names them.
+ * Throws if the bundle would not run as it was tested.
+ */
+export function listLibraries(metafile) {
+  checkLazyImports(metafile)
+  const folders = Object.values(metafile.outputs)
+    .flatMap(({ inputs }) => Object.entries(inputs))
+    .filter(([file, { bytesInOutput }]) => bytesInOutput > 0 && !file.startsWith('(disabled):'))
+    .flatMap(([file]) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file) ?? [])
+  const libraries = [...new Set(folders)].sort()
+  for (const folder of libraries) checkLocked(folder)
+  return libraries
+}
+
+function checkLocked(folder) {
+  const { version } = readJson(`${folder}/package.json`)
+  const locked = LOCKED[folder]?.version
+  if (version === locked) return
+  throw new Error(
+    `${folder} has version ${version}, but package-lock.json has ${locked ?? 'no such folder'}: run "npm ci"`,
+  )
+}
+
+/** Once it is bundled, `import()` of a CommonJS module gives only a default export, and no error. */
+function checkLazyImports({ inputs }) {
+  for (const [file, { imports }] of Object.entries(inputs)) {
+    for (const { kind, path: target, original } of imports) {
+      if (kind !== 'dynamic-import' || inputs[target]?.format !== 'cjs') continue
+      const calls = readFileSync(path.join(root, file), 'utf8').split(`import('${original}')`)
+      const takesDefault = (before) => /\{ default: \w+ \} = await $/.test(before)
+      if (calls.length > 1 && calls.slice(0, -1).every(takesDefault)) continue
+      throw new Error(
+        `${file} calls import() for ${original}, which is CommonJS and would lose its named exports: import it statically in a file of its own, and call import() for that file`,
+      )
+    }
+  }
+}
+
+/** A library's name, version, SPDX licence, checksum and the texts of its licence and notice. */
+export function describeLibrary(folder) {
+  const { name, version, license, author } = readJson(`${folder}/package.json`)
+  if (typeof license !== 'string') throw new Error(`${folder} names no licence: do not bundle it`)
+  const texts = readLicences(folder)
+  // Some packages of AWS's SDK lack the text, which is that of our own licence.
+  if (texts.length === 0 && license === 'Apache-2.0') texts.push(...readLicences('.'))
+  if (texts.length === 0)
+    texts.push(`Licensed under ${license} by ${author?.name ?? author}. It has no licence file.`)
+  return { name, version, license, integrity: LOCKED[folder].integrity, texts }
+}
+
+export function readLicences(folder) {
+  return readdirSync(path.join(root, folder))
+    .filter((name) => /^(licen[cs]e|notice)\b/i.test(name))
+    .sort()
+    .map((name) => readFileSync(path.join(root, folder, name), 'utf8'))
+}
+
+/** The text of a file that goes along with these libraries' code. */
+export function formatLicences(folders) {
+  return folders
+    .map(describeLibrary)
+    .map(({ name, version, texts }) => [`${name} ${version}`, ...texts].join('\n\n'))
+    .join(`\n\n${'-'.repeat(80)}\n\n`)
+}

@@ -1,0 +1,35 @@
+// Compiles what the templates in infra/ need and an install does not bring, into dist/templates.
+import path from 'node:path'
+import { build } from 'esbuild'
+import { root } from './checkout.mjs'
+import { listLibraries } from './libraries.mjs'
+
+const OPTIONS = {
+  absWorkingDir: root,
+  bundle: true,
+  platform: 'node',
+  target: 'node20',
+  logLevel: 'warning',
+}
+
+/** The CDK stays outside, because it is a dependency of the user's project. */
+export async function buildStack(outfile) {
+  const entryPoints = ['infra/stack/app.ts']
+  await build({ ...OPTIONS, entryPoints, outfile, packages: 'external', format: 'esm' })
+}
+
+/** Returns the folders of the libraries that it has bundled. */
+export async function buildTemplates() {
+  const folder = path.join(root, 'dist/templates')
+  await buildStack(path.join(folder, 'stack.mjs'))
+  // The osls plugin reads the config with the parser that the command has.
+  const { metafile } = await build({
+    ...OPTIONS,
+    entryPoints: ['yaml'],
+    outfile: path.join(folder, 'yaml.cjs'),
+    format: 'cjs',
+    minifyWhitespace: true,
+    metafile: true,
+  })
+  return listLibraries(metafile)
+}
