@@ -1,117 +1,19 @@
-import { once } from 'node:events'
-import { existsSync, fstatSync } from 'node:fs'
+// The entry of the `countersign` executable.
+import { existsSync } from 'node:fs'
 import nodeModule from 'node:module'
 import path from 'node:path'
-import { setImmediate } from 'node:timers/promises'
-import { isatty } from 'node:tty'
-import picocolors from 'picocolors'
-import { hasProxy } from '#functions/adapters/http/has-proxy.ts'
 import { getCacheFolder } from './common/cache-folder.ts'
-import type { Io } from './common/io.ts'
-import { escapeForTerminal } from './common/output/terminal.ts'
-import { isInputSent } from './common/sent-input.ts'
-import { run } from './program.ts'
-
-/** The entry of the `countersign` executable: it hands the process's streams and signals to the commands. */
-const stop = new AbortController()
-// On Node 20 the AWS SDK would warn on every run about its later releases, which package.json keeps
-// out of an install. `init` recommends a newer Node.
-process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED ??= 'true'
-
-// Commands and their libraries call the global `fetch`, which knows neither proxies nor private CAs.
-const builtInFetch = globalThis.fetch
-const networkEnv = { ...process.env }
-let ownFetch: Promise<typeof fetch> | undefined
-globalThis.fetch = async (input, init) => {
-  if (!hasProxy(networkEnv) && !(init && 'extraCa' in init)) return builtInFetch(input, init)
-  ownFetch ??= import('./http/global-fetch.ts').then((own) => own.createGlobalFetch(networkEnv))
-  return (await ownFetch)(input, init)
-}
+import { runProcess } from './process.ts'
+import { findCommandName } from './program.ts'
+import { SERVER_COMMANDS } from './server-commands.ts'
 
 // Node 22.8 and later can keep what they compiled. Their default folder is under the shared /tmp.
 const { enableCompileCache } = nodeModule as { enableCompileCache?: (folder: string) => unknown }
 const cache = getCacheFolder(process.env)
 if (cache && existsSync(path.dirname(cache))) enableCompileCache?.(path.join(cache, 'compiled'))
 
-const SIGNALS = ['SIGINT', 'SIGTERM'] as const
-const abort = () => stop.abort()
-for (const signal of SIGNALS) process.once(signal, abort)
-
-/**
- * Removes the signal listeners during `work`, so that a signal ends even a busy process at once.
- */
-async function killable<T>(work: () => Promise<T>): Promise<T> {
-  // The first process of a container gets only the signals that it listens to.
-  if (process.pid === 1) return work()
-  // Delivers a signal that has already arrived.
-  await setImmediate()
-  for (const signal of SIGNALS) process.off(signal, abort)
-  try {
-    return await work()
-  } finally {
-    for (const signal of SIGNALS) process.once(signal, abort)
-  }
+if (SERVER_COMMANDS.includes(findCommandName(process.argv.slice(2)) ?? '')) {
+  await import('./server.ts')
+} else {
+  await runProcess()
 }
-
-// A reader that closes the pipe early, as `| head` does, is not an error.
-process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-  if (error.code !== 'EPIPE') throw error
-  process.exit()
-})
-
-process.stderr.on('error', (error: NodeJS.ErrnoException) => {
-  if (error.code !== 'EPIPE') throw error
-})
-
-/** Standard input, opened lazily. It ends on SIGINT or SIGTERM. */
-async function* standardInput(): AsyncGenerator<Uint8Array> {
-  const { stdin } = process
-  stop.signal.addEventListener('abort', () => stdin.destroy())
-  try {
-    yield* stdin
-  } catch (thrown) {
-    if (!stop.signal.aborted) throw thrown
-  }
-}
-
-/** A writer for the stream that escapes control characters if it is a terminal. */
-function printOn(stream: NodeJS.WriteStream): (text: string) => void {
-  return (text) => void stream.write(stream.isTTY ? escapeForTerminal(text) : text)
-}
-
-async function drained(): Promise<void> {
-  if (process.stdout.writableNeedDrain) await once(process.stdout, 'drain')
-}
-
-function showStatus(line: string): void {
-  // A line that wraps cannot be replaced.
-  process.stderr.write(`\r\u001b[K${line.slice(0, (process.stderr.columns || 80) - 1)}`)
-}
-
-const ask: Io['ask'] = async (...question) => {
-  const { prompt } = await import('./common/output/prompt.ts')
-  return prompt({ input: process.stdin, output: process.stderr, signal: stop.signal }, ...question)
-}
-
-process.exitCode = await run(process.argv.slice(2), {
-  out: printOn(process.stdout),
-  err: printOn(process.stderr),
-  input: standardInput(),
-  drained,
-  env: process.env,
-  colors: picocolors.createColors(picocolors.isColorSupported),
-  columns: process.stdout.columns ?? 100,
-  nodeVersion: process.versions.node,
-  signal: stop.signal,
-  isInputRedirected: () => !fstatSync(0).isCharacterDevice(),
-  isInputTerminal: isatty(0),
-  isInputSent: () => isInputSent(process.ppid, Boolean(process.env.CI || process.env.TF_BUILD)),
-  status: process.stderr.isTTY && process.env.TERM !== 'dumb' ? showStatus : undefined,
-  ask: process.stderr.isTTY && isatty(0) ? ask : undefined,
-  presetExitCode: (code) => {
-    process.exitCode = code
-  },
-  killable,
-})
-// This ends any pending read of standard input, which would keep the process alive.
-abort()

@@ -47,10 +47,14 @@ async function complete(words: readonly string[], cli: Cli): Promise<ExitCode> {
   return 0
 }
 
+export function findCommandName(argv: readonly string[]): string | undefined {
+  // No option before a command takes a value.
+  return argv.find((word) => word !== 'help' && !word.startsWith('-'))
+}
+
 /** Loads the command that is named, if one is. The others are there to be listed. */
 function loadCommands(argv: readonly string[], cli: Cli): Promise<Command[]> {
-  // No option before a command takes a value.
-  const named = argv.find((word) => word !== 'help' && !word.startsWith('-'))
+  const named = findCommandName(argv)
   return Promise.all(
     Object.entries(COMMAND_GROUPS).flatMap(([group, commands]) =>
       Object.entries(commands).map(async ([name, [summary, load]]) =>

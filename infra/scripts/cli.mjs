@@ -3,7 +3,7 @@
 import { chmod, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { build } from 'esbuild'
-import { defineBuild, root } from './checkout.mjs'
+import { defineBuild, importSource, root } from './checkout.mjs'
 import { listLibraries } from './libraries.mjs'
 
 const outdir = path.join(root, 'dist/cli')
@@ -43,8 +43,33 @@ const undividedCore = {
   },
 }
 
+/** The server is a file of its own, which cli/main.ts loads. */
+const separateServer = {
+  name: 'separate-server',
+  setup({ onResolve }) {
+    onResolve({ filter: /^\.\/server\.ts$/ }, ({ importer }) =>
+      importer === path.join(root, 'cli/main.ts')
+        ? { path: './server.mjs', external: true }
+        : undefined,
+    )
+  },
+}
+
+/** Only the command that is named is ever loaded, so the server can do without the others. */
+const onlyServerCommands = (names) => ({
+  name: 'only-server-commands',
+  setup({ onResolve }) {
+    onResolve({ filter: /^\.\/commands\// }, ({ kind, path: name }) =>
+      kind === 'dynamic-import' && !names.includes(name.split('/')[2])
+        ? { path: name, external: true }
+        : undefined,
+    )
+  },
+})
+
 /** Writes the command with all its libraries into dist/cli, and returns the folders of those. */
 export async function buildCli(buildName) {
+  const { SERVER_COMMANDS } = await importSource('cli/server-commands.ts')
   const options = {
     absWorkingDir: root,
     outdir,
@@ -72,7 +97,12 @@ export async function buildCli(buildName) {
       entryPoints: [{ in: 'cli/main.ts', out: 'countersign' }],
       splitting: true,
       chunkNames: '[name]-[hash]',
-      plugins: [undividedCore],
+      plugins: [separateServer, undividedCore],
+    }),
+    build({
+      ...options,
+      entryPoints: ['cli/server.ts'],
+      plugins: [onlyServerCommands(SERVER_COMMANDS)],
     }),
   ])
   // `npm link` sets this mode only once, and every build writes the file anew.

@@ -1,4 +1,5 @@
 import cluster, { type Worker } from 'node:cluster'
+import { readFileSync } from 'node:fs'
 import { badInput } from '#cli/common/errors.ts'
 import { explainListening } from '#cli/common/listen.ts'
 import { Metrics, mergeSamples, type Samples, withoutGauges } from '#cli/common/metrics/samples.ts'
@@ -46,6 +47,11 @@ interface Member {
 
 class Pool implements RunningServer {
   port = 0
+  /**
+   * The bundle of cli/server.ts, which this file is part of. A worker reads it from standard input,
+   * since the file on disk may be gone, or be another version, by the time that a worker restarts.
+   */
+  readonly #code = readFileSync(new URL(import.meta.url))
   readonly #deployment: string
   readonly #settings: ServeSettings
   readonly #output: ServerLog
@@ -80,7 +86,9 @@ class Pool implements RunningServer {
     // would fail once the file has moved.
     const args = ['serve', `--config=${config}`]
     // Long lines that several processes write to one pipe get mixed, so all pass through this one.
-    cluster.setupPrimary({ args, stdio: ['ignore', 'pipe', 'inherit', 'ipc'] })
+    const stdio = ['pipe', 'pipe', 'inherit', 'ipc']
+    const execArgv = [...process.execArgv, '--input-type=module']
+    cluster.setupPrimary({ exec: '-', execArgv, args, stdio })
     try {
       await Promise.all(Array.from({ length: this.#settings.workers }, () => this.#fork(0)))
       const { port, host } = this.#settings
@@ -135,6 +143,8 @@ class Pool implements RunningServer {
   #fork(failures: number): Promise<void> {
     const born = performance.now()
     const worker = cluster.fork({ [WORKER_VARIABLE]: '1' })
+    // A worker that dies before it has read all is handled at its `close`.
+    worker.process.stdin?.on('error', () => undefined).end(this.#code)
     const ended = new Promise<boolean>((resolve) =>
       worker.process.once('close', (code) => resolve(code === 0)),
     )

@@ -1,0 +1,5 @@
+// The entry of the commands in server-commands.ts. It is bundled into one file with all that they can
+// reach, so they open no other file of the package, and keep working when an install replaces it.
+import { runProcess } from './process.ts'
+
+await runProcess()
