@@ -7,7 +7,7 @@ import { type Scratch, scratch } from './scratch.ts'
 const home = scratch()
 const { folder, globally, expectWorking } = installsIn(home)
 
-// install.test.ts installs from git into a project, and pre-commit.test.ts globally.
+// projects.test.ts installs from git into a project, and pre-commit.test.ts globally.
 describe('a repository with nothing built', { timeout: INSTALL_MS }, () => {
   let clone: Scratch
   let url: string

@@ -1,39 +1,25 @@
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
-import { createInterface } from 'node:readline'
-import { beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { createDevCertificates } from '#cli/emulators/tls.ts'
+import { beforeAll, describe, expect, test } from 'vitest'
 import { succeeded } from '#test/cluster/parts/workspace.ts'
 import { ROOT } from '#test/docs/pages.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
-import { commitSources, INSTALL_MS, installsIn } from './installs.ts'
+import { INSTALL_MS, installsIn } from './installs.ts'
 import { copyPackedFile, type Scratch, scratch } from './scratch.ts'
-import { expectEveryTargetBuilds, initProject, readPin } from './targets.ts'
+import { initProject, readPin } from './targets.ts'
 
 const home = scratch()
 const { folder, globally, expectWorking } = installsIn(home)
-const { version, devDependencies } = JSON.parse(readFileSync(`${ROOT}/package.json`, 'utf8'))
+const { version } = JSON.parse(readFileSync(`${ROOT}/package.json`, 'utf8'))
 
 let tarball: string
 let prefix: Scratch
-/** A project for Cloudflare from the packed file. */
+/** A project for a server from the packed file. */
 let deployment: Scratch
-
-/** Installs the project's dependencies, unless a test before has. Its build needs wrangler. */
-function installDependencies(): void {
-  if (!existsSync(deployment.path('node_modules'))) deployment.output('npm', 'install')
-}
-
-function dependency(name: string): string {
-  installDependencies()
-  return deployment.path(`node_modules/${name}`)
-}
 
 beforeAll(() => {
   tarball = home.path(copyPackedFile(home))
   prefix = globally(home, 'install', '--global', tarball)
-  deployment = initProject(home, prefix.path('bin/countersign'), 'cloudflare')
+  deployment = initProject(home, prefix.path('bin/countersign'), 'server')
 })
 
 describe('the packed file', () => {
@@ -44,16 +30,6 @@ describe('the packed file', () => {
     expectWorking(prefix.path('bin/countersign'))
   })
 
-  test('makes a project for every target that builds with its own copy', {
-    ...FULL_ONLY,
-    timeout: INSTALL_MS,
-  }, () => {
-    expectEveryTargetBuilds(home, prefix.path('bin/countersign'), `file:${kept}`, {
-      countersign: dependency('countersign'),
-      wrangler: dependency('wrangler'),
-    })
-  })
-
   test('has the same files as the copy that init packs, from an install or from a clone', () => {
     const list = (file: string) => home.output('tar', '-tzf', file).split('\n').sort()
     const fromClone = initProject(home, `${ROOT}/dist/cli/countersign.mjs`, 'server')
@@ -61,11 +37,8 @@ describe('the packed file', () => {
     expect(list(fromClone.path(kept))).toEqual(list(tarball))
   })
 
-  test('is upgraded in a project by one command, even to a build of the same version', {
-    ...FULL_ONLY,
-    timeout: INSTALL_MS,
-  }, () => {
-    installDependencies()
+  test('is upgraded in a project by one command, even to a build of the same version', () => {
+    deployment.output('npm', 'install')
     const next = folder('next')
     next.output('tar', '-xzf', tarball)
     next.write({ 'package/docs/new.md': 'new' })
@@ -74,10 +47,10 @@ describe('the packed file', () => {
     const [upgrade = ''] = /^npm install --save-dev .*/m.exec(steps) ?? []
     deployment.output('sh', '-c', upgrade.replace('VERSION', version))
     expect(readPin(deployment)).toBe(`file:${kept}`)
-    expect(existsSync(dependency('countersign/docs/new.md'))).toBe(true)
+    expect(existsSync(deployment.path('node_modules/countersign/docs/new.md'))).toBe(true)
   })
 
-  test('has what the demo and the playground need', FULL_ONLY, () => {
+  test('has what the demo and the playground need', () => {
     const project = folder('project')
     project.output(prefix.path('bin/countersign'), 'demo')
     project.output(prefix.path('bin/countersign'), 'playground')
@@ -99,47 +72,60 @@ describe('the packed file', () => {
     expect(templates.filter((file) => !existsSync(installed(file)))).toEqual([])
   })
 
-  test('brings no test, emulator or deploy tool', () => {
-    const tools = [...Object.keys(devDependencies), 'workerd', 'wrangler', 'aws-cdk-lib']
-    const needless = ['test', 'infra/node_modules', ...tools.map((name) => `node_modules/${name}`)]
+  test('brings no other package, no test and no source of the engine', () => {
+    const needless = ['node_modules', 'infra/node_modules', 'test', 'shared', 'functions']
     expect(needless.filter((name) => existsSync(installed(name)))).toEqual([])
   })
 
-  test('takes under 80 MB with its dependencies', () => {
-    // By inode, since esbuild's program has two names.
-    const files = readdirSync(installed(''), { recursive: true, encoding: 'utf8' })
-      // The builds of earlier tests left this, not the install.
-      .filter((name) => !name.startsWith('node_modules/.cache/'))
-      .map((name) => statSync(installed(name)))
-      .filter((each) => each.isFile())
-    const sizes = new Map(files.map(({ ino, size }) => [ino, size]))
-    expect([...sizes.values()].reduce((sum, size) => sum + size)).toBeLessThan(80e6)
+  test('is at most 8 MB, and 40 MB on disk', () => {
+    expect(statSync(tarball).size).toBeLessThan(8e6)
+    const blocks = readdirSync(installed(''), { recursive: true, encoding: 'utf8' }).map(
+      (name) => statSync(installed(name)).blocks,
+    )
+    expect(blocks.reduce((sum, each) => sum + each) * 512).toBeLessThan(40e6)
   })
-})
 
-// Here and not in install-from-git.test.ts, because it needs the wrangler that this file installs.
-test('installs a commit over HTTPS, whose projects pin that commit and build', {
-  ...FULL_ONLY,
-  timeout: INSTALL_MS,
-}, async () => {
-  const clone = commitSources(home)
-  const { key, cert, ca } = await createDevCertificates({ hosts: ['127.0.0.1'] })
-  const host = folder('host').write({ key, cert, ca })
-  host.output('git', 'clone', '--bare', clone.folder, 'team/countersign.git')
-  const args = [`${ROOT}/test/package/git-server.mjs`, host.folder, 'key', 'cert']
-  const server = spawn(process.execPath, args, { cwd: host.folder })
-  onTestFinished(() => void server.kill())
-  const [port] = await once(createInterface(server.stdout), 'line')
-  const commit = clone.output('git', 'rev-parse', 'HEAD')
-  const remote = `git+https://127.0.0.1:${port}/team/countersign.git#${commit}`
+  describe('names the libraries in it', () => {
+    const read = (name: string) => readFileSync(installed(name), 'utf8')
+    const listComponents = (): Record<string, string>[] =>
+      JSON.parse(read('dist/sbom.cdx.json')).components
+    const listNames = () => listComponents().map(({ name }) => name)
 
-  const project = folder('user').write({ 'package.json': '{}' })
-  const env = { GIT_SSL_CAINFO: host.path('ca') }
-  succeeded(project.run('npm', ['install', remote], env))
-  expect(readFileSync(project.path('package-lock.json'), 'utf8')).toContain(remote)
-  expectWorking(project.path('node_modules/.bin/countersign'))
-  expectEveryTargetBuilds(home, project.path('node_modules/.bin/countersign'), remote, {
-    countersign: project.path('node_modules/countersign'),
-    wrangler: dependency('wrangler'),
+    test('in its SBOM, with the locked versions', () => {
+      const { packages } = JSON.parse(readFileSync(`${ROOT}/package-lock.json`, 'utf8'))
+      const locked = Object.entries<{ version: string }>(packages).map(
+        ([at, each]) => `${at.replace(/.*node_modules\//, '')}@${each.version}`,
+      )
+      const listed = listComponents().map((each) => `${each.name}@${each.version}`)
+      expect(listed.filter((each) => !locked.includes(each))).toEqual([])
+      // These are of the functions, the command, a library's library and the playground.
+      const some = ['hono', '@aws-sdk/client-lambda', '@smithy/core', '@codemirror/view']
+      expect(listNames()).toEqual(expect.arrayContaining(some))
+      expect(listNames().filter((name) => /^(vitest|esbuild|re2js)$/.test(name!))).toEqual([])
+    })
+
+    // esbuild leaves the path of each module that it has to wrap in the code.
+    test('also those that its code shows, and those of the module', () => {
+      const code = readdirSync(installed('dist/cli')).filter((name) => name.endsWith('.mjs'))
+      const shown = code.flatMap(
+        (name) => read(`dist/cli/${name}`).match(/(?<="node_modules\/)(@[^/]+\/)?[^/"]+/g) ?? [],
+      )
+      const ofModule = read('dist/module/LICENSES.txt').match(/^\S+(?= \d+\.\d+\.\d+$)/gm) ?? []
+      expect([shown, ofModule]).toEqual([
+        expect.arrayContaining(['tuf-js']),
+        expect.arrayContaining(['yaml']),
+      ])
+      const names = listNames()
+      expect([...shown, ...ofModule].filter((name) => !names.includes(name))).toEqual([])
+    })
+
+    test('with a licence for each', () => {
+      const licences = read('dist/LICENSES.txt')
+      const hasLicence = (each: Record<string, string>) =>
+        /licen[cs]e|copyright/i.test(
+          licences.split(`${each.name} ${each.version}\n\n`)[1]?.split('-'.repeat(80))[0] ?? '',
+        )
+      expect(listComponents().filter((each) => !hasLicence(each))).toEqual([])
+    })
   })
 })

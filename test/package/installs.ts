@@ -19,7 +19,7 @@ export function installsIn(home: Scratch) {
     return prefix
   }
 
-  /** `build` needs the package's sources and dependencies, which `--version` does not. */
+  /** `build` needs the package's compiled functions, which `--version` does not. */
   function expectWorking(program: string): void {
     const project = folder('project')
     expect(project.output(program, '--version')).toBe(packageVersion())

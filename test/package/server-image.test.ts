@@ -1,9 +1,8 @@
-import { mkdirSync, readFileSync } from 'node:fs'
+import { mkdirSync } from 'node:fs'
 import { afterAll, expect, test } from 'vitest'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { serverFile, startServe } from '#test/cluster/parts/serve.ts'
 import { Workspace } from '#test/cluster/parts/workspace.ts'
-import { ROOT } from '#test/docs/pages.ts'
 import { hashOf, pod, review } from '#test/fakes/review.ts'
 import { call } from '#test/fakes/served.ts'
 import { forbids, TOKEN } from '#test/functions/policy-bundle/setup.ts'
@@ -27,14 +26,11 @@ function instructions(...kinds: string[]): [kind: string, rest: string][] {
     .filter(([kind]) => kinds.includes(kind))
 }
 
-function listVersions(lockFile: string): string[] {
-  const { packages } = JSON.parse(readFileSync(lockFile, 'utf8'))
-  return Object.entries<{ version: string }>(packages).map(
-    ([at, { version }]) => `${at}@${version}`,
-  )
-}
+/** Up to 0.7.0 the Containerfile had this step too, and projects have copies of it. */
+const EARLIER_STEP =
+  'cp dist/cli/package-lock.json . && npm pkg delete scripts.prepare && npm ci --omit=dev --ignore-scripts --no-audit --no-fund'
 
-test("the Containerfile's steps, run without an engine, install the locked versions and give a command that serves", async () => {
+test("the Containerfile's steps, run without an engine, give a command that serves", async () => {
   copyPackedFile(project)
   project.write({
     'policies/tags.yaml': JSON.stringify(forbids('latest')),
@@ -55,9 +51,7 @@ test("the Containerfile's steps, run without an engine, install the locked versi
     if (kind === 'WORKDIR') workdir = rest
     if (kind === 'RUN') image.output('sh', '-c', `cd ${workdir} && ${rest}`)
   }
-  const installed = listVersions(image.path(`${PACKAGE}/node_modules/.package-lock.json`))
-  expect(installed).toContainEqual(expect.stringMatching(/^node_modules\/@smithy\/core@/))
-  expect(listVersions(`${ROOT}/package-lock.json`)).toEqual(expect.arrayContaining(installed))
+  image.output('sh', '-c', `cd ${PACKAGE} && ${EARLIER_STEP} --offline`)
 
   const { ca, cert, key } = await createDevCertificates({ hosts: ['127.0.0.1'] })
   image.write({ 'etc/countersign/tls/tls.crt': cert, 'etc/countersign/tls/tls.key': key })

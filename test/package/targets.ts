@@ -1,7 +1,8 @@
-import { existsSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs'
+import { existsSync, readFileSync, symlinkSync } from 'node:fs'
 import { expect } from 'vitest'
 import { TARGET_NAMES } from '#cli/commands/init/options.ts'
 import { succeeded } from '#test/cluster/parts/workspace.ts'
+import { type Install, linkInstall } from './projects.ts'
 import { Scratch } from './scratch.ts'
 
 /** Runs `init --target` of an installed command in a new folder. */
@@ -16,29 +17,16 @@ export function readPin(project: Scratch): string {
   return JSON.parse(readFileSync(project.path('package.json'), 'utf8')).devDependencies.countersign
 }
 
-/**
- * Checks that every target's project pins `spec` and builds. To save installs, each project links
- * the packages in `installed`, by name. The one of Countersign has to be an install of `spec`.
- */
-export function expectEveryTargetBuilds(
-  home: Scratch,
-  program: string,
-  spec: string,
-  installed: Record<'countersign' | 'wrangler', string>,
-): void {
+/** Checks that the project which this install writes for each target pins `spec`, and builds with that install. */
+export function expectEveryTargetBuilds(home: Scratch, install: Install, spec: string): void {
   // A command on the PATH must not stand in for the project's own.
   const decoy = new Scratch(home.folder, 'decoy-')
   symlinkSync('/bin/false', decoy.path('countersign'))
   const env = { PATH: `${decoy.folder}:${process.env.PATH}` }
   for (const target of TARGET_NAMES) {
-    const project = initProject(home, program, target)
-    expect(readPin(project), target).toBe(spec)
-    mkdirSync(project.path('node_modules/.bin'), { recursive: true })
-    for (const [name, folder] of Object.entries(installed)) {
-      symlinkSync(folder, project.path(`node_modules/${name}`))
-    }
-    const command = project.path('node_modules/.bin/countersign')
-    symlinkSync('../countersign/dist/cli/countersign.mjs', command)
+    const project = initProject(home, install.program, target)
+    expect(readPin(project), target).toEqual(spec)
+    linkInstall(project.folder, install)
     succeeded(project.run('npm', ['run', 'build'], env))
     expect(existsSync(project.path('dist/requirements.json')), target).toBe(true)
 

@@ -3,7 +3,14 @@ import { startFirst } from '../runner/order.ts'
 
 export default suiteConfig('test/package', {
   globalSetup: ['test/package/pack.mjs'],
-  ...startFirst('test/package', ['install', 'action', 'pre-commit', 'install-from-git', 'release']),
+  ...startFirst('test/package', [
+    'projects',
+    'install',
+    'action',
+    'pre-commit',
+    'install-from-git',
+    'release',
+  ]),
   // Each file begins by installing the package.
   hookTimeout: 600_000,
 })
