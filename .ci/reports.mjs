@@ -10,9 +10,10 @@ function getOutcome({ status, tags }) {
   return tags.includes('full') && process.env.TEST_FULL !== '1' ? 'variant' : 'skipped'
 }
 
-const [question, ...reports] = process.argv.slice(2)
+const [question, ...paths] = process.argv.slice(2)
+const reports = paths.map((file) => JSON.parse(readFileSync(file, 'utf8')))
 const files = reports
-  .flatMap((report) => JSON.parse(readFileSync(report, 'utf8')).testResults)
+  .flatMap(({ testResults }) => testResults)
   .map(({ name, status, startTime, endTime, assertionResults }) => ({
     name: path.relative('.', name),
     status,
@@ -53,6 +54,9 @@ const ANSWERS = {
     for (const file of slowest) printRow(file, file.seconds)
   },
   'left-out'() {
+    const names = reports.flatMap(({ leftOut }) => leftOut).sort()
+    console.log(`Files that only .ci/run --full runs: ${names.length || 'none'}`)
+    for (const name of names) console.log(name)
     printFilesWith('variant', 'Variants that only .ci/run --full runs')
     printFilesWith('skipped', 'Skipped tests')
   },

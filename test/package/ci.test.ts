@@ -1,14 +1,14 @@
 // @module-tag full
 // Runs the steps of .ci/run and the suites' shared config on a project of a few tests.
 import { symlinkSync } from 'node:fs'
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { ROOT } from '#test/docs/pages.ts'
 import { Scratch, scratch } from './scratch.ts'
 
 const home = scratch()
 
 const CONFIG = `import { suiteConfig } from './test/runner/config.ts'
-export default { ...suiteConfig('cases'), root: process.cwd(), cacheDir: 'cache' }`
+export default { ...suiteConfig('cases', { root: process.cwd() }), cacheDir: 'cache' }`
 
 const IMPORTS = `import { channel } from 'node:diagnostics_channel'
 import fc from 'fast-check'
@@ -135,6 +135,29 @@ test.each([
 })
 
 const GOOD = `${IMPORTS}test('passes', () => undefined)`
+
+describe('a file of variants', () => {
+  const VARIANTS_FILE = `// @module-tag full\n${GOOD}\nconsole.log('imported')`
+  const run = (...args: string[]) =>
+    runIn(createProject({ 'cases/a.test.ts': GOOD, 'cases/b.test.ts': VARIANTS_FILE }), args)
+
+  test('is not imported, and the run names it', () => {
+    const { output } = run('check')
+    expect(output).toMatch(/--full runs: 1\ncases\/b.test.ts\n.*\n3 passed, 0 failed\n$/s)
+    expect(output).not.toContain('imported')
+  })
+
+  test('runs with --full', () => {
+    expect(run('check', '--full').output).toMatch(/imported.*\n4 passed, 0 failed\n$/s)
+  })
+
+  test('says how to run it, if it is named', () => {
+    expect(run('check', '--only', 'test', 'cases/b.test.ts').output).toContain(
+      'Variants left out: 1. To run them, set TEST_FULL=1.',
+    )
+  })
+})
+
 const REPEAT = /\nTo repeat only what failed, run:\n {2}(.*)\n\d+ passed, \d+ failed\n$/
 
 test('a red run ends with the command that repeats only its failed steps and files', () => {

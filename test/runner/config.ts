@@ -1,8 +1,11 @@
 import { fileURLToPath } from 'node:url'
-import { defineConfig, type TestUserConfig } from 'vitest/config'
+import { defaultExclude, defineConfig, type TestUserConfig } from 'vitest/config'
 import { FULL_TAG, IS_FULL } from './full.ts'
+import { listLeftOut, ReportWithLeftOut } from './left-out.ts'
 import { ProgressReporter } from './progress.ts'
 import { RANDOM_ENV } from './random.ts'
+
+const ROOT = fileURLToPath(new URL('../..', import.meta.url))
 
 /** Files share a process, so the sources are loaded and optimized once per core and not once per file. */
 export const SHARED_PROCESS: TestUserConfig = {
@@ -13,15 +16,25 @@ export const SHARED_PROCESS: TestUserConfig = {
 }
 
 /** The vitest config of the tests below this folder: what all suites share, and these settings. */
-export function suiteConfig(folder: string, settings: TestUserConfig = {}) {
-  const progress = new ProgressReporter()
+export function suiteConfig(
+  folder: string,
+  {
+    root = ROOT,
+    include = [`${folder}/**/*.test.ts`],
+    exclude = [],
+    ...settings
+  }: TestUserConfig = {},
+) {
+  const leftOut = listLeftOut({ root, folder, include, exclude })
+  const progress = new ProgressReporter(leftOut)
   // Asking for the report with `--reporter` would replace the progress.
   const outputFile = process.env.TEST_REPORT
   return defineConfig({
-    root: fileURLToPath(new URL('../..', import.meta.url)),
+    root,
     test: {
-      include: [`${folder}/**/*.test.ts`],
-      reporters: outputFile ? [progress, ['json', { outputFile }]] : [progress],
+      include,
+      exclude: [...defaultExclude, ...exclude, ...leftOut],
+      reporters: outputFile ? [progress, new ReportWithLeftOut(outputFile, leftOut)] : [progress],
       setupFiles: ['test/runner/setup.ts'],
       tags: [{ name: FULL_TAG, skip: !IS_FULL }],
       slowTestThreshold: 2000,

@@ -15,6 +15,12 @@ import { RANDOM_ENV } from './random.ts'
 export class ProgressReporter extends DefaultReporter {
   #finished = 0
   #total = 0
+  readonly #leftOut: readonly string[]
+
+  constructor(leftOut: readonly string[]) {
+    super()
+    this.#leftOut = leftOut
+  }
 
   override onTestRunStart(files: readonly TestSpecification[]): void {
     this.#finished = 0
@@ -35,6 +41,8 @@ export class ProgressReporter extends DefaultReporter {
       .filter(({ tags }) => tags.includes(FULL_TAG))
     if (!IS_FULL && variants.length > 0)
       this.log(`Variants left out: ${variants.length}. To run them, set TEST_FULL=1.`)
+    if (this.#leftOut.length > 0)
+      this.log(`Files of variants left out: ${this.#leftOut.length}. To run them, set TEST_FULL=1.`)
     if (outcome === 'passed' && errors.length === 0) return
     const settings = Object.entries({ ...(IS_FULL && { TEST_FULL: '1' }), ...RANDOM_ENV })
     this.log(
