@@ -14,6 +14,8 @@ failures=()
 times=()
 reports=()
 all_jobs=(check bundles cluster package)
+# The caller's parts of the job cluster. Each can be named like a job.
+cluster_parts=()
 # The process of each step that was started in the background, by the step's name.
 declare -A started=()
 # With --only: the steps to run, each with its test files. Without files, the whole step runs.
@@ -33,7 +35,8 @@ note_for_repeat() {
   repeat+=(--only "$@")
 }
 
-is_wanted() { [ ${#only[@]} -eq 0 ] || [ -n "${only[$1]+given}" ]; }
+is_named() { [ -n "${only[$1]+given}" ]; }
+is_wanted() { [ ${#only[@]} -eq 0 ] || is_named "$1"; }
 
 # background SECONDS NAME COMMAND…: starts a step ahead of its turn, on the CPU time that the tests leave.
 background() {
@@ -118,8 +121,15 @@ runs() {
 }
 
 print_left_out() {
-  local job others=()
-  for job in "${all_jobs[@]}"; do runs "$job" || others+=("$job"); done
+  local job part others=()
+  for job in "${all_jobs[@]}"; do
+    if runs "$job"; then continue; fi
+    if [ "$job" != cluster ] || ! runs "${cluster_parts[@]}"; then
+      others+=("$job")
+      continue
+    fi
+    for part in "${cluster_parts[@]}"; do runs "$part" || others+=("$part"); done
+  done
   printf '\n== Left out\nJobs: %s\n' "${others[*]:-none}"
   if [ ${#only[@]} -ne 0 ]; then echo 'Steps and test files: all that --only does not name'; fi
   node .ci/reports.mjs left-out "${reports[@]}"
@@ -151,11 +161,12 @@ read_arguments() {
       if [ ! -f "$1" ]; then refuse "$1 does not exist: give the path of a test file from the root of the checkout"; fi
       only[$name]+=" ${1#./}"
     else
-      refuse "unknown argument $1: give --full, some of the jobs ${all_jobs[*]}, or --only with a step and its test files"
+      refuse "unknown argument $1: give --full, some of the jobs ${all_jobs[*]} or of the parts ${cluster_parts[*]}, or --only with a step and its test files"
     fi
     shift
   done
   if [ ${#chosen[@]} -eq 0 ]; then chosen=("${all_jobs[@]}"); fi
+  if runs cluster && runs "${cluster_parts[@]}"; then refuse 'the job cluster runs all its parts: give either that job or some of the parts'; fi
   # All suites of a full run share one fresh seed, so that one command can repeat their failures.
   if [ -n "$TEST_FULL" ]; then export TEST_SEED=${TEST_SEED:-$((RANDOM * 30000 + RANDOM + 10))}; fi
 }

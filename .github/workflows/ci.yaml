@@ -24,17 +24,24 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        job: [check, bundles, cluster, package]
+        # A full run of the job cluster takes hours, so there each of its parts is a job.
+        job: >-
+          ${{ fromJSON(
+            (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' || github.ref_type == 'tag')
+            && '["check", "bundles", "story", "deploy", "scan", "fleet", "admission", "kubernetes-1.34", "kubernetes-1.30", "gitops", "clients", "node", "package"]'
+            || '["check", "bundles", "cluster", "package"]'
+          ) }}
     runs-on: ubuntu-24.04
     # .ci/programs and .ci/browser install Debian's packages, whose versions its release pins.
-    # These runners have cgroup v2, so the cluster job skips test:node and says so.
+    # These runners have cgroup v2, so .ci/run skips test:node and says so.
     container:
       image: node:20-bookworm
       # Docker's defaults forbid the namespaces in which test:gitops runs.
-      options: ${{ matrix.job == 'cluster' && '--privileged' || '' }}
+      options: ${{ (matrix.job == 'cluster' || matrix.job == 'gitops') && '--privileged' || '' }}
+    # A job is meant to take an hour at most. Without the cache, it compiles the programs first.
     timeout-minutes: 120
     env:
-      NEEDS_PROGRAMS: ${{ matrix.job == 'cluster' || matrix.job == 'package' }}
+      NEEDS_PROGRAMS: ${{ matrix.job != 'check' && matrix.job != 'bundles' }}
     steps:
       - uses: actions/checkout@d23441a48e516b6c34aea4fa41551a30e30af803 # v6.1.0
         with:

@@ -12,15 +12,20 @@ const read = (file: string) => readFileSync(`${ROOT}/${file}`, 'utf8')
 
 test.each([
   ['actionlint', [WORKFLOW, RELEASE]],
-  ['shellcheck', ['--external-sources', '.ci/run', '.ci/steps.sh', '.ci/programs', '.ci/browser']],
+  [
+    'shellcheck',
+    [
+      '--external-sources',
+      '.ci/run',
+      '.ci/steps.sh',
+      '.ci/cluster.sh',
+      '.ci/programs',
+      '.ci/browser',
+    ],
+  ],
   ['shellcheck', ['infra/scripts/release.sh', 'test/node/parts/sandbox.sh']],
 ])('%s finds nothing in the files of CI', (program, args) => {
   expect(execFileSync(program, args, { cwd: ROOT, encoding: 'utf8' })).toBe('')
-})
-
-test('the workflow runs every job of .ci/run', () => {
-  const jobs = read('.ci/run').match(/(?<=^job_)\w+/gm)
-  expect(parse(read(WORKFLOW)).jobs.ci.strategy.matrix.job).toEqual(jobs)
 })
 
 test('a full run is made each night, and has to pass before a release is published', () => {

@@ -16,6 +16,7 @@ function modulesIn(folder: string): string[] {
     .filter((file) => /\.[cm]?[jt]s$/.test(file))
 }
 
+const jobs = read('.ci/run') + read('.ci/cluster.sh')
 const modules = modulesIn('.')
 const notRun = modules.filter((file) => !/^test\/.*\.test\.ts$/.test(file))
 const isolated = SUITES.filter(
@@ -34,7 +35,7 @@ test.each(SUITES)('all of test/%s is run by its script, and by CI', (folder) => 
   expect(read(config)).toContain(`suiteConfig('test/${folder}'`)
   const { scripts } = JSON.parse(read('package.json'))
   expect(scripts[`test:${folder}`]).toBe(`vitest run --config ${config}`)
-  expect(read('.ci/run')).toMatch(new RegExp(`^[^#\\n]*suite \\d+ test:${folder}\\b`, 'm'))
+  expect(jobs).toMatch(new RegExp(`^[^#\\n]*suite \\d+ test:${folder}\\b`, 'm'))
 })
 
 test.each([

@@ -1,0 +1,94 @@
+# shellcheck shell=bash disable=SC2034,SC2154 # It shares variables with .ci/run and .ci/steps.sh.
+# The job cluster of .ci/run, and its parts: a real control plane, real GitOps tools, signers and registries, and a real node.
+# In a full run, each part has to end within an hour on two cores. A new part also needs its job in .github/workflows/ci.yaml.
+suite_parts=(story deploy scan fleet admission)
+older_parts=(kubernetes-1.34 kubernetes-1.30)
+cluster_parts=("${suite_parts[@]}" "${older_parts[@]}" gitops clients node)
+
+# is_in_part FILE PART: whether that part runs this file of the cluster suite.
+is_in_part() {
+  local part
+  case ${1#test/cluster/} in
+    story*) part=story ;;
+    saved-steps* | deploy* | terraform* | changes* | pipeline*) part=deploy ;;
+    scan* | simulate* | kinds* | library* | chart*) part=scan ;;
+    sync* | status* | audit* | reports* | controller* | clusters* | logins* | tokens* | verified-list* | digest-map* | not-passing*) part=fleet ;;
+    *) part=admission ;;
+  esac
+  [ "$part" = "$2" ]
+}
+
+on_newest() { COUNTERSIGN_CASES=$cases KUBEBUILDER_ASSETS=$programs/bin "$@"; }
+
+# run_part PART: runs its files of the cluster suite.
+run_part() {
+  local file files=()
+  while read -r file; do
+    if is_in_part "$file" "$1"; then files+=("$file"); fi
+  done < <(find test/cluster -name '*.test.ts' | sort)
+  need_cluster_programs
+  on_newest suite 1800 "test:cluster@$1" "${files[@]}"
+}
+
+job_story() { run_part story; }
+job_deploy() { run_part deploy; }
+job_scan() { run_part scan; }
+job_fleet() { run_part fleet; }
+job_admission() { run_part admission; }
+
+has_kubernetes() { [ -x "$programs/kubernetes/$1/bin/kube-apiserver" ]; }
+
+# on_older VERSION NAME…: runs these files of the cluster suite on an older Kubernetes.
+on_older() {
+  local files=("${@:2}")
+  files=("${files[@]/#/test/cluster/}")
+  if ! is_wanted "test:cluster@$1"; then return; fi
+  need_cluster_programs
+  # Without this check, the suite would take the newest one and pass.
+  if ! has_kubernetes "$1"; then
+    fail "Kubernetes $1 is not among the programs"
+    note_for_repeat "test:cluster@$1"
+    return
+  fi
+  COUNTERSIGN_CASES=$cases KUBEBUILDER_ASSETS=$programs/kubernetes/$1/bin:$programs/bin suite 1200 "test:cluster@$1" "${files[@]/%/.test.ts}"
+}
+
+# The files that depend on the version of Kubernetes: admission, sync, status, and the verified list with its conditions.
+by_version=(verdicts updates sync status verified-list not-passing digest-map)
+
+# The model of the API server has the types and the wording of 1.34.
+job_kubernetes-1.34() { on_older 1.34 "${by_version[@]}" kinds simulate-objects simulate-webhooks; }
+job_kubernetes-1.30() { on_older 1.30 "${by_version[@]}"; }
+
+job_gitops() {
+  need_programs
+  KUBEBUILDER_ASSETS=$programs/bin suite 900 test:gitops
+}
+
+job_clients() {
+  need_programs
+  KUBEBUILDER_ASSETS=$programs/bin suite 1200 test:clients
+}
+
+job_node() {
+  need_programs
+  # The node's sandbox needs cgroup v1. With cgroup v2 the suite skips its tests, and says so.
+  local may_skip=
+  if [ -e /sys/fs/cgroup/cgroup.controllers ]; then may_skip=1; fi
+  KUBEBUILDER_ASSETS=$programs/bin suite 900 test:node
+}
+
+job_cluster() {
+  local part
+  need_cluster_programs
+  # These tests often wait for a control plane, so the other programs compile in that time.
+  install_programs background
+  # In one step, the files share more control planes, and only one file runs alone at the end.
+  if [ -z "$TEST_FULL" ] || is_named test:cluster; then on_newest suite 2700 test:cluster; fi
+  if [ -n "$TEST_FULL" ]; then
+    for part in "${suite_parts[@]}" "${older_parts[@]}"; do "job_$part"; done
+  fi
+  job_clients
+  job_gitops
+  job_node
+}

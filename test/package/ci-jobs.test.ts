@@ -1,0 +1,67 @@
+// Reads what the jobs of .ci/run would run, and compares that with the test files and the workflow.
+import { execFileSync } from 'node:child_process'
+import { readdirSync, readFileSync } from 'node:fs'
+import path from 'node:path'
+import { expect, test } from 'vitest'
+import { parse } from 'yaml'
+import { ROOT } from '#test/architecture/imports.ts'
+
+const PRINT_STEPS = `source .ci/run
+background() { true; }
+always() { true; }
+step() { if is_wanted "$2"; then echo "$2"; fi; }
+suite() { if is_wanted "$2"; then echo "\${*:2}"; fi; }
+has_kubernetes() { true; }
+read_arguments "$@"
+for job in "\${chosen[@]}"; do "job_$job"; done`
+
+/** The steps of a run with these arguments, each with the test files that it names. */
+function listSteps(...args: string[]): string[] {
+  const output = execFileSync('bash', ['--norc', '-c', PRINT_STEPS, 'test', ...args], {
+    cwd: ROOT,
+    env: { PATH: process.env.PATH },
+    encoding: 'utf8',
+  })
+  return output.trim().split('\n').sort()
+}
+
+const { ci } = parse(readFileSync(path.join(ROOT, '.github/workflows/ci.yaml'), 'utf8')).jobs
+const [fullJobs, defaultJobs] = ci.strategy.matrix.job.match(/\[.*\]/g).map(JSON.parse) as [
+  string[],
+  string[],
+]
+
+test.each([
+  ['a default run', defaultJobs, []],
+  ['a full run', fullJobs, ['--full']],
+])("the workflow's jobs have each step of %s once", (_, jobs, flags) => {
+  const steps = jobs.flatMap((job) => listSteps(...flags, job))
+  expect(steps.sort()).toEqual(listSteps(...flags))
+})
+
+test('the workflow takes the jobs of a full run whenever it passes --full', () => {
+  const [isFull] = /\(github\.event_name.*\)/.exec(ci.steps.at(-1).env.FULL)!
+  expect(ci.strategy.matrix.job.replaceAll(/\s+/g, ' ')).toContain(`fromJSON( ${isFull} && '[`)
+})
+
+test('each file of the cluster suite is in exactly one part of a full run', () => {
+  const parts = listSteps('--full')
+    .filter((step) => /^test:cluster(?!@\d)/.test(step))
+    .map((step) => step.split(' ').slice(1))
+  const files = readdirSync(path.join(ROOT, 'test/cluster'), { recursive: true, encoding: 'utf8' })
+    .filter((file) => file.endsWith('.test.ts'))
+    .map((file) => `test/cluster/${file}`)
+  expect(parts.flat().sort()).toEqual(files.sort())
+  // A part that names no file would run all of them.
+  expect(parts).not.toContainEqual([])
+})
+
+test.each([
+  ['the whole cluster suite', 'cluster', 'test:cluster'],
+  ['an older Kubernetes', 'cluster', 'test:cluster@1.34'],
+  ['a part within its job', 'cluster', 'test:cluster@story'],
+  ['a part by its name', 'story', 'test:cluster@story'],
+])('--only runs %s, and nothing else', (_, job, step) => {
+  const steps = listSteps('--full', job, '--only', step)
+  expect(steps.map((each) => each.split(' ')[0])).toEqual([step])
+})
