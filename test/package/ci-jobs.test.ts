@@ -36,7 +36,8 @@ test.each([
   ['a full run', fullJobs, ['--full']],
 ])("the workflow's jobs have each step of %s once", (_, jobs, flags) => {
   const steps = jobs.flatMap((job) => listSteps(...flags, job))
-  expect(steps.sort()).toEqual(listSteps(...flags))
+  // The job check runs the demo only where test:built does not run with it.
+  expect(steps.sort()).toEqual([...listSteps(...flags), 'demo'].sort())
 })
 
 test('the workflow takes the jobs of a full run whenever it passes --full', () => {
@@ -58,10 +59,11 @@ test('each file of the cluster suite is in exactly one part of a full run', () =
 
 test.each([
   ['the whole cluster suite', 'cluster', 'test:cluster'],
+  ['the demo', 'check bundles', 'demo'],
   ['an older Kubernetes', 'cluster', 'test:cluster@1.34'],
   ['a part within its job', 'cluster', 'test:cluster@story'],
   ['a part by its name', 'story', 'test:cluster@story'],
-])('--only runs %s, and nothing else', (_, job, step) => {
-  const steps = listSteps('--full', job, '--only', step)
+])('--only runs %s, and nothing else', (_, jobs, step) => {
+  const steps = listSteps('--full', ...jobs.split(' '), '--only', step)
   expect(steps.map((each) => each.split(' ')[0])).toEqual([step])
 })

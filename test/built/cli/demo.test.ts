@@ -1,3 +1,6 @@
+import { execFile } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { runDemo, SCENARIOS } from '#cli/commands/demo/command.ts'
 import { type Environment, startEnvironment } from '#cli/commands/demo/environment.ts'
@@ -6,7 +9,7 @@ import { admitted, runScenario, type Scenario } from '#cli/commands/demo/scenari
 import type { WebhookCall } from '#cli/emulators/apiserver/calls.ts'
 import type { Admission } from '#cli/emulators/apiserver/server.ts'
 import { countersign, recorder } from '#test/cli/harness.ts'
-import { readPage } from '#test/docs/pages.ts'
+import { ROOT, readPage } from '#test/docs/pages.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
 import { testVariants } from '#test/runner/variants.ts'
 
@@ -238,10 +241,22 @@ const listDetailed = (out: string) => out.match(/(?<=^✓ )\S+(?=.*\n {2}sent)/g
 /** Masks what differs from run to run: ports, times and digests. */
 const mask = (text: string) => text.replaceAll(/:\d{5}\b|[\d.]+ ms|sha256:\w+/g, '#')
 
+/** Runs `npm run demo`, so that `.ci/run` needs no further run of the whole demo. Fails unless it exits with 0. */
+async function runFromReadme(): Promise<string> {
+  // The setup has run before this suite. Run again, it could replace dist/ under the other tests.
+  const { scripts } = JSON.parse(readFileSync(`${ROOT}/package.json`, 'utf8'))
+  expect(scripts.predemo).toBe(scripts['pretest:built'])
+  const args = ['run', '--silent', '--ignore-scripts', 'demo']
+  const options = { cwd: ROOT, env: { ...process.env, NO_COLOR: '1' } }
+  const ran = await promisify(execFile)('npm', args, options).catch(({ message, stdout }) =>
+    expect.fail(`${message}${stdout}`),
+  )
+  return ran.stdout
+}
+
 describe('countersign demo', () => {
   test('prints four scenarios in full and a line for each other, as the README shows', async () => {
-    const { code, out } = await countersign(['demo'])
-    expect(code, out).toBe(0)
+    const out = await runFromReadme()
     expect(listDetailed(out)).toEqual(['signed', 'unsigned', 'deployment', 'forged-outcome'])
     expect(out.match(/^✓ /gm)).toHaveLength(SCENARIOS.length)
     expect(out.split('\n').filter((line) => line.length > 100)).toEqual([])
