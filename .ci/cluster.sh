@@ -89,6 +89,11 @@ job_cluster() {
     for part in "${suite_parts[@]}" "${older_parts[@]}"; do "job_$part"; done
   fi
   job_clients
-  job_gitops
-  job_node
+  if [ -n "$TEST_FULL" ]; then
+    job_gitops
+    job_node
+  else
+    # Each then has one file, and a network of its own.
+    beside job_gitops job_node
+  fi
 }

@@ -18,6 +18,10 @@ all_jobs=(check bundles cluster package)
 cluster_parts=()
 # The process of each step that was started in the background, by the step's name.
 declare -A started=()
+# The installs among them. A test that fails is never tried again.
+declare -A may_run_again=()
+# Set while `beside` only starts a step.
+is_early=
 # With --only: the steps to run, each with its test files. Without files, the whole step runs.
 declare -A only=()
 # The jobs that had a failure, and the arguments that repeat what failed in them.
@@ -38,23 +42,38 @@ note_for_repeat() {
 is_named() { [ -n "${only[$1]+given}" ]; }
 is_wanted() { [ ${#only[@]} -eq 0 ] || is_named "$1"; }
 
-# background SECONDS NAME COMMAND…: starts a step ahead of its turn, on the CPU time that the tests leave.
-background() {
+# start SECONDS NAME COMMAND…: starts a step ahead of its turn.
+start() {
   if [ -n "${started[$2]-}" ]; then return; fi
-  nice -n 19 timeout "$1" "${@:3}" >"$scratch/$2.log" 2>&1 &
+  timeout "$1" "${@:3}" >"$scratch/$2.log" 2>&1 &
   started[$2]=$!
 }
 
-# finish_background NAME: waits for that step and prints its output. Fails if it failed, or was not started.
-finish_background() {
-  local process=${started[$1]-} code
-  if [ -z "$process" ]; then return 1; fi
-  wait "$process"
-  code=$?
-  unset "started[$1]"
-  cat "$scratch/$1.log"
-  if [ "$code" -ne 0 ]; then echo "$1 ended with $code in the background, and runs again"; fi
-  return "$code"
+# background SECONDS NAME COMMAND…: starts an install on the CPU time that the tests leave.
+background() {
+  start "$1" "$2" nice -n 19 "${@:3}"
+  may_run_again[$2]=1
+}
+
+# beside FIRST SECOND: runs two functions at once. FIRST has a single step, which leaves a core idle. Its output and result follow those of SECOND.
+beside() {
+  is_early=1 "$1"
+  "$2"
+  "$1"
+}
+
+# finish SECONDS NAME COMMAND…: runs a step, or waits for it and prints its output if it has been started.
+finish() {
+  local process=${started[$2]-} code
+  if [ -n "$process" ]; then
+    wait "$process"
+    code=$?
+    unset "started[$2]"
+    cat "$scratch/$2.log"
+    if [ "$code" -eq 0 ] || [ -z "${may_run_again[$2]-}" ]; then return "$code"; fi
+    echo "$2 ended with $code in the background, and runs again"
+  fi
+  timeout "$1" "${@:3}"
 }
 
 stop_background() {
@@ -63,19 +82,19 @@ stop_background() {
 
 # always SECONDS NAME COMMAND…: a step that others need, such as an install, and that --only does not leave out.
 always() {
-  local seconds=$1 name=$2 start=$SECONDS code=0
-  shift 2
+  local name=$2 began=$SECONDS code=0
   printf '\n== %s\n' "$name"
-  finish_background "$name" || timeout "$seconds" "$@" || code=1
+  finish "$@" || code=1
   if [ "$code" -eq 0 ]; then passed=$((passed + 1)); else fail "$name"; fi
-  printf '== %s took %s s\n' "$name" $((SECONDS - start))
-  times+=("$name" $((SECONDS - start)))
+  printf '== %s took %s s\n' "$name" $((SECONDS - began))
+  times+=("$name" $((SECONDS - began)))
   return "$code"
 }
 
 # step SECONDS NAME COMMAND…
 step() {
   if ! is_wanted "$2"; then return; fi
+  if [ -n "$is_early" ]; then start "$@" && return; fi
   if [ -n "${only[$2]-}" ]; then fail "$2 runs no test files"; fi
   always "$@" || note_for_repeat "$2"
 }
@@ -87,7 +106,9 @@ suite() {
   if ! is_wanted "$name"; then return; fi
   if [ -n "${only[$name]-}" ]; then read -ra files <<<"${only[$name]}"; fi
   if [ -n "$TEST_FULL" ]; then seconds=$((seconds * 3)); fi
-  TEST_REPORT=$report always "$seconds" "$name" npm run --silent "${name%@*}" -- "${files[@]}"
+  local run=("$seconds" "$name" env "TEST_REPORT=$report" npm run --silent "${name%@*}" -- "${files[@]}")
+  if [ -n "$is_early" ]; then start "${run[@]}" && return; fi
+  always "${run[@]}"
   if read -r good bad skipped < <(node .ci/reports.mjs count "$report"); then
     reports+=("$report")
     passed=$((passed + good))
@@ -109,7 +130,7 @@ suite() {
 print_times() {
   printf '\nSlowest test files, in seconds:\n'
   node .ci/reports.mjs slowest "${reports[@]}"
-  printf '\nSteps, in seconds. An install in the background counts only while the run waits for it.\n'
+  printf '\nSteps, in seconds. An install or a step beside others counts only while the run waits for it.\n'
   printf '%-24s %5s\n' "${times[@]}" total "$SECONDS"
 }
 

@@ -11,6 +11,7 @@ background() { true; }
 always() { true; }
 step() { if is_wanted "$2"; then echo "$2"; fi; }
 suite() { if is_wanted "$2"; then echo "\${*:2}"; fi; }
+beside() { "$1"; "$2"; }
 has_kubernetes() { true; }
 read_arguments "$@"
 for job in "\${chosen[@]}"; do "job_$job"; done`

@@ -1,6 +1,6 @@
 // @module-tag full
 // Runs the steps of .ci/run and the suites' shared config on a project of a few tests.
-import { symlinkSync } from 'node:fs'
+import { readFileSync, symlinkSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { ROOT } from '#test/docs/pages.ts'
 import { Scratch, scratch } from './scratch.ts'
@@ -20,6 +20,11 @@ const RUN = `source .ci/steps.sh
 set_up() { true; }
 describe_cases() { true; }
 job_check() { step 100 'the linter' test ! -e broken; suite 100 test; }
+first() { step 100 first bash -c 'echo ran >>runs; until [ -e second ]; do sleep 0.1; done; test ! -e broken'; }
+second() { step 100 second bash -c 'touch second; until [ -e runs ]; do sleep 0.1; done'; }
+tests() { suite 100 test; }
+job_bundles() { beside first second; }
+job_package() { beside tests true; }
 run_jobs "$@"`
 
 function createProject(files: Record<string, string>): Scratch {
@@ -159,6 +164,24 @@ describe('a file of variants', () => {
 })
 
 const REPEAT = /\nTo repeat only what failed, run:\n {2}(.*)\n\d+ passed, \d+ failed\n$/
+
+describe('a step beside another', () => {
+  test('runs at the same time, and counts once', () => {
+    expect(runIn(createProject({}), ['bundles']).output).toMatch(/\n2 passed, 0 failed\n$/)
+  })
+
+  test('fails the run, and is not tried again', () => {
+    const project = createProject({ broken: '' })
+    const { code, output } = runIn(project, ['bundles'])
+    expect([code, REPEAT.exec(output)?.[1]]).toEqual([1, '.ci/run bundles --only first'])
+    expect(readFileSync(project.path('runs'), 'utf8')).toBe('ran\n')
+  })
+
+  test('counts its tests, if it is a suite', () => {
+    const project = createProject({ 'cases/a.test.ts': GOOD })
+    expect(runIn(project, ['package']).output).toMatch(/\n2 passed, 0 failed\n$/)
+  })
+})
 
 test('a red run ends with the command that repeats only its failed steps and files', () => {
   const project = createProject({
