@@ -75,15 +75,24 @@ jobs:
           # A called workflow has its caller's event, which for a release is the push of a tag.
           FULL: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' || github.ref_type == 'tag') && 'true' || '' }}
 
-  # The jobs above run on the oldest Node that the package accepts. The release's image has this one.
-  node-24:
+  # The jobs above run on the oldest Node that the package accepts, and the release's image has Node 24.
+  # A default run has only test:slow on Node 24, so here both scripts meet the other Node.
+  other-node:
+    name: ${{ matrix.script }} on Node ${{ matrix.node }}
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { script: test, node: 24 }
+          - { script: "test:slow", node: 20 }
     runs-on: ubuntu-24.04
-    container: node:24-bookworm
+    container: node:${{ matrix.node }}-bookworm
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@d23441a48e516b6c34aea4fa41551a30e30af803 # v6.1.0
         with:
           persist-credentials: false
       - run: git config --global --add safe.directory '*'
-      - run: npm test
-      - run: npm run test:slow
+      - run: npm run "$SCRIPT"
+        env:
+          SCRIPT: ${{ matrix.script }}
