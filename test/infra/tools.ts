@@ -5,7 +5,6 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { afterAll } from 'vitest'
 import { parse, stringify } from 'yaml'
 import { STACK_KEYS } from '#cli/commands/init/targets/aws.ts'
 import { describeRequirements } from '#cli/common/build/requirements/describe.ts'
@@ -98,7 +97,12 @@ const SERVICE_FILES = [
 
 /** Each test file has its own copy, because osls works in `.serverless` beside `serverless.yml` and removes it. */
 let checkout: Promise<string> | undefined
-afterAll(async () => checkout && rm(await checkout, { recursive: true }))
+
+export async function removeCheckout(): Promise<void> {
+  const copy = checkout
+  checkout = undefined
+  if (copy) await rm(await copy, { recursive: true })
+}
 
 function getCheckout(): Promise<string> {
   checkout ??= copyCheckout()

@@ -1,4 +1,4 @@
-import { suiteConfig } from '../runner/config.ts'
+import { SHARED_PROCESS, suiteConfig } from '../runner/config.ts'
 import { startFirst } from '../runner/order.ts'
 
 const SLOWEST = [
@@ -12,4 +12,8 @@ const SLOWEST = [
   'worker',
 ]
 
-export default suiteConfig('test/infra', startFirst('test/infra', SLOWEST))
+export default suiteConfig('test/infra', {
+  ...SHARED_PROCESS,
+  ...startFirst('test/infra', SLOWEST),
+  setupFiles: ['test/infra/setup.ts'],
+})

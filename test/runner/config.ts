@@ -22,6 +22,7 @@ export function suiteConfig(
     root = ROOT,
     include = [`${folder}/**/*.test.ts`],
     exclude = [],
+    setupFiles = [],
     ...settings
   }: TestUserConfig = {},
 ) {
@@ -35,7 +36,7 @@ export function suiteConfig(
       include,
       exclude: [...defaultExclude, ...exclude, ...leftOut],
       reporters: outputFile ? [progress, new ReportWithLeftOut(outputFile, leftOut)] : [progress],
-      setupFiles: ['test/runner/setup.ts'],
+      setupFiles: ['test/runner/setup.ts', setupFiles].flat(),
       tags: [{ name: FULL_TAG, skip: !IS_FULL }],
       slowTestThreshold: 2000,
       // By default vitest keeps one core free, which on two cores is half of them.

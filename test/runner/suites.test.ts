@@ -58,6 +58,7 @@ test('no suite picks among the files of its folder', () => {
 
 // Where test files share a process, such a hook would run only for the first file that imports the module.
 test('no module that test files share in one process registers a hook when it is imported', () => {
-  const shared = notRun.filter((file) => !isIsolated(file))
+  // Vitest imports that setup file again for each test file.
+  const shared = notRun.filter((file) => !isIsolated(file) && file !== 'test/infra/setup.ts')
   expect(shared.filter((file) => /^(before|after)(All|Each)\(/m.test(read(file)))).toEqual([])
 })
