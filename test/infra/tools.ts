@@ -92,6 +92,7 @@ const SERVICE_FILES = [
   'infra/countersign.yaml',
   'test/infra/function-urls.yaml',
   'dist/lambda',
+  'dist/templates',
   `dist/${REQUIREMENTS_FILE}`,
 ]
 
