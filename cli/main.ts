@@ -13,7 +13,8 @@ const cache = getCacheFolder(process.env)
 if (cache && existsSync(path.dirname(cache))) enableCompileCache?.(path.join(cache, 'compiled'))
 
 if (SERVER_COMMANDS.includes(findCommandName(process.argv.slice(2)) ?? '')) {
-  await import('./server.ts')
+  const server = await import('./server.ts')
+  await server.runProcess()
 } else {
   await runProcess()
 }

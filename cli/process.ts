@@ -9,22 +9,22 @@ import { escapeForTerminal } from './common/output/terminal.ts'
 import { isInputSent } from './common/sent-input.ts'
 import { run } from './program.ts'
 
-const stop = new AbortController()
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const
-const abort = () => stop.abort()
 
 /** Runs this process's command line, and hands its streams and signals to the command. */
 export async function runProcess(): Promise<void> {
-  // On Node 20 the AWS SDK would warn on every run about its later releases, which the package does not
-  // hold. `init` recommends a newer Node.
+  // On Node 20 the AWS SDK would warn on every run about its later releases, which the package does
+  // not hold. `init` recommends a newer Node.
   process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED ??= 'true'
   replaceGlobalFetch()
   allowClosedPipes()
+  const stop = new AbortController()
+  const abort = () => stop.abort()
   for (const signal of SIGNALS) process.once(signal, abort)
   process.exitCode = await run(process.argv.slice(2), {
     out: printOn(process.stdout),
     err: printOn(process.stderr),
-    input: standardInput(),
+    input: standardInput(stop.signal),
     drained,
     env: process.env,
     colors: picocolors.createColors(picocolors.isColorSupported),
@@ -35,11 +35,11 @@ export async function runProcess(): Promise<void> {
     isInputTerminal: isatty(0),
     isInputSent: () => isInputSent(process.ppid, Boolean(process.env.CI || process.env.TF_BUILD)),
     status: process.stderr.isTTY && process.env.TERM !== 'dumb' ? showStatus : undefined,
-    ask: process.stderr.isTTY && isatty(0) ? ask : undefined,
+    ask: process.stderr.isTTY && isatty(0) ? askUntil(stop.signal) : undefined,
     presetExitCode: (code) => {
       process.exitCode = code
     },
-    killable,
+    killable: (work) => runKillable(work, abort),
   })
   // This ends any pending read of standard input, which would keep the process alive.
   abort()
@@ -72,7 +72,7 @@ function allowClosedPipes(): void {
 /**
  * Removes the signal listeners during `work`, so that a signal ends even a busy process at once.
  */
-async function killable<T>(work: () => Promise<T>): Promise<T> {
+async function runKillable<T>(work: () => Promise<T>, abort: () => void): Promise<T> {
   // The first process of a container gets only the signals that it listens to.
   if (process.pid === 1) return work()
   // Delivers a signal that has already arrived.
@@ -86,13 +86,13 @@ async function killable<T>(work: () => Promise<T>): Promise<T> {
 }
 
 /** Standard input, opened lazily. It ends on SIGINT or SIGTERM. */
-async function* standardInput(): AsyncGenerator<Uint8Array> {
+async function* standardInput(signal: AbortSignal): AsyncGenerator<Uint8Array> {
   const { stdin } = process
-  stop.signal.addEventListener('abort', () => stdin.destroy())
+  signal.addEventListener('abort', () => stdin.destroy())
   try {
     yield* stdin
   } catch (thrown) {
-    if (!stop.signal.aborted) throw thrown
+    if (!signal.aborted) throw thrown
   }
 }
 
@@ -110,7 +110,9 @@ function showStatus(line: string): void {
   process.stderr.write(`\r\u001b[K${line.slice(0, (process.stderr.columns || 80) - 1)}`)
 }
 
-const ask: Io['ask'] = async (...question) => {
-  const { prompt } = await import('./common/output/prompt.ts')
-  return prompt({ input: process.stdin, output: process.stderr, signal: stop.signal }, ...question)
+function askUntil(signal: AbortSignal): NonNullable<Io['ask']> {
+  return async (...question) => {
+    const { prompt } = await import('./common/output/prompt.ts')
+    return prompt({ input: process.stdin, output: process.stderr, signal }, ...question)
+  }
 }
