@@ -1,4 +1,3 @@
-// @module-tag full
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Requirements } from '#cli/common/build/requirements/types.ts'
 import {
@@ -13,6 +12,7 @@ import {
   useEveryFeature,
 } from '#test/infra/aws-parity.ts'
 import type { Json } from '#test/infra/template.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import {
   createTerraformProject,
   LACKS_TERRAFORM,
@@ -91,7 +91,7 @@ describe.skipIf(LACKS_TERRAFORM)('the Terraform module with an HTTP API and ever
 
   const deployed = (type: string) => listDeployed(project, type)
 
-  test('a second plan is empty', () => expectEmptyPlan(project))
+  test('a second plan is empty', FULL_ONLY, () => expectEmptyPlan(project))
 
   test('asks for client certificates on one domain, and has no way around or access log', () => {
     expect(deployed('aws_apigatewayv2_domain_name')).toMatchObject([
@@ -238,21 +238,25 @@ describe.skipIf(LACKS_TERRAFORM)('the Terraform module with an HTTP API and ever
   })
 
   // One plan shows both, because each takes seconds.
-  test('refuses to destroy a domain or a key, and adds a proof of ownership in place', async () => {
-    editConfig(project.folder, { endpoint: 'https://other.test' })
-    await project.build()
-    setInputs(project, {
-      ...INPUTS,
-      create_keys: ['sealing', 'signing'],
-      mtls_ownership_certificate_arn: CERTIFICATE,
-    })
-    const { code, stdout, stderr } = await project.tofu('plan', '-refresh=false')
-    expect(code).toBe(1)
-    expect(stderr).toMatch(/domain_name\.this\["admission\.test"\]\s+has/)
-    expect(stderr).toMatch(/\.this\["policy"\]\s+has/)
-    const proving = stdout
-      .split(/^ {2}# /m)
-      .filter((change) => /ownership_verification_certificate_arn += "arn/.test(change))
-    expect(proving).toEqual(containing('this["mtls.test"] will be updated in-place'))
-  })
+  test(
+    'refuses to destroy a domain or a key, and adds a proof of ownership in place',
+    FULL_ONLY,
+    async () => {
+      editConfig(project.folder, { endpoint: 'https://other.test' })
+      await project.build()
+      setInputs(project, {
+        ...INPUTS,
+        create_keys: ['sealing', 'signing'],
+        mtls_ownership_certificate_arn: CERTIFICATE,
+      })
+      const { code, stdout, stderr } = await project.tofu('plan', '-refresh=false')
+      expect(code).toBe(1)
+      expect(stderr).toMatch(/domain_name\.this\["admission\.test"\]\s+has/)
+      expect(stderr).toMatch(/\.this\["policy"\]\s+has/)
+      const proving = stdout
+        .split(/^ {2}# /m)
+        .filter((change) => /ownership_verification_certificate_arn += "arn/.test(change))
+      expect(proving).toEqual(containing('this["mtls.test"] will be updated in-place'))
+    },
+  )
 })
