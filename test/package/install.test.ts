@@ -107,9 +107,11 @@ describe('the packed file', () => {
     // esbuild leaves the path of each module that it has to wrap in the code.
     test('also those that its code shows, and those of the module', () => {
       const code = readdirSync(installed('dist/cli')).filter((name) => name.endsWith('.mjs'))
-      const shown = code.flatMap(
-        (name) => read(`dist/cli/${name}`).match(/(?<="node_modules\/)(@[^/]+\/)?[^/"]+/g) ?? [],
-      )
+      const shown = code
+        .map((name) => read(`dist/cli/${name}`).replaceAll('\\\n', ''))
+        .flatMap(
+          (text) => text.match(/(?<="node_modules\/)(@[^/"]+\/)?[^/"]+(?=\/[^"]*"\()/g) ?? [],
+        )
       const ofModule = read('dist/module/LICENSES.txt').match(/^\S+(?= \d+\.\d+\.\d+$)/gm) ?? []
       expect([shown, ofModule]).toEqual([
         expect.arrayContaining(['tuf-js']),
