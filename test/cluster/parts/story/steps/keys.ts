@@ -1,6 +1,6 @@
 import { expect } from 'vitest'
 import { succeeded } from '../../workspace.ts'
-import { deployInFullRun, expectStop } from '../deploying.ts'
+import { deploy, expectStop } from '../deploying.ts'
 import { listFailing } from '../invariants.ts'
 import { POLICY } from '../project.ts'
 import type { Story } from '../story.ts'
@@ -68,7 +68,8 @@ export async function rotateKey(story: Story): Promise<void> {
   for (const { image } of listed) await builds.sign(builds.find(image), 'image-signing')
 
   await expectCleanWhatIf(story)
-  await deployInFullRun(story, { keys: ['image-signing'] })
+  // This is the passing `npm run deploy` of every run, so it must not become an upload.
+  await deploy(story, { keys: ['image-signing'] })
   const idle = story.find('export')
   idle.replicas = 1
   story.ask(idle)
