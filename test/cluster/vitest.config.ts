@@ -1,4 +1,4 @@
-import { suiteConfig } from '../runner/config.ts'
+import { SHARED_PROCESS, suiteConfig } from '../runner/config.ts'
 import { startFirst } from '../runner/order.ts'
 import { MISSING } from './parts/programs.ts'
 
@@ -9,8 +9,7 @@ if (MISSING.length > 0) {
 }
 
 export default suiteConfig('test/cluster', {
-  // Each file has a control plane of its own, and spends much of its time waiting for it.
-  maxWorkers: 2,
+  ...SHARED_PROCESS,
   // The first one sleeps for a minute, which costs nothing while the others work.
   ...startFirst('test/cluster', [
     'quiet',

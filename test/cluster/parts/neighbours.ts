@@ -15,7 +15,10 @@ export type Neighbours = Awaited<ReturnType<typeof startNeighbours>>
 export async function startNeighbours(workspace: Workspace, tls: DevCertificates, api: Api) {
   const mutations: Mutation[] = []
   const server = createServer({ key: tls.key, cert: tls.cert }, async (incoming, outgoing) => {
-    const { request, ...review } = JSON.parse((await readRequestBody(incoming)).toString('utf8'))
+    // A call may be cut off when the file ends.
+    const body = await readRequestBody(incoming).catch(() => undefined)
+    if (body === undefined) return
+    const { request, ...review } = JSON.parse(body.toString('utf8'))
     const patch = mutations[Number.parseInt(incoming.url!.slice(1), 10)]!(request.object)
     const allowed = patch !== 'denied'
     const change = allowed &&

@@ -57,11 +57,26 @@ export class Workspace {
   readonly #running = new Set<Running>()
   readonly #closers: (() => Promise<void>)[] = []
 
+  static readonly #all = new Set<Workspace>()
+
   constructor() {
-    // An interrupted run calls no hooks, and a frozen function does not hear the signal.
+    Workspace.#all.add(this)
+    if (Workspace.#all.size === 1) Workspace.#closeAllAtEnd()
+  }
+
+  /**
+   * An interrupted run calls no hooks, and a frozen function does not hear the signal. Vitest also ends each worker with SIGTERM, and kills it
+   * half a second later, so all programs go before the first folder does.
+   */
+  static #closeAllAtEnd(): void {
+    const closeAll = () => {
+      for (const each of Workspace.#all) each.#kill()
+      for (const each of Workspace.#all) void each.close()
+    }
+    process.once('exit', closeAll)
     for (const signal of ['SIGINT', 'SIGTERM'] as const) {
       process.once(signal, () => {
-        void this.close()
+        closeAll()
         process.kill(process.pid, signal)
       })
     }
@@ -106,11 +121,15 @@ export class Workspace {
 
   /** Kills and removes everything at once; the promise tells when it is gone. */
   async close(): Promise<void> {
-    const running = [...this.#running]
-    for (const { child } of running) child.kill('SIGKILL')
+    const running = this.#kill()
     const closing = this.#closers.splice(0).map((close) => close())
     rmSync(this.folder, { recursive: true, force: true, maxRetries: 5 })
     await Promise.allSettled([...running.map(({ ended }) => ended), ...closing])
+  }
+
+  #kill(): Running[] {
+    for (const { child } of this.#running) child.kill('SIGKILL')
+    return [...this.#running]
   }
 
   #spawn(program: string, args: readonly string[], { input, env }: RunOptions): Running {

@@ -1,7 +1,7 @@
 import path from 'node:path'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { countersign } from '#test/cli/harness.ts'
-import { succeeded } from '../workspace.ts'
+import { AWS_ENV, succeeded } from '../workspace.ts'
 
 /** The project's key is in KMS, under the name that `init` writes into the policy. */
 export const SIGNING_ALIAS = 'alias/countersign-release-prod'
@@ -20,12 +20,14 @@ export interface Build {
 export class Builds {
   readonly #host: string
   readonly #keyFolder: string
+  readonly #awsUrl: string
   readonly #builds = new Map<string, { text: string; signers: Set<Key> }>()
   readonly #tags = new Map<string, string>()
 
-  constructor(host: string, keyFolder: string) {
+  constructor(host: string, keyFolder: string, awsUrl: string) {
     this.#host = host
     this.#keyFolder = keyFolder
+    this.#awsUrl = awsUrl
   }
 
   /** Pushes a new image under a tag, which moves if it exists. */
@@ -46,7 +48,8 @@ export class Builds {
     const name =
       key === 'older' ? path.join(this.#keyFolder, 'older.key') : `awskms:///${SIGNING_ALIAS}`
     const line = ['sign', pinned, '--key', name, '--plain-http']
-    const { code, out, err } = await countersign(line, { env: process.env })
+    const env = { ...AWS_ENV, AWS_ENDPOINT_URL: this.#awsUrl }
+    const { code, out, err } = await countersign(line, { env })
     succeeded({ code, stdout: out, stderr: err })
     this.#builds.get(digest)!.signers.add(key)
   }

@@ -1,7 +1,7 @@
 import { generateKeyPairSync } from 'node:crypto'
 import { chmodSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
 import path from 'node:path'
-import { expect, vi } from 'vitest'
+import { expect } from 'vitest'
 import { type Document, parse, parseDocument, stringify } from 'yaml'
 import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
 import { ROOT } from '#test/docs/pages.ts'
@@ -12,7 +12,7 @@ import { workload } from '../objects.ts'
 import { CLI } from '../programs.ts'
 import { waitForRbac } from '../rbac.ts'
 import type { Stage } from '../stage.ts'
-import { AWS_ENV, type Result, succeeded } from '../workspace.ts'
+import { type Result, succeeded } from '../workspace.ts'
 import { SIGNING_ALIAS } from './builds.ts'
 import { openPlatform, PHASES } from './platform.ts'
 import { locateKind, OWN } from './workloads.ts'
@@ -157,11 +157,8 @@ export async function initProject(stage: Stage, cloud: Cloud, { uploads }: { upl
   }
 }
 
-/** Creates the key in KMS, and lets the `sign` of this process reach it. */
 async function createSigningKey({ account }: Cloud): Promise<void> {
   const spec = { KeySpec: 'ECC_NIST_P256', KeyUsage: 'SIGN_VERIFY' }
   const { KeyId } = (await account.call('kms', 'CreateKey', spec)).KeyMetadata
   await account.call('kms', 'CreateAlias', { AliasName: SIGNING_ALIAS, TargetKeyId: KeyId })
-  for (const [name, value] of Object.entries({ ...AWS_ENV, AWS_ENDPOINT_URL: account.moto }))
-    vi.stubEnv(name, value)
 }

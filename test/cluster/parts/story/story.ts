@@ -110,7 +110,7 @@ export class Story {
     this.pin = pin
     this.uploads = uploads
     this.project = project
-    this.builds = new Builds(host, stage.workspace.folder)
+    this.builds = new Builds(host, stage.workspace.folder, cloud.account.moto)
     this.workloads = listWorkloads(host)
     this.injected = { mesh: `${host}/${VENDORS}/proxy:1`, agent: `${host}/${VENDORS}/agent:1` }
   }
