@@ -1,5 +1,6 @@
 import { startKms } from '#cli/emulators/kms/server.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
+import { addFirstImages } from './first-images.ts'
 import { startFunctions } from './functions.ts'
 import { signedPolicy, trusting } from './policies.ts'
 import { createProject } from './project.ts'
@@ -17,7 +18,8 @@ export async function startOutside(workspace: Workspace) {
   workspace.onClose(kms.close)
   await kms.createKey({ alias: 'alias/release', spec: 'ECC_NIST_P256', usage: 'SIGN_VERIFY' })
   await kms.createKey({ alias: 'alias/seal', spec: 'HMAC_256', usage: 'GENERATE_VERIFY_MAC' })
-  const attestors = trusting({ data: await registry.newKey('team') })
+  const { images, publicKey } = await addFirstImages(workspace, registry)
+  const attestors = trusting({ data: publicKey })
   const matchImageReferences = [{ glob: `${registry.host}/*` }]
   return {
     workspace,
@@ -26,12 +28,7 @@ export async function startOutside(workspace: Workspace) {
     functions,
     kms,
     project: createProject(workspace, { functions, registryHost: registry.host, kms, ca: tls.ca }),
-    images: {
-      signed: await registry.push('signed', { key: 'team' }),
-      alsoSigned: await registry.push('also-signed', { key: 'team', format: 'bundle' }),
-      unsigned: await registry.push('unsigned'),
-      alsoUnsigned: await registry.push('also-unsigned'),
-    },
+    images,
     kmsKey: (alias: 'release' | 'seal') => `awskms://${new URL(kms.url).host}/alias/${alias}`,
     /** A policy about the images of this registry that trusts the key `team`. */
     policy: (name: string, spec: object = {}) =>

@@ -1,3 +1,4 @@
+import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import path from 'node:path'
@@ -19,6 +20,12 @@ export interface PushOptions {
   format?: 'tag' | 'bundle'
 }
 
+/** What a registry has stored. */
+export interface Content {
+  files: ReadonlyMap<string, Buffer>
+  pushes: number
+}
+
 export type Registry = Awaited<ReturnType<typeof startRegistry>>
 
 /** The registry of the Distribution project, and cosign to sign what is in it. */
@@ -26,13 +33,14 @@ export async function startRegistry(workspace: Workspace) {
   const port = await freePort()
   const host = `127.0.0.1:${port}`
   const url = `http://${host}`
+  const storage = path.join(workspace.folder, 'registry')
 
   function serve(addr = host): Promise<Running> {
     const config = workspace.write(`registry-${addr}.yaml`, {
       version: '0.1',
       log: { level: 'error', accesslog: { disabled: true } },
       storage: {
-        filesystem: { rootdirectory: path.join(workspace.folder, 'registry') },
+        filesystem: { rootdirectory: storage },
         delete: { enabled: true },
       },
       http: { addr },
@@ -58,6 +66,22 @@ export async function startRegistry(workspace: Workspace) {
   return {
     host,
     sign,
+
+    save(): Content {
+      const files = readdirSync(storage, { recursive: true, encoding: 'utf8' })
+        .filter((name) => statSync(path.join(storage, name)).isFile())
+        .map((name) => [name, readFileSync(path.join(storage, name))] as const)
+      return { files: new Map(files), pushes }
+    },
+
+    /** Gives an empty registry what another has stored. Distribution reads its files for each request. */
+    restore(content: Content): void {
+      for (const [name, bytes] of content.files) {
+        mkdirSync(path.dirname(path.join(storage, name)), { recursive: true })
+        writeFileSync(path.join(storage, name), bytes)
+      }
+      pushes = content.pushes
+    },
 
     /** Starts a second registry with the same content, which no outage of the first one touches. Returns its host. */
     async startMirror(): Promise<string> {
