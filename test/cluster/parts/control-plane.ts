@@ -24,6 +24,8 @@ export interface AuditEvent {
 export interface ControlPlane {
   api: Api
   send: Send
+  /** The URL of its etcd. */
+  etcd: string
   /** Runs kubectl with the words of `line`; what is no text goes to its standard input as JSON. */
   kubectl(line: string, input?: string | object): Promise<Result>
   audit(): AuditEvent[]
@@ -123,15 +125,9 @@ export async function startApiServer(
   return {
     api,
     send: apiSender(server, tls.ca, token),
-    kubectl: (line, input = '') =>
-      workspace.run('kubectl', line.split(' '), {
-        input: typeof input === 'string' ? input : JSON.stringify(input),
-      }),
-    audit: () =>
-      readFileSync(path.join(workspace.folder, 'audit.log'), 'utf8')
-        .split('\n')
-        .slice(0, -1)
-        .map((line) => JSON.parse(line)),
+    etcd,
+    kubectl: createKubectl(workspace),
+    audit: () => parseAudit(readFileSync(path.join(workspace.folder, 'audit.log'))),
     pid: () => running.child.pid!,
     async restart() {
       running.child.kill('SIGKILL')
@@ -139,6 +135,22 @@ export async function startApiServer(
       running = await serve()
     },
   }
+}
+
+/** kubectl with the kubeconfig of this workspace. */
+export function createKubectl(workspace: Workspace): ControlPlane['kubectl'] {
+  return (line, input = '') =>
+    workspace.run('kubectl', line.split(' '), {
+      input: typeof input === 'string' ? input : JSON.stringify(input),
+    })
+}
+
+export function parseAudit(log: Buffer): AuditEvent[] {
+  return log
+    .toString()
+    .split('\n')
+    .slice(0, -1)
+    .map((line) => JSON.parse(line))
 }
 
 function answers(api: Api, where: string): () => Promise<boolean> {

@@ -1,5 +1,5 @@
 import { startKms } from '#cli/emulators/kms/server.ts'
-import { createDevCertificates } from '#cli/emulators/tls.ts'
+import { createDevCertificates, type DevCertificates } from '#cli/emulators/tls.ts'
 import { addFirstImages } from './first-images.ts'
 import { startFunctions } from './functions.ts'
 import { signedPolicy, trusting } from './policies.ts'
@@ -10,8 +10,8 @@ import type { Workspace } from './workspace.ts'
 export type Outside = Awaited<ReturnType<typeof startOutside>>
 
 /** All that is outside the cluster: a registry with images, KMS, the endpoint of the functions and the user's project. */
-export async function startOutside(workspace: Workspace) {
-  const tls = await createDevCertificates({ hosts: ['127.0.0.1'] })
+export async function startOutside(workspace: Workspace, certificates?: DevCertificates) {
+  const tls = certificates ?? (await createDevCertificates({ hosts: ['127.0.0.1'] }))
   const registry = await startRegistry(workspace)
   const functions = await startFunctions(workspace, tls)
   const kms = await startKms()

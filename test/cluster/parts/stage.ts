@@ -1,20 +1,37 @@
 import { vi } from 'vitest'
-import { IMAGE_VOLUME_FLAGS, startControlPlane } from './control-plane.ts'
+import { type ControlPlane, IMAGE_VOLUME_FLAGS, startControlPlane } from './control-plane.ts'
 import { Namespace } from './namespace.ts'
 import { startNeighbours } from './neighbours.ts'
 import type { Outside } from './outside.ts'
 import type { Setup } from './project.ts'
+import { waitForRbac } from './rbac.ts'
 import { succeeded } from './workspace.ts'
 
-export type Stage = Awaited<ReturnType<typeof startStage>>
+export type Stage = Awaited<ReturnType<typeof openStage>>
+
+/** No two tests of a process get a namespace of the same name, also on a shared control plane. */
+let namespaces = 0
+
+/** A stage with a control plane of its own. */
+export async function startStage(outside: Outside, serverFlags: readonly string[]): Promise<Stage> {
+  const flags = [...IMAGE_VOLUME_FLAGS, ...serverFlags]
+  return openStage(outside, await startControlPlane(outside.workspace, outside.tls, flags))
+}
+
+/** A stage with a control plane that an earlier file may have had, once that file's webhooks and roles are out of force. */
+export async function joinStage(outside: Outside, plane: ControlPlane): Promise<Stage> {
+  const stage = await openStage(outside, plane)
+  // A webhook that is still in force has no server any more, and fails the attempt.
+  await vi.waitFor(stage.neighbours.inForce, 60_000)
+  await waitForRbac(plane.api)
+  return stage
+}
 
 /** A cluster, and the ways to connect it with what is outside. */
-export async function startStage(outside: Outside, serverFlags: readonly string[]) {
+async function openStage(outside: Outside, plane: ControlPlane) {
   const { workspace, tls, project, functions } = outside
-  const plane = await startControlPlane(workspace, tls, [...IMAGE_VOLUME_FLAGS, ...serverFlags])
   const neighbours = await startNeighbours(workspace, tls, plane.api)
   let applied = ''
-  let namespaces = 0
 
   /** Applies what `countersign webhooks` printed, and waits until it is in force. */
   async function apply(printed: string): Promise<void> {

@@ -3,7 +3,8 @@ import type { Namespace } from './namespace.ts'
 import { type Outside, startOutside } from './outside.ts'
 import { MISSING } from './programs.ts'
 import type { Setup } from './project.ts'
-import { type Stage, startStage } from './stage.ts'
+import { type Borrowed, borrowControlPlane } from './shared-plane.ts'
+import { joinStage, type Stage, startStage } from './stage.ts'
 import { Workspace } from './workspace.ts'
 
 /** The cluster of the file that runs, and what is around it. */
@@ -14,8 +15,8 @@ export let images: Stage['images']
 export let ns: Namespace
 
 /**
- * Tests with a cluster of their own; skipped where a program is missing. `prepare` runs before the API server starts, and gives further flags
- * for it.
+ * Tests that have a cluster to themselves; skipped where a program is missing. Its control plane may have served an earlier file, unless there
+ * is a `prepare`. That runs before the API server starts, and gives further flags for it.
  */
 export function describeCluster(
   name: string,
@@ -24,13 +25,22 @@ export function describeCluster(
 ): void {
   describe.skipIf(MISSING.length > 0)(name, () => {
     let workspace: Workspace
+    let borrowed: Borrowed | undefined
     beforeAll(async () => {
       workspace = new Workspace()
-      const outside = await startOutside(workspace)
-      stage = await startStage(outside, (await prepare?.(outside)) ?? [])
+      if (prepare === undefined) {
+        borrowed = await borrowControlPlane(workspace)
+        stage = await joinStage(await startOutside(workspace, borrowed.tls), borrowed.plane)
+      } else {
+        const outside = await startOutside(workspace)
+        stage = await startStage(outside, await prepare(outside))
+      }
       images = stage.images
     })
-    afterAll(() => workspace.close())
+    afterAll(async () => {
+      await workspace.close()
+      await borrowed?.giveBack()
+    })
     beforeEach(async () => {
       ns = await stage.namespace()
     })
