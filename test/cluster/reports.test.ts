@@ -42,8 +42,8 @@ async function writeKubeconfig(name: string, rules: readonly RbacRule[]): Promis
 
 /** The exit code and all output of `audit --write-reports`. */
 async function audit(login = 'auditor', api = '') {
-  const line = `countersign audit --kubeconfig ${login} --write-reports ${api}`
-  const { code, stdout, stderr } = await stage.project.shell(line)
+  const line = `audit --kubeconfig ${login} --write-reports ${api}`
+  const { code, stdout, stderr } = await stage.project.run(line)
   return { code, output: stdout + stderr }
 }
 

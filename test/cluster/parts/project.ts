@@ -5,8 +5,8 @@ import { stringify } from 'yaml'
 import { bundleFunctions } from '#cli/common/build/functions.ts'
 import { readDeployment } from '#cli/common/deployment.ts'
 import { newToken } from '#cli/common/logins/token.ts'
-import { countersign as runInProcess } from '#test/cli/harness.ts'
 import type { Functions } from './functions.ts'
+import { runInProcess } from './in-process.ts'
 import { CLI, IS_OTHER_CLI } from './programs.ts'
 import { SERVER_VERSION } from './version.ts'
 import { type Result, succeeded, type Workspace } from './workspace.ts'
@@ -62,6 +62,9 @@ export function createProject(
 
   return {
     countersign,
+
+    /** Runs a command in this process, whatever comes of it. */
+    run: (line: string) => runInProcess(workspace, line),
 
     /** Runs lines as a user would paste them into a shell. */
     shell(script: string): Promise<Result> {
@@ -124,10 +127,8 @@ export function createProject(
 
     /** What `countersign webhooks` prints. Paths in the flags have to be absolute. */
     async webhooks(flags = ''): Promise<string> {
-      const line = `webhooks --cluster prod-eu --config ${configFile} --token-file ${inside('cluster.token')} ${flags}`
-      if (IS_OTHER_CLI) return (await countersign(line)).stdout
-      const { code, out, err } = await runInProcess(line.trim().split(' '))
-      return succeeded({ code, stdout: out, stderr: err }).stdout
+      const line = `webhooks --cluster prod-eu --token-file cluster.token ${flags}`
+      return succeeded(await runInProcess(workspace, line)).stdout
     },
   }
 }

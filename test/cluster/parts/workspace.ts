@@ -90,6 +90,20 @@ export class Workspace {
     return file
   }
 
+  /** All variables of a program that starts now. */
+  listVariables(): Record<string, string> {
+    return {
+      // With Go's default, each short run of kubectl collects garbage many times.
+      GOGC: '400',
+      PATH: SEARCH_PATH,
+      HOME: this.folder,
+      NO_COLOR: '1',
+      ...AWS_ENV,
+      ...FENCE,
+      ...this.env,
+    }
+  }
+
   run(program: string, args: readonly string[], options: RunOptions = {}): Promise<Result> {
     return this.#spawn(program, args, options).ended
   }
@@ -135,17 +149,7 @@ export class Workspace {
   #spawn(program: string, args: readonly string[], { input, env }: RunOptions): Running {
     const child = spawn(program, args, {
       cwd: this.folder,
-      // With Go's default, each short run of kubectl collects garbage many times.
-      env: {
-        GOGC: '400',
-        PATH: SEARCH_PATH,
-        HOME: this.folder,
-        NO_COLOR: '1',
-        ...AWS_ENV,
-        ...FENCE,
-        ...this.env,
-        ...env,
-      },
+      env: { ...this.listVariables(), ...env },
     })
     const output = { stdout: '', stderr: '' }
     for (const name of ['stdout', 'stderr'] as const) {

@@ -18,8 +18,13 @@ export async function start(namespace: Namespace, count: number, imageID: string
   await namespace.runPods({ phase: 'Running', containerStatuses: [status] })
 }
 
+/** Only a line that does more than to run the command gets a shell. */
 export async function audit(line: string) {
-  const { code, stdout, stderr } = await stage.project.shell(`${line} -o json`)
+  const [, plain] = /^countersign (audit[\w ./-]*)$/.exec(line) ?? []
+  const { project } = stage
+  const { code, stdout, stderr } = await (plain === undefined
+    ? project.shell(`${line} -o json`)
+    : project.run(`${plain} -o json`))
   expect(stdout, stderr).not.toBe('')
   const report: AuditReport = JSON.parse(stdout)
   const found = report.clusters.map(({ workloads }) =>

@@ -25,7 +25,9 @@ export function testOutages(): void {
       fleet.workspace.write('plugin.json', { ...config, users: [{ name: 'one', user: { exec } }] })
       const waiting = fleet.workspace.write('waiting', '')
       onTestFinished(() => rmSync(waiting))
-      expect(await status('--cluster one --kubeconfig plugin.json --timeout 2s')).toMatchObject({
+      expect(
+        await status('--cluster one --kubeconfig plugin.json --timeout 2s', { asProcess: true }),
+      ).toMatchObject({
         code: 2,
       })
     },
@@ -37,7 +39,7 @@ export function testOutages(): void {
     async () => {
       await replace(VALIDATING, '/metadata/annotations/countersign.dev~1paused', 'why')
       const { code, clusters } = await fleet.functions.while({ mutate: 'slow' }, () =>
-        status('--timeout 5s'),
+        status('--timeout 5s', { asProcess: true }),
       )
       expect([code, ...clusters.map(listProblems)]).toEqual([
         1,

@@ -30,8 +30,11 @@ export const listProblems = ({ problems }: ClusterStatus) =>
     .filter(({ type }) => !USUAL_NOTES.includes(type))
     .map(({ level, type }) => `${level} ${type}`)
 
-export async function status(flags = '--cluster one') {
-  const { code, stdout, stderr } = await shell(`countersign status -o json ${flags}`)
+export async function status(flags = '--cluster one', { asProcess = false } = {}) {
+  const line = `status -o json ${flags}`
+  const { code, stdout, stderr } = await (asProcess
+    ? shell(`countersign ${line}`)
+    : fleet.project.run(line))
   expect(stdout + stderr).not.toMatch(ANY_TOKEN)
   const report: StatusReport = JSON.parse(stdout)
   expect(report.exitCode).toBe(code)
@@ -54,7 +57,7 @@ export function useFleet(): void {
   beforeAll(async () => {
     fleet = await startFleet(workspace)
     await deploy()
-    succeeded(await shell('countersign sync --token-dir tokens'))
+    succeeded(await fleet.project.run('sync --token-dir tokens'))
   })
   afterAll(() => workspace.close())
   beforeEach(async () => {

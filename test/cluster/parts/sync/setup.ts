@@ -11,7 +11,7 @@ export const SLOWER = { timeouts: { mutateSeconds: 29, validateSeconds: 29 } }
 
 export let fleet: Fleet
 
-export const command = (line: string) => fleet.project.shell(`countersign sync ${line}`)
+export const command = (line: string) => fleet.project.run(`sync ${line}`)
 export const isWrite = ({ method, path }: Parameters<Observer>[0]) =>
   method !== 'GET' && path.startsWith(ADMISSION)
 export const names = async () => (await fleet.one.objects()).map(({ metadata }) => metadata.name)

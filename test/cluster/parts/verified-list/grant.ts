@@ -4,7 +4,7 @@ import { stage } from '../suite.ts'
 import { RBAC, ROLE, shop } from './shop.ts'
 
 async function report(line: string) {
-  const { code, stdout } = await stage.project.shell(`countersign ${line} -o json`)
+  const { code, stdout } = await stage.project.run(`${line} -o json`)
   return { code, ...JSON.parse(stdout).clusters[0] }
 }
 

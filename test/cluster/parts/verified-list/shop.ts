@@ -163,7 +163,7 @@ async function createShop() {
     async release(setup: Partial<Setup>): Promise<void> {
       write(setup)
       await project.deploy()
-      await project.countersign('sync')
+      succeeded(await project.run('sync'))
       await Promise.all([neighbours.inForce(), awaitRbac()])
     },
 
@@ -179,7 +179,9 @@ async function createShop() {
 
     /** The exit code of a refresh, and what it says of the list, which is then in force. */
     async refresh() {
-      const { code, stdout, stderr } = await startRefresh().ended
+      const { code, stdout, stderr } = await project.run(
+        'sync --refresh-only -o json --kubeconfig refresh.kubeconfig',
+      )
       expect(stdout, stderr).not.toBe('')
       await awaitRbac()
       return { code, ...JSON.parse(stdout).clusters[0].replacements }
