@@ -314,6 +314,7 @@ describeCluster('changes to a running installation', () => {
   test('after the last policy nothing is left, and nobody is asked', async () => {
     await installWithCompanions()
     succeeded(await follow('Remove the webhooks'))
+    await stage.neighbours.inForce()
     await ns.create(pod(images.unsigned.tag))
     expect(ns.calls()).toEqual([])
     expect(await companions()).toBe('')

@@ -103,9 +103,7 @@ describeCluster('the controller, under the RBAC that rbac prints', () => {
     await configure({ sync: true, webhookTokenEnv: 'WEBHOOK_TOKEN' })
     await stage.project.deploy()
     expect(await runOnce()).toMatchObject({ code: 0, sync: { hadDrift: true }, errors: [] })
-    expect(await ns.refusal('create -f -', pod(images.unsigned.pinned))).toContain(
-      'denied the request',
-    )
+    expect(await ns.refuseCreation(pod(images.unsigned.pinned))).toContain('denied the request')
 
     // From here on, the token comes from the applied webhooks.
     await configure({ sync: true })

@@ -65,9 +65,9 @@ describeCluster('objects under MutatingPolicies', () => {
       expect(imagesOf(stored)).toEqual([images.signed.pinned])
       expect(outcomesOf(stored)).toEqual({ signed: 'pass' })
       expect(stored.spec.imagePullSecrets).toEqual([{ name: 'cache' }])
-      expect(
-        await ns.refusal('create -f -', pod(`${ORIGIN}/unsigned:1`, { name: 'bad' })),
-      ).toContain(DENIED)
+      expect(await ns.refuseCreation(pod(`${ORIGIN}/unsigned:1`, { name: 'bad' }))).toContain(
+        DENIED,
+      )
     })
 
     testVariants(['client', 'server'], (side) => side === 'server')(

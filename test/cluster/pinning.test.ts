@@ -77,9 +77,7 @@ describeCluster('pinning', () => {
     )
 
     test('an unsigned volume is denied', async () => {
-      expect(await ns.refusal('create -f -', mounting('Pod', images.unsigned.tag))).toContain(
-        DENIED,
-      )
+      expect(await ns.refuseCreation(mounting('Pod', images.unsigned.tag))).toContain(DENIED)
     })
   })
 

@@ -29,7 +29,7 @@ describeCluster('policies', () => {
     test('each decides in its own namespace, and nobody is asked about others', async () => {
       const [shop, lab] = [await stage.namespace('shop'), await stage.namespace('lab')]
       const unsigned = pod(images.unsigned.tag)
-      expect(await shop.refusal('create -f -', unsigned)).toContain(UNSIGNED)
+      expect(await shop.refuseCreation(unsigned)).toContain(UNSIGNED)
       expect(imagesOf(await shop.create(pod(images.signed.tag)))).toEqual([images.signed.pinned])
       expect((await lab.kubectl('create -f -', unsigned)).stderr).toContain(UNSIGNED)
       await ns.create(unsigned)
@@ -55,7 +55,7 @@ describeCluster('policies', () => {
 
     test('Pods are selected, and every request without labels is denied', async () => {
       const labelled = (labels: Record<string, string>) => pod(images.signed.pinned, { labels })
-      expect(await ns.refusal('create -f -', labelled(sent))).toContain('is closed')
+      expect(await ns.refuseCreation(labelled(sent))).toContain('is closed')
       await ns.create(labelled(unsent))
       await ns.create(workload('Deployment', images.signed.pinned, {}, { replicas: 0 }))
       expect(await ns.refusal('exec web -- sh')).toContain('is closed')
@@ -146,7 +146,7 @@ describeCluster('policies', () => {
       // Autogen is still on.
       const large = workload('Deployment', 'app:1', { name: 'large' }, { replicas: 1 })
       Object.assign(large.spec.template!, sized('2'))
-      expect(await ns.refusal('create -f -', large)).toContain('is large')
+      expect(await ns.refuseCreation(large)).toContain('is large')
     })
   })
 
@@ -164,7 +164,7 @@ describeCluster('policies', () => {
         { apiVersion: 'example.com/v1', kind: 'MadeUp', name: 'x', uid: '1', controller: true },
       ]
       const owned = workload('Deployment', images.unsigned.pinned, { ownerReferences })
-      expect(await ns.refusal('create -f -', owned)).toContain(DENIED)
+      expect(await ns.refuseCreation(owned)).toContain(DENIED)
       await ns.create(workload('Deployment', images.signed.tag))
       await ns.rollOut()
     })
@@ -193,7 +193,7 @@ describeCluster('policies', () => {
     })
 
     test('an exception that has expired excuses nothing, and the denial names it', async () => {
-      const refusal = await ns.refusal('create -f -', pod(images.alsoUnsigned.tag))
+      const refusal = await ns.refuseCreation(pod(images.alsoUnsigned.tag))
       expect(refusal).toContain(DENIED)
       expect(refusal).toContain(
         ADMISSION_SAYS.exceptionExpired('default/expired', '2020-01-01T00:00:00Z'),
@@ -218,14 +218,12 @@ describeCluster('policies', () => {
       await ns.create(pod(images.unsigned.tag, { name: 'other' }))
       expect(ns.calls()).toEqual([])
       expect(
-        await ns.refusal('create -f -', pod(images.unsigned.tag, { labels: { app: 'web' } })),
+        await ns.refuseCreation(pod(images.unsigned.tag, { labels: { app: 'web' } })),
       ).toContain(DENIED)
     })
 
     test('a Deployment meets them by its template', FULL_ONLY, async () => {
-      expect(
-        await ns.refusal('create -f -', workload('Deployment', images.unsigned.tag)),
-      ).toContain(DENIED)
+      expect(await ns.refuseCreation(workload('Deployment', images.unsigned.tag))).toContain(DENIED)
       await ns.create(
         workload('Deployment', images.unsigned.tag, { name: 'other', labels: { app: 'web' } }),
       )

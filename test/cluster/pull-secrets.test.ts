@@ -67,13 +67,13 @@ describeCluster('pull secrets, under the rights that rbac prints', () => {
     const signed = pod(locked(images.signed.tag), {}, NAMED)
     expect(imagesOf(await shop.create(signed))).toEqual([locked(images.signed.pinned)])
     const unsigned = pod(locked(images.unsigned.tag), { name: 'unsigned' }, NAMED)
-    expect(await shop.refusal('create -f -', unsigned)).toContain(DENIED)
+    expect(await shop.refuseCreation(unsigned)).toContain(DENIED)
     const pinned = pod(locked(images.signed.pinned), {}, NAMED)
-    expect(await rival.refusal('create -f -', pinned)).toContain('tried: rival/regcred')
-    expect(await unlisted.refusal('create -f -', pinned)).toContain(NETWORK_SAYS.needsLogin)
+    expect(await rival.refuseCreation(pinned)).toContain('tried: rival/regcred')
+    expect(await unlisted.refuseCreation(pinned)).toContain(NETWORK_SAYS.needsLogin)
     const gone = { imagePullSecrets: [{ name: 'gone' }] }
     expect(
-      await shop.refusal('create -f -', pod(locked(images.signed.tag), { name: 'gone' }, gone)),
+      await shop.refuseCreation(pod(locked(images.signed.tag), { name: 'gone' }, gone)),
     ).toContain(ADMISSION_SAYS.noPullSecret('shop/gone'))
   })
 

@@ -44,7 +44,7 @@ describeCluster('the seal', () => {
     })
 
     test("the denial of an unsigned image begins with the policy's own message", async () => {
-      expect(await ns.refusal('create -f -', pod(images.unsigned.tag))).toContain(DENIED)
+      expect(await ns.refuseCreation(pod(images.unsigned.tag))).toContain(DENIED)
     })
 
     test('a Deployment rolls out, is changed without a new image and comes to rest', async () => {
@@ -57,7 +57,7 @@ describeCluster('the seal', () => {
 
     test('forged annotations admit nothing and are never stored', async () => {
       expect(
-        await ns.refusal('create -f -', pod(images.unsigned.pinned, { annotations: FORGED })),
+        await ns.refuseCreation(pod(images.unsigned.pinned, { annotations: FORGED })),
       ).toContain(DENIED)
       const stored = await ns.create(pod(images.signed.tag, { annotations: FORGED }))
       expect(outcomesOf(stored)).toEqual({ signed: 'pass' })
@@ -69,9 +69,9 @@ describeCluster('the seal', () => {
     test('annotations copied from a signed Pod of the same name admit no other image', async () => {
       const annotations = (await ns.create(pod(images.signed.tag))).metadata.annotations!
       await ns.kubectl('delete pod/web')
-      expect(
-        await ns.refusal('create -f -', pod(images.unsigned.pinned, { annotations })),
-      ).toContain(DENIED)
+      expect(await ns.refuseCreation(pod(images.unsigned.pinned, { annotations }))).toContain(
+        DENIED,
+      )
     })
 
     test('a later webhook that adds a label leaves it whole', async () => {
@@ -91,7 +91,7 @@ describeCluster('the seal', () => {
 
     test('the unsigned sidecar of a later webhook is denied', async () => {
       await later(sidecar(images.unsigned.tag))
-      expect(await ns.refusal('create -f -', pod(images.signed.tag))).toContain(DENIED)
+      expect(await ns.refuseCreation(pod(images.signed.tag))).toContain(DENIED)
     })
 
     test('an unsigned image that comes after the last call of mutate is denied', async () => {
@@ -100,7 +100,7 @@ describeCluster('the seal', () => {
         insisting('/spec/containers/0/image', images.unsigned.pinned),
       ]
       await later((object) => rounds.shift()!(object))
-      expect(await ns.refusal('create -f -', pod(images.signed.tag))).toContain(
+      expect(await ns.refuseCreation(pod(images.signed.tag))).toContain(
         'denied the request: Policy signed failed',
       )
       await expect.poll(lastValidation).toMatchObject({ seal: 'open' })

@@ -130,7 +130,7 @@ describeCluster('updates', () => {
     installed()
 
     test('in a Pod with a made-up owner', async () => {
-      expect(await ns.refusal('create -f -', pod(images.unsigned.tag, MADE_UP))).toContain(DENIED)
+      expect(await ns.refuseCreation(pod(images.unsigned.tag, MADE_UP))).toContain(DENIED)
       await ns.create(pod(images.signed.tag, MADE_UP))
       expect(await ns.refusal(`set image pod/web app=${images.unsigned.pinned}`)).toContain(DENIED)
     })

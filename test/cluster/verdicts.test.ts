@@ -39,13 +39,13 @@ describeCluster('verdicts', () => {
     test('a Pod whose image somebody else signed is denied', async () => {
       await stage.registry.newKey('stranger')
       const { tag } = await stage.registry.push('foreign', { key: 'stranger' })
-      expect(await ns.refusal('create -f -', pod(tag))).toContain(DENIED)
+      expect(await ns.refuseCreation(pod(tag))).toContain(DENIED)
     })
 
     test('an init container is judged and pinned', async () => {
       const withInit = (image: string) =>
         pod(images.signed.tag, {}, { initContainers: [{ name: 'init', image }] })
-      expect(await ns.refusal('create -f -', withInit(images.unsigned.tag))).toContain(DENIED)
+      expect(await ns.refuseCreation(withInit(images.unsigned.tag))).toContain(DENIED)
       await ns.create(withInit(images.alsoSigned.tag))
       expect(await ns.images('Pod')).toEqual([images.signed.pinned, images.alsoSigned.pinned])
     })
@@ -53,9 +53,7 @@ describeCluster('verdicts', () => {
     testVariants(CONTROLLERS, (kind) => kind === 'Deployment' || kind === 'CronJob')(
       'a %s is denied unsigned, and signed it gets a pinned Pod',
       async (kind) => {
-        expect(await ns.refusal('create -f -', workload(kind, images.unsigned.tag))).toContain(
-          DENIED,
-        )
+        expect(await ns.refuseCreation(workload(kind, images.unsigned.tag))).toContain(DENIED)
         expect(imagesOf(await ns.create(workload(kind, images.signed.tag)))).toEqual([
           images.signed.pinned,
         ])
@@ -81,7 +79,7 @@ describeCluster('verdicts', () => {
 
     test('a Pod with generateName is judged like one with a name', FULL_ONLY, async () => {
       const metadata = { generateName: 'web-' }
-      expect(await ns.refusal('create -f -', pod(images.unsigned.tag, metadata))).toContain(DENIED)
+      expect(await ns.refuseCreation(pod(images.unsigned.tag, metadata))).toContain(DENIED)
       expect(imagesOf(await ns.create(pod(images.signed.tag, metadata)))).toEqual([
         images.signed.pinned,
       ])

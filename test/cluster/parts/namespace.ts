@@ -37,15 +37,31 @@ export class Namespace {
     return stderr.replace(/^Warning: .*\n/gm, '')
   }
 
-  /** The object as it was stored. */
+  /** The object as it was stored. The request is that of `kubectl create --validate=false`. */
   async create(object: KubeObject): Promise<KubeObject> {
-    return JSON.parse((await this.kubectl('create --validate=false -f - -o json', object)).stdout)
+    const where = `${this.#locate(object)}?fieldManager=kubectl-create&fieldValidation=Ignore`
+    const stored = JSON.parse(await this.#plane.api('POST', where, object))
+    // kubectl does not print these either.
+    delete stored.metadata.managedFields
+    return stored
+  }
+
+  /** The API server's message about a creation that has to fail. Where what kubectl prints is the subject, use `refusal`. */
+  async refuseCreation(object: KubeObject): Promise<string> {
+    const where = `${this.#locate(object)}?fieldManager=kubectl-create&fieldValidation=Strict`
+    const { code, text } = await this.#plane.send('POST', where, object)
+    expect(code, `the ${object.kind} was not refused: ${text}`).toBeGreaterThanOrEqual(400)
+    return JSON.parse(text).message
   }
 
   /** Where the API server has the objects of a kind. */
   pathOf(kind: Kind): string {
-    const version = API_VERSIONS[kind]
-    return `/${version === 'v1' ? 'api' : 'apis'}/${version}/namespaces/${this.name}/${kind.toLowerCase()}s`
+    return this.#locate({ apiVersion: API_VERSIONS[kind], kind })
+  }
+
+  #locate({ apiVersion, kind }: Pick<KubeObject, 'apiVersion' | 'kind'>): string {
+    const resource = `${kind.toLowerCase()}s`.replace(/ss$/, 'ses').replace(/ys$/, 'ies')
+    return `/${apiVersion === 'v1' ? 'api' : 'apis'}/${apiVersion}/namespaces/${this.name}/${resource}`
   }
 
   async get(kind: Kind, name = 'web'): Promise<KubeObject> {
