@@ -8,38 +8,42 @@ if (MISSING.length > 0) {
   )
 }
 
+// The first one sleeps for a minute, which costs nothing while the others work.
+const FIRST = [
+  'quiet',
+  'story-outages',
+  'story',
+  'saved-steps',
+  'changes',
+  'terraform-api',
+  'deployed',
+  'scan-validation',
+  // A control plane is handed on only to the very next file, so those that share one run in a row.
+  'policies',
+  'verified-list',
+  'outages',
+  'digest-map',
+  'pinning',
+  'audit',
+  'updates',
+  'controller',
+  'living-mutating',
+  'reports',
+  'verdicts',
+  'living',
+  'seal',
+  'shared-plane',
+  'simulate',
+  'pull-secrets',
+  'getting-started',
+]
+
+// Vitest ignores `--sequence.shuffle.files` if the config has an order.
+const IS_SHUFFLED = process.argv.some((word) => word.startsWith('--sequence.shuffle'))
+
 export default suiteConfig('test/cluster', {
   ...SHARED_PROCESS,
-  // The first one sleeps for a minute, which costs nothing while the others work.
-  ...startFirst('test/cluster', [
-    'quiet',
-    'story-outages',
-    'story',
-    'saved-steps',
-    'changes',
-    'terraform-api',
-    'deployed',
-    'scan-validation',
-    // A control plane is handed on only to the very next file, so those that share one run in a row.
-    // Each file that leaves it unusable follows one that does not.
-    'policies',
-    'verified-list',
-    'outages',
-    'digest-map',
-    'pinning',
-    'audit',
-    'updates',
-    'controller',
-    'living-mutating',
-    'reports',
-    'verdicts',
-    'living',
-    'seal',
-    'pull-secrets',
-    'shared-plane',
-    'simulate',
-    'getting-started',
-  ]),
+  ...(!IS_SHUFFLED && startFirst('test/cluster', FIRST)),
   // Bounds for what hangs, far above what a busy machine takes.
   testTimeout: 600_000,
   hookTimeout: 600_000,
