@@ -38,12 +38,9 @@ const FIRST = [
   'getting-started',
 ]
 
-// Vitest ignores `--sequence.shuffle.files` if the config has an order.
-const IS_SHUFFLED = process.argv.some((word) => word.startsWith('--sequence.shuffle'))
-
 export default suiteConfig('test/cluster', {
   ...SHARED_PROCESS,
-  ...(!IS_SHUFFLED && startFirst('test/cluster', FIRST)),
+  ...startFirst('test/cluster', FIRST),
   // Bounds for what hangs, far above what a busy machine takes.
   testTimeout: 600_000,
   hookTimeout: 600_000,

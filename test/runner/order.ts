@@ -10,6 +10,8 @@ export function startFirst(
   folder: string,
   names: readonly string[],
 ): Pick<TestUserConfig, 'sequence'> {
+  // Vitest ignores `--sequence.shuffle.files` if the config has an order.
+  if (process.argv.some((word) => word.startsWith('--sequence.shuffle'))) return {}
   class Sequencer extends BaseSequencer {
     override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
       const first = names.map((name) => path.join(this.ctx.config.root, folder, `${name}.test.ts`))
