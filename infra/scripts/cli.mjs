@@ -18,7 +18,7 @@ const WITHOUT_PROJECT =
 
 /** Some libraries are CommonJS, and `require` Node's own modules. */
 const BANNER = `#!/usr/bin/env node
-const require=process.getBuiltinModule;`
+import{createRequire as __cr}from'node:module';const require=__cr(import.meta.url);`
 
 /**
  * esbuild makes a chunk for each set of `import()`s that share a file, which cuts the core into over
@@ -40,6 +40,18 @@ const undividedCore = {
         resolveDir: root,
       }
     })
+  },
+}
+
+/** `debug` would load this optional package from the user's project, in a version that nothing has tested. */
+const withoutSupportsColor = {
+  name: 'without-supports-color',
+  setup({ onResolve, onLoad }) {
+    onResolve({ filter: /^supports-color$/ }, ({ path: name }) => ({
+      path: name,
+      namespace: 'empty',
+    }))
+    onLoad({ filter: /./, namespace: 'empty' }, () => ({ contents: '' }))
   },
 }
 
@@ -80,8 +92,6 @@ export async function buildCli(buildName) {
     // With its ES modules, the AWS SDK keeps its named exports, and loses what is not used.
     mainFields: ['module', 'main'],
     conditions: ['module'],
-    // `debug` takes this if it is there, which it is only for a test tool.
-    external: ['supports-color'],
     outExtension: { '.js': '.mjs' },
     banner: { js: BANNER },
     define: defineBuild(buildName),
@@ -97,12 +107,12 @@ export async function buildCli(buildName) {
       entryPoints: [{ in: 'cli/main.ts', out: 'countersign' }],
       splitting: true,
       chunkNames: '[name]-[hash]',
-      plugins: [separateServer, undividedCore],
+      plugins: [withoutSupportsColor, separateServer, undividedCore],
     }),
     build({
       ...options,
       entryPoints: ['cli/server.ts'],
-      plugins: [onlyServerCommands(SERVER_COMMANDS)],
+      plugins: [withoutSupportsColor, onlyServerCommands(SERVER_COMMANDS)],
     }),
   ])
   // `npm link` sets this mode only once, and every build writes the file anew.
