@@ -20,6 +20,8 @@ const WITHOUT_PROJECT =
 const BANNER = `#!/usr/bin/env node
 import{createRequire as __cr}from'node:module';const require=__cr(import.meta.url);`
 
+const SERVER_BANNER = `'use strict';const __url=require('node:url').pathToFileURL(__filename).href;`
+
 /**
  * esbuild makes a chunk for each set of `import()`s that share a file, which cuts the core into over
  * a hundred. If every `import()` also leads to the core, that set is the same for all of it.
@@ -61,7 +63,7 @@ const separateServer = {
   setup({ onResolve }) {
     onResolve({ filter: /^\.\/server\.ts$/ }, ({ importer }) =>
       importer === path.join(root, 'cli/main.ts')
-        ? { path: './server.mjs', external: true }
+        ? { path: './server.cjs', external: true }
         : undefined,
     )
   },
@@ -88,12 +90,9 @@ export async function buildCli(buildName) {
     bundle: true,
     platform: 'node',
     target: 'node20',
-    format: 'esm',
     // With its ES modules, the AWS SDK keeps its named exports, and loses what is not used.
     mainFields: ['module', 'main'],
     conditions: ['module'],
-    outExtension: { '.js': '.mjs' },
-    banner: { js: BANNER },
     define: defineBuild(buildName),
     minifyWhitespace: true,
     lineLimit: 200,
@@ -105,6 +104,9 @@ export async function buildCli(buildName) {
     build({
       ...options,
       entryPoints: [{ in: 'cli/main.ts', out: 'countersign' }],
+      format: 'esm',
+      outExtension: { '.js': '.mjs' },
+      banner: { js: BANNER },
       splitting: true,
       chunkNames: '[name]-[hash]',
       plugins: [withoutSupportsColor, separateServer, undividedCore],
@@ -112,6 +114,11 @@ export async function buildCli(buildName) {
     build({
       ...options,
       entryPoints: ['cli/server.ts'],
+      // Its workers read it from standard input, where an ES module needs a flag that their threads would inherit.
+      format: 'cjs',
+      outExtension: { '.js': '.cjs' },
+      banner: { js: SERVER_BANNER },
+      define: { ...options.define, 'import.meta.url': '__url' },
       plugins: [withoutSupportsColor, onlyServerCommands(SERVER_COMMANDS)],
     }),
   ])

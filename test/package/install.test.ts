@@ -106,7 +106,7 @@ describe('the packed file', () => {
 
     // esbuild leaves the path of each module that it has to wrap in the code.
     test('also those that its code shows, and those of the module', () => {
-      const code = readdirSync(installed('dist/cli')).filter((name) => name.endsWith('.mjs'))
+      const code = readdirSync(installed('dist/cli')).filter((name) => /\.[cm]js$/.test(name))
       const shown = code
         .map((name) => read(`dist/cli/${name}`).replaceAll('\\\n', ''))
         .flatMap(

@@ -1,5 +1,6 @@
 import cluster, { type Worker } from 'node:cluster'
 import { readFileSync } from 'node:fs'
+import { fileURLToPath } from 'node:url'
 import { badInput } from '#cli/common/errors.ts'
 import { explainListening } from '#cli/common/listen.ts'
 import { Metrics, mergeSamples, type Samples, withoutGauges } from '#cli/common/metrics/samples.ts'
@@ -47,11 +48,7 @@ interface Member {
 
 class Pool implements RunningServer {
   port = 0
-  /**
-   * The bundle of cli/server.ts, which this file is part of. A worker reads it from standard input,
-   * since the file on disk may be gone, or be another version, by the time that a worker restarts.
-   */
-  readonly #code = readFileSync(new URL(import.meta.url))
+  readonly #program = readWorkerProgram()
   readonly #deployment: string
   readonly #settings: ServeSettings
   readonly #output: ServerLog
@@ -86,9 +83,7 @@ class Pool implements RunningServer {
     // would fail once the file has moved.
     const args = ['serve', `--config=${config}`]
     // Long lines that several processes write to one pipe get mixed, so all pass through this one.
-    const stdio = ['pipe', 'pipe', 'inherit', 'ipc']
-    const execArgv = [...process.execArgv, '--input-type=module']
-    cluster.setupPrimary({ exec: '-', execArgv, args, stdio })
+    cluster.setupPrimary({ exec: '-', args, stdio: ['pipe', 'pipe', 'inherit', 'ipc'] })
     try {
       await Promise.all(Array.from({ length: this.#settings.workers }, () => this.#fork(0)))
       const { port, host } = this.#settings
@@ -144,7 +139,7 @@ class Pool implements RunningServer {
     const born = performance.now()
     const worker = cluster.fork({ [WORKER_VARIABLE]: '1' })
     // A worker that dies before it has read all is handled at its `close`.
-    worker.process.stdin?.on('error', () => undefined).end(this.#code)
+    worker.process.stdin?.on('error', () => undefined).end(this.#program)
     const ended = new Promise<boolean>((resolve) =>
       worker.process.once('close', (code) => resolve(code === 0)),
     )
@@ -213,6 +208,19 @@ class Pool implements RunningServer {
       rest = end > 0 ? text.slice(end) : rest + text
     })
   }
+}
+
+/**
+ * Wraps the CommonJS bundle of cli/server.ts, which this file is part of, for a worker's standard
+ * input. By the time that a worker restarts, the file may be gone, or be of another version.
+ */
+function readWorkerProgram(): Buffer {
+  const file = fileURLToPath(import.meta.url)
+  return Buffer.concat([
+    Buffer.from('((module, __filename) => {'),
+    readFileSync(file),
+    Buffer.from(`\nmodule.exports.runProcess() })({}, ${JSON.stringify(file)})`),
+  ])
 }
 
 function sendTo({ worker, hears }: Member, message: ToWorker): void {

@@ -18,7 +18,7 @@ export function copyPackage(workspace: Workspace) {
     replace(): void {
       rmSync(root, { recursive: true })
       mkdirSync(path.dirname(program), { recursive: true })
-      for (const name of ['countersign.mjs', 'server.mjs'])
+      for (const name of ['countersign.mjs', 'server.cjs'])
         writeFileSync(path.join(root, 'dist/cli', name), 'process.exit(3)')
     },
   }

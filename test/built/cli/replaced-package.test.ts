@@ -60,8 +60,16 @@ test.each([
 ] as const)('serve: %s', async (_, workers, change) => {
   const { signed, unsigned } = await setUp()
   const { ca, cert, key } = await createDevCertificates({ hosts: ['127.0.0.1'] })
+  // A monitoring agent may start a thread, which inherits the flags of its process.
+  const thread = JSON.stringify(workspace.write('thread.cjs', ''))
+  const agent = `const { isMainThread, Worker } = require('node:worker_threads')
+    if (isMainThread) new Worker(${thread})`
   const server = await startServe(workspace, [
-    ...[process.execPath, installed.program, 'serve', `--workers=${workers}`, '--shutdown-delay=0'],
+    `NODE_OPTIONS=--require=${workspace.write('agent.cjs', agent)}`,
+    // Its working folder goes away with the package.
+    ...['env', `--chdir=${installed.root}`, process.execPath, installed.program],
+    ...['serve', `--config=${workspace.folder}/countersign.yaml`],
+    ...[`--workers=${workers}`, '--shutdown-delay=0'],
     `--tls-cert=${workspace.write('tls.crt', cert)}`,
     `--tls-key=${workspace.write('tls.key', key)}`,
   ])
