@@ -1,5 +1,6 @@
 import path from 'node:path'
 import { Command, Option } from 'commander'
+import { checkCompiled } from '#cli/common/build/compiled.ts'
 import { DEPLOYING_VARIABLE } from '#cli/common/build/deploying.ts'
 import {
   type BundleReport,
@@ -158,6 +159,8 @@ async function writeBundles(
   if (outDir.trim() === '') {
     throw new CommandError('--out: expected the name of a folder')
   }
+  // This comes first, so that its error is not taken for one of the folder.
+  checkCompiled()
   const begun = await missingFolders(outDir)
   try {
     await makeFolder(outDir)

@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import path from 'node:path'
+import { checkCompiled } from '#cli/common/build/compiled.ts'
 import { CommandError } from '#cli/common/errors.ts'
 import { packageRoot, packageVersion } from '#cli/common/package.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
@@ -31,10 +32,11 @@ const CREDENTIALS = /^(git\+)?https:\/\/[^/]*@|^git\+ssh:\/\/[^/@]*:[^/@]*@/
 export async function choosePin(given: string | undefined): Promise<Pin> {
   if (given !== undefined) return pinUrl(given) ?? (await pinGivenFile(given))
   const root = packageRoot()
-  return (
-    pinUrl(await readOrigin(root)) ??
-    pinFile(`countersign-${packageVersion()}.tgz`, await packPackage(root))
-  )
+  const origin = pinUrl(await readOrigin(root))
+  if (origin) return origin
+  // A project could not build with a copy whose command and functions differ.
+  checkCompiled()
+  return pinFile(`countersign-${packageVersion()}.tgz`, await packPackage(root))
 }
 
 /** Returns where npm installed this copy from. A clone or a global install has no such record. */

@@ -61,6 +61,11 @@ export interface CompiledFile {
 }
 
 /** Throws `CommandError` if the compiled functions are missing, or are not of this command's build. */
+export function checkCompiled(): void {
+  loadCompiled()
+}
+
+/** Throws like `checkCompiled`. */
 export function readCompiledFiles(bundle: BundleName | CelBundleName): CompiledFile[] {
   const { index, code } = loadCompiled()
   return index.files[bundle].map(({ name, start, end }) => ({
@@ -69,7 +74,7 @@ export function readCompiledFiles(bundle: BundleName | CelBundleName): CompiledF
   }))
 }
 
-/** Throws like `readCompiledFiles`. */
+/** Throws like `checkCompiled`. */
 export function readCompiledSizes(bundle: BundleName): BundleSizes {
   return loadCompiled().index.sizes[bundle]
 }

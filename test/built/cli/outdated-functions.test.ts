@@ -27,20 +27,22 @@ const addSources: Change = (at) => {
     cpSync(path.join(ROOT, name), at(name), { recursive: true })
 }
 
-/** Runs `build` from a copy of the package that has had these changes. */
-async function build(...changes: Change[]) {
+/** Runs a command that writes the folder `dist`, from a copy of the package that has had these changes. */
+async function run(line: string, changes: Change[]) {
   const workspace = new Workspace()
   onTestFinished(() => workspace.close())
   const { root, program } = copyPackage(workspace)
   for (const change of changes) change((name) => path.join(root, name))
   await writeProject(workspace.folder, { bundle: null })
-  const ended = await workspace.run(process.execPath, [program, 'build'])
+  const ended = await workspace.run(process.execPath, [program, ...line.split(' ')])
   return { ...ended, hasWritten: existsSync(path.join(workspace.folder, 'dist')) }
 }
 
+const build = (...changes: Change[]) => run('build', changes)
+
 const refused = (advice: string) => ({
   code: 2,
-  stderr: expect.stringContaining(advice),
+  stderr: expect.stringMatching(`^countersign \\w+: (?!--out).*${advice}`),
   hasWritten: false,
 })
 
@@ -70,4 +72,10 @@ test.each<[string, Change]>([
   ],
 ])('an installed package builds nothing if its functions %s', async (_, change) => {
   expect(await build(change)).toMatchObject(refused('install Countersign again'))
+})
+
+test('init packs no checkout whose sources have changed', async () => {
+  const change: Change = (at) => appendFileSync(at('functions/validate.ts'), '// new\n')
+  const ended = await run('init dist --target terraform', [addSources, change])
+  expect(ended).toMatchObject(refused('run "npm run build" in '))
 })
