@@ -47,13 +47,22 @@ function checkLazyImports({ inputs }) {
 /** A library's name, version, SPDX licence, checksum and the texts of its licence and notice. */
 export function describeLibrary(folder) {
   const { name, version, license, author } = readJson(`${folder}/package.json`)
-  if (typeof license !== 'string') throw new Error(`${folder} names no licence: do not bundle it`)
   const texts = readLicences(folder)
-  // Some packages of AWS's SDK lack the text, which is that of our own licence.
-  if (texts.length === 0 && license === 'Apache-2.0') texts.push(...readLicences('.'))
-  if (texts.length === 0)
-    texts.push(`Licensed under ${license} by ${author?.name ?? author}. It has no licence file.`)
+  if (texts.length === 0) texts.push(...findStandardText(license, author))
+  if (typeof license !== 'string' || texts.length === 0)
+    throw new Error(`${folder} lacks the name or the text of its licence, so it cannot be bundled`)
   return { name, version, license, integrity: LOCKED[folder].integrity, texts }
+}
+
+const ISC = `Permission to use, copy, modify, and/or distribute this software for any purpose with or without fee is hereby granted, provided that the above copyright notice and this permission notice appear in all copies.
+
+THE SOFTWARE IS PROVIDED "AS IS" AND THE AUTHOR DISCLAIMS ALL WARRANTIES WITH REGARD TO THIS SOFTWARE INCLUDING ALL IMPLIED WARRANTIES OF MERCHANTABILITY AND FITNESS. IN NO EVENT SHALL THE AUTHOR BE LIABLE FOR ANY SPECIAL, DIRECT, INDIRECT, OR CONSEQUENTIAL DAMAGES OR ANY DAMAGES WHATSOEVER RESULTING FROM LOSS OF USE, DATA OR PROFITS, WHETHER IN AN ACTION OF CONTRACT, NEGLIGENCE OR OTHER TORTIOUS ACTION, ARISING OUT OF OR IN CONNECTION WITH THE USE OR PERFORMANCE OF THIS SOFTWARE.`
+
+/** Some packages of AWS and of npm name their licence, but lack its text. */
+function findStandardText(license, author) {
+  // Countersign has the same licence.
+  if (license === 'Apache-2.0') return readLicences('.')
+  return license === 'ISC' ? [`ISC License\n\nCopyright ${author?.name ?? author}\n\n${ISC}`] : []
 }
 
 export function readLicences(folder) {
