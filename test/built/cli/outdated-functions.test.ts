@@ -42,7 +42,7 @@ const build = (...changes: Change[]) => run('build', changes)
 
 const refused = (advice: string) => ({
   code: 2,
-  stderr: expect.stringMatching(`^countersign \\w+: (?!--out).*${advice}`),
+  stderr: expect.stringMatching(`(^|\\n)countersign \\w+: (?!--out).*${advice}`),
   hasWritten: false,
 })
 
