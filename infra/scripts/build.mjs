@@ -33,7 +33,8 @@ async function buildProgram({ source, out }) {
     splitting: true,
     packages: 'external',
     platform: 'node',
-    target: 'node20',
+    // For the first Node 20, esbuild would drop the attribute that an import of JSON needs.
+    target: 'node20.19',
     format: 'esm',
     outExtension: { '.js': '.mjs' },
     chunkNames: '[name]-[hash]',
