@@ -79,5 +79,5 @@ test.each([
 
 test('it carries the licences of what it bundles', () => {
   const file = project.path('node_modules/countersign/dist/module/LICENSES.txt')
-  expect(readFileSync(file, 'utf8')).toMatch(/^yaml\n\nCopyright/m)
+  expect(readFileSync(file, 'utf8')).toMatch(/^yaml [\d.]+\n\nCopyright/m)
 })
