@@ -106,6 +106,8 @@ export function start(file, parameters = [], { input = '', env: added, isServer 
     timeout: isServer ? undefined : MAX_RUN_MS,
     killSignal: 'SIGKILL',
   })
+  // This process is their registry and their cluster, so it must not wait for a core behind them.
+  if (child.pid) os.setPriority(child.pid, Math.min(os.getPriority() + 5, 19))
   children.add(child)
   const running = { child, out: '', err: '' }
   child.stdout.setEncoding('utf8').on('data', (text) => (running.out += text))
