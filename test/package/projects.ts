@@ -86,8 +86,8 @@ export function linkInstall(project: string, { root }: Pick<Install, 'root'>): v
 /** The hash of each file below a folder, by its path. */
 export function hashFiles(folder: string): Record<string, string> {
   const files = readdirSync(folder, { recursive: true, encoding: 'utf8' })
-    // pnpm puts its launcher there.
-    .filter((name) => !name.startsWith('node_modules/.bin/'))
+    // pnpm adds its launcher. From git, it also packs no lock file, and keeps the build's stamp.
+    .filter((name) => !/^node_modules\/\.bin\/|\/(package-lock\.json|\.built)$/.test(name))
     .filter((name) => statSync(path.join(folder, name)).isFile())
   const hash = (name: string) =>
     createHash('sha256')
