@@ -29,6 +29,7 @@ export function appliedPolicies(findings: readonly Finding[], resolver: Resolver
       unverified: finding.unverified,
       isExempt: finding.exempt,
       images: finding.images,
+      signed: finding.signed,
       checks: (finding.learned ?? []).map((learned) => toCheck(learned, resolver)),
       reasons: finding.reasons,
       causes: finding.causes,

@@ -25,6 +25,8 @@ export interface Finding extends Pick<EvaluationError, 'stage' | 'fault'> {
   auditAnnotations: Readonly<Record<string, string>>
   /** The matched images without the exempt ones; empty if they could not be extracted. */
   images: readonly string[]
+  /** Those with a verified signature that the policy requires. Set only in a call with `listsSigned`. */
+  signed?: readonly string[]
   /** The position of the validation that ended a ValidatingPolicy. */
   validationIndex?: number
   /** The validation that failed has no message of its own. */

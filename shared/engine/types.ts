@@ -53,6 +53,8 @@ export interface EngineCall extends TrialSetting {
    * `breaksPin` and `mutatesAgain`.
    */
   triesAgain?: boolean
+  /** Validate also finds out which images each policy has verified as their signer's. This only sets `signed`. */
+  listsSigned?: boolean
   /**
    * Set while a Pod template of this custom workload is evaluated as a Pod. Only then are the autogen
    * variants for custom workloads selected, and no other policies.
@@ -158,6 +160,11 @@ export interface AppliedPolicy {
   isExempt?: true | undefined
   /** The matched images; empty if they could not be extracted. */
   images: readonly string[]
+  /**
+   * Those with a verified signature or attestation that the policy requires, even if it fails for
+   * another reason. A block list has none. Set only in a call with `listsSigned`.
+   */
+  signed?: readonly string[] | undefined
   checks: readonly AppliedCheck[]
   reasons: readonly AppliedReason[]
   /** The errors of outside calls that the message of an error reports. */

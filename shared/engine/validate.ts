@@ -20,6 +20,7 @@ import {
 } from './on-missing.ts'
 import { type Selection, selectImagePolicies } from './policies-to-evaluate.ts'
 import { gatherEvidence, requireEvidence } from './required.ts'
+import { hasRequiredSignature } from './required-signature.ts'
 import type { Engine, EngineDecision } from './types.ts'
 import { needsNoSeal } from './unsealed-workloads.ts'
 import { toDecision, unvalidated } from './verdict.ts'
@@ -183,7 +184,16 @@ async function evaluatePolicies(
       evaluateAll(some, view, { callCache, resolver, exemptions: new Map() }),
   })
   const all = requireEvidence(found, view, callCache)
-  return { findings: all, view, callCache, exemptions }
+  const listed = run.call.listsSigned ? all.map((each) => withSigned(each, view, callCache)) : all
+  return { findings: listed, view, callCache, exemptions }
+}
+
+/** A finding that is an error lists no images, so they are taken from its verifications too. */
+function withSigned(finding: Finding, view: RequestView, callCache: CallCache): Finding {
+  const { prepared, images, learned = [] } = finding
+  const asked = new Set([...images, ...learned.map(({ query }) => query.image)])
+  const signed = [...asked].filter((each) => hasRequiredSignature(prepared, each, view, callCache))
+  return { ...finding, signed }
 }
 
 /** Warns that the images of a ReplicaSet without replicas were not checked. A policy that only audits never warns. */
