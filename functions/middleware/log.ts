@@ -147,17 +147,16 @@ function getCause(
   // Its image is in no registry, so each `status` or `sync` would raise the alarm.
   if (request !== undefined && isDryRunPod(request)) return 'rejected'
   if (denial.code === 503) return 'inconclusive'
-  const errors = denial.details?.causes.filter(({ reason }) => ERROR_CAUSES.includes(reason)) ?? []
+  const { causes = [] } = denial.details ?? {}
+  const errors = causes.filter(({ reason }) => ERROR_CAUSES.includes(reason))
   if (errors.length === 0) return 'rejected'
   // The engine writes this member of a decision's record.
   const policies = (record?.policies ?? []) as readonly PolicyRecord[]
   // A cause's field is `policy` or `policy[image]`.
-  const faults = errors.map(({ field = '' }) =>
-    policies
-      .filter(({ policy }) => policy === field.split('[')[0])
-      .map(({ cause }) => cause)
-      .find(isImageFault),
-  )
+  const listOwn = ({ field = '' }: { field?: string }) =>
+    policies.filter(({ policy }) => policy === field.split('[')[0]).map(({ cause }) => cause)
+  if (causes.flatMap(listOwn).includes('rejected-by-name')) return 'rejected'
+  const faults = errors.map((each) => listOwn(each).find(isImageFault))
   return (!faults.includes(undefined) && faults[0]) || 'inconclusive'
 }
 

@@ -13,7 +13,8 @@ import { type EngineCall, getPinScope } from '#shared/engine/types.ts'
 import { type AdmissionError, type ErrorCode, toAdmissionError } from '#shared/errors.ts'
 import { type JsonValue, parseJson } from '#shared/json.ts'
 import { lazy } from '#shared/lazy.ts'
-import { isMutatingScope, type PolicyScope, URL_HASH_SUFFIX } from '#shared/policy/types.ts'
+import { isMutatingScope, type PolicyScope } from '#shared/policy/types.ts'
+import { parseUrlSegments, type UrlSegments } from '#shared/policy/url-segments.ts'
 import type { HashPort } from '#shared/ports.ts'
 import { type Body, readBody } from './body.ts'
 import type { ConcurrencyVariables } from './concurrency.ts'
@@ -55,8 +56,8 @@ export function review(
   return async (c, next) => {
     const parsed = parseBody(await readReviewBody(c, maxBodyBytes))
     const granted = clusterPolicies(c.get('cluster'))
-    const { policies, hashes } = parseWebhookPath(c.req.path)
-    const call = engineCall(c, granted, policies)
+    const { policies, signers, hashes } = parseWebhookPath(c.req.path)
+    const call = engineCall(c, granted, { policies, signers })
     const { scope } = call
     c.set('call', call)
     c.set('phase', phase)
@@ -149,7 +150,7 @@ function parseBody(
 function engineCall(
   c: ReviewContext,
   { granted, exceptions }: ClusterPolicies,
-  policies: readonly string[],
+  { policies, signers }: Pick<EngineCall, 'policies' | 'signers'>,
 ): EngineCall {
   const cluster = c.get('cluster')
   const { signal, timeMs } = c.get('deadline')
@@ -158,6 +159,7 @@ function engineCall(
     // The routes match no other scope.
     scope: c.req.param('scope') as PolicyScope,
     policies,
+    signers,
     webhookSelects: cluster.api === undefined,
     pin: getPinScope(cluster),
     hasPinPods: cluster.pin === 'pods',
@@ -175,16 +177,11 @@ function engineCall(
 /**
  * The policy names in `/v1/<cluster>/<token>/<scope>/<phase>/<policy>…`, ignoring empty segments. A
  * path without names selects every policy. In Kyverno a trailing slash would select none and admit
- * everything. The last segment may hold the hashes instead.
+ * everything.
  */
-export function parseWebhookPath(path: string): { policies: string[]; hashes: string | undefined } {
-  const policies = path
-    .split('/')
-    .slice(6)
-    .filter((segment) => segment !== '')
-    .map(decodeSegment)
-  const hashes = policies.at(-1)?.endsWith(URL_HASH_SUFFIX) ? policies.pop() : undefined
-  return { policies, hashes }
+export function parseWebhookPath(path: string): UrlSegments {
+  const segments = path.split('/').slice(6)
+  return parseUrlSegments(segments.filter((segment) => segment !== '').map(decodeSegment))
 }
 
 function decodeSegment(segment: string): string {

@@ -34,6 +34,8 @@ export async function evaluateAll(
   }: { callCache: CallCache; resolver: Resolver; exemptions: Exemptions },
 ): Promise<Finding[]> {
   const findings = new Map<PreparedPolicy, Finding>()
+  for (const prepared of policies)
+    if (prepared.policy.attestors.length > 0) callCache.noteEvaluated(prepared)
   for (let round = 1; ; round++) {
     for (const prepared of policies) {
       if (findings.has(prepared)) continue

@@ -20,7 +20,8 @@ export async function excuseFailures(
     return findings.map((each) => (isPass(each) ? each : { ...each, excuse: 'mirror-pod' }))
   if (isNew) return findings
   const { markPreexisting } = await import('./existing/preexisting.ts')
-  const options = { callCache, resolver, now: instance.options.now, enabled: call.exceptions }
+  const { exceptions: enabled, signers } = call
+  const options = { callCache, resolver, now: instance.options.now, enabled, signers }
   return markPreexisting(findings, view, options)
 }
 

@@ -35,6 +35,10 @@ export interface Finding extends Pick<EvaluationError, 'stage' | 'fault'> {
   image?: string
   /** The policy failed because that image has no digest. */
   isUnpinned?: true
+  /** A default-deny policy failed because no signer's policy has verified `images`, which lists no others. */
+  lacksSigner?: true
+  /** The policy failed without any verification, so the errors of other policies decide nothing. */
+  isByName?: true
   /** The seal does not list the policy as evaluated (`onMissing: deny`). */
   isMissing?: true
   /** Names of the exceptions that exempted something or allowed values; never empty. */

@@ -7,13 +7,14 @@ import { type CompiledPolicy, isImagePolicy, policyKey } from '../policy/types.t
 import { FactSet } from '../seal/facts.ts'
 import { applyPolicies } from './apply-policies.ts'
 import { evaluateAll } from './evaluation.ts'
+import { isPass } from './excuses.ts'
 import type { Finding } from './finding.ts'
 import { CallCache } from './host-calls/call-cache.ts'
 import type { Resolver } from './host-calls/resolver.ts'
 import type { InstanceState } from './instance.ts'
 import { withFailingImages } from './messages/failing-images.ts'
 import { withoutDigests } from './messages/reporting.ts'
-import { requireEvidence } from './required.ts'
+import { requireEvidence, selectExempting } from './required.ts'
 import type { EngineCall, EngineDecision } from './types.ts'
 import { toDecision, unvalidated } from './verdict.ts'
 
@@ -122,8 +123,13 @@ async function findingsOf(
   const { policies, exemptions, findings } = applied
   const callCache = new CallCache(new FactSet(), { isSealed: () => false })
   const evaluated = await evaluateAll(policies, view, { callCache, resolver, exemptions })
-  const found = requireEvidence([...findings, ...evaluated], view, callCache)
-  return withFailingImages(found, { view, callCache, exemptions })
+  const all = [...findings, ...evaluated]
+  const known = { view, callCache, resolver, exemptions }
+  await evaluateAll(selectExempting(all, known), view, { ...known, exemptions: new Map() })
+  const found = withFailingImages(requireEvidence(all, known), known)
+  if (found.every(isPass)) return found
+  const { withFinalWording } = await import('./messages/by-name.ts')
+  return withFinalWording({ ...known, call, instance, findings: found })
 }
 
 /** Why the review cannot be decided; undefined when it can. */

@@ -12,6 +12,7 @@ import type { IncomingSeal } from '../seal/incoming.ts'
 import type { Fact } from '../seal/types.ts'
 import { type Applied, applyPolicies } from './apply-policies.ts'
 import { evaluateAll } from './evaluation.ts'
+import { selectExemptSigners } from './exempt-signers.ts'
 import { ofAllWebhooks } from './existing/unchanged.ts'
 import type { Finding } from './finding.ts'
 import type { CallCache } from './host-calls/call-cache.ts'
@@ -93,7 +94,7 @@ export function withSealedDigests(
  * on the object with their digests, which come from the seal or else from the registry.
  */
 export async function evaluateAsPinned(
-  applied: Pick<Applied, 'policies' | 'exemptions'>,
+  applied: Applied,
   view: RequestView,
   run: EngineRun,
   { seal, callCache }: { seal: IncomingSeal; callCache: CallCache },
@@ -152,12 +153,14 @@ interface SealedTags {
 
 /** Finds the tags that stay as written, but are evaluated as if they had their digests. */
 export async function planKeptTags(
-  { policies, exemptions }: Pick<Applied, 'policies' | 'exemptions'>,
+  applied: Applied,
   view: RequestView,
   run: EngineRun,
   { sealed, hasSeal, left }: SealedTags = { sealed: new Map(), hasSeal: false, left: [] },
 ): Promise<KeptTags> {
-  const keeping = [...new Set([...(await selectKeepingTags(policies, view, run)), ...left])]
+  const { policies, exemptions } = applied
+  const pinning = [...policies, ...(await selectExemptSigners(applied, view, run))]
+  const keeping = [...new Set([...(await selectKeepingTags(pinning, view, run)), ...left])]
   const pins = planPins({ policies: keeping, exemptions }, view, keeping, run.call)
   const unsealed = pins.filter(({ image }) => !sealed.has(image))
   const elsewhere = hasSeal ? [] : await planPinsOfOtherWebhooks(unsealed, view, run)

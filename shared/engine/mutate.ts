@@ -12,8 +12,9 @@ import { dropIfAging, type IncomingSeal, openIncomingSeal } from '../seal/incomi
 import { withEarlierWebhooks } from '../seal/record.ts'
 import { answerMark, NOTHING_RESOLVED, type Resolved } from './answer-mark.ts'
 import { type Applied, applyPolicies } from './apply-policies.ts'
-import { evaluateAll } from './evaluation.ts'
+import { type Evaluation, evaluateForSeal } from './evaluate-for-seal.ts'
 import { appliedPolicies } from './event-data.ts'
+import { selectExemptSigners } from './exempt-signers.ts'
 import { recordDigestManagers } from './existing/digest-managers.ts'
 import { warnOfDroppedDigests, warnOfOldDigests } from './existing/old-digests.ts'
 import {
@@ -28,9 +29,6 @@ import type { Finding } from './finding.ts'
 import { CallCache } from './host-calls/call-cache.ts'
 import type { EngineRun, InstanceState } from './instance.ts'
 import { toTagFacts, withSealedDigests } from './kept-tags.ts'
-import { withFirstOutageMessage, withPinningFailures } from './messages/explain.ts'
-import { withFailingImages } from './messages/failing-images.ts'
-import { withOtherImages } from './messages/other-images.ts'
 import { warnOfIgnoredAnnotation, warnOfUnwantedPins } from './messages/pin-annotation.ts'
 import {
   exceptionErrorWarnings,
@@ -51,7 +49,6 @@ import {
   writePins,
 } from './pinning.ts'
 import { selectMatching } from './policies-to-evaluate.ts'
-import { requireEvidence, selectExempting } from './required.ts'
 import { type Sealed, type SealingOptions, sealFindings } from './sealing.ts'
 import type { Engine, EngineDecision } from './types.ts'
 import { isFromTerraform, mustStayAsSent } from './unsealed-workloads.ts'
@@ -154,7 +151,7 @@ async function pinAndSeal(view: RequestView, run: EngineRun): Promise<EngineDeci
   const callCache = new CallCache(incoming.facts, { isSealed: () => false })
   const runWithCache = { callCache, ...run }
   const pinned = await pinTags(matched, view, incoming, runWithCache)
-  const evaluation = await evaluatePolicies(matched, pinned, incoming, runWithCache)
+  const evaluation = await evaluateForSeal(matched, pinned, incoming, runWithCache)
   const sealed = await sealFacts(evaluation, pinned, { incoming, key }, run)
   const decision = respond({ pinned, findings: evaluation.findings, sealed, incoming }, run)
   return withAnswer(decision, view.request, pinned)
@@ -214,41 +211,14 @@ async function pinTags(
   { facts }: IncomingSeal,
   run: EngineRun & { callCache: CallCache },
 ): Promise<Pinned> {
-  const keeping = await selectKeepingTags(matched.policies, view, run)
-  const pins = planPins(matched, view, keeping, run.call)
+  const policies = [...matched.policies, ...(await selectExemptSigners(matched, view, run))]
+  const keeping = await selectKeepingTags(policies, view, run)
+  const pins = planPins({ ...matched, policies }, view, keeping, run.call)
   const resolved = await resolvePins(pins, run.resolver)
   const mirrored = { applied: matched, view, pins, ...run }
   const pinning = { ...resolved, digests: await checkMirroredTags(resolved.digests, mirrored) }
   const patches = pinPatches(pins, withSealedDigests(pins, pinning, facts))
   return { pins, view: patchView(view, patches), ...pinning }
-}
-
-interface Evaluation {
-  findings: readonly Finding[]
-  ofExempt: SealingOptions['ofExempt']
-  callCache: CallCache
-}
-
-async function evaluatePolicies(
-  { policies, exemptions, findings: settled }: Applied,
-  { view, failures }: Pinned,
-  incoming: IncomingSeal,
-  { instance, resolver, callCache }: EngineRun & { callCache: CallCache },
-): Promise<Evaluation> {
-  const evaluated = await evaluateAll(policies, view, { callCache, resolver, exemptions })
-  const all = [...settled, ...evaluated]
-  const exempting = selectExempting(all, view, callCache)
-  const ofExempt = await evaluateAll(exempting, view, {
-    callCache,
-    resolver,
-    exemptions: new Map(),
-  })
-  const found = requireEvidence(all, view, callCache)
-  const known = { view, callCache, exemptions, resolver }
-  const named = withFailingImages(withPinningFailures(found, failures), known)
-  const explained = await Promise.all(named.map((each) => withOtherImages(each, known)))
-  const findings = withFirstOutageMessage(incoming, explained, instance.options)
-  return { findings, ofExempt, callCache }
 }
 
 function sealFacts(

@@ -1,44 +1,95 @@
+import { isPod } from '../admission/workloads.ts'
+import { isPinned } from '../image/pin.ts'
+import { isDefaultDeny } from '../policy/default-deny.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import { type RequestView, runsImages } from '../policy/request-view.ts'
+import type { CompiledPolicy } from '../policy/types.ts'
 import { isNewImage } from '../policy/update/new-images.ts'
 import type { Finding } from './finding.ts'
 import type { CallCache } from './host-calls/call-cache.ts'
+import { hasRequiredSignature } from './required-signature.ts'
+import type { EngineCall } from './types.ts'
+
+/** What the evidence of one request is taken from. */
+export interface EvidenceScope extends Pick<EngineCall, 'signers'> {
+  view: RequestView
+  callCache: CallCache
+}
 
 /**
  * Enforces `validationConfigurations.required`: every matched image of a passing policy must have
- * been verified, by signature or attestation, by some policy of its scope. The first that was
- * not turns the pass into a failure. Exempt images and DELETE requests need no evidence, nor do
- * the images that run already when `kubectl debug` adds a container.
+ * been verified, by signature or attestation, by some policy of its scope. For a default-deny
+ * policy, that has to be a signer's policy. The first image that was not turns the pass into a
+ * failure. Exempt images and DELETE requests need no evidence, nor do the images that run already
+ * when `kubectl debug` adds a container.
  */
-export function requireEvidence(
-  findings: readonly Finding[],
-  view: RequestView,
-  callCache: CallCache,
-): Finding[] {
+export function requireEvidence(findings: readonly Finding[], scope: EvidenceScope): Finding[] {
+  const { view, callCache } = scope
   if (!runsImages(view)) return [...findings]
   return findings.map((finding) => {
-    const { status, images, prepared } = finding
-    if (status !== 'pass' || finding.failedOpen || !prepared.policy.required) return finding
-    const image = images
+    const { status, prepared } = finding
+    const { policy } = prepared
+    if (status !== 'pass' || finding.failedOpen || !policy.required) return finding
+    const images = finding.images
       .filter((each) => !prepared.debug || isNewImage(prepared, view, each))
-      .find((each) => callCache.evidence(prepared.policy, each) !== 'verified')
+      .filter((each) => !hasEvidence(policy, each, scope))
+    const [image] = images
     if (image === undefined) return finding
-    const isAttempted = callCache.evidence(prepared.policy, image) === 'attempted'
-    return { ...finding, status: 'fail', image, message: missingEvidence(image, isAttempted) }
+    const isAttempted = callCache.evidence(policy, image) === 'attempted'
+    const message = missingEvidence(image, isAttempted)
+    const failed: Finding = { ...finding, status: 'fail', image, message }
+    return isDefaultDeny(policy) ? { ...failed, images, lacksSigner: true } : failed
   })
 }
 
-/** True if the policy has `required` and one of its images is not verified yet. */
-function lacksEvidence({ prepared, images }: Finding, callCache: CallCache): boolean {
-  return (
-    prepared.policy.required &&
-    images.some((image) => callCache.evidence(prepared.policy, image) !== 'verified')
+function hasEvidence(policy: CompiledPolicy, image: string, scope: EvidenceScope): boolean {
+  const { view, callCache } = scope
+  if (callCache.evidence(policy, image) !== 'verified') return false
+  if (!isDefaultDeny(policy)) return true
+  return callCache.evaluated.some(
+    (signer) =>
+      countsFor(policy, signer.policy, scope) &&
+      !isLeftUnpinned(signer, image, view) &&
+      hasRequiredSignature(signer, image, view, callCache),
   )
 }
 
-/** Two ways to run policies, whose verifications end up in `callCache`. */
+/**
+ * True if what `signer` verifies may count for a default-deny policy. For one that denies, the
+ * signer's policy has to deny too. One that does not deny foretells what it will do once all deny.
+ */
+export function countsFor(
+  { validationActions }: CompiledPolicy,
+  signer: CompiledPolicy,
+  { signers }: Pick<EngineCall, 'signers'>,
+): boolean {
+  return (
+    signer.kind === 'ImageValidatingPolicy' &&
+    (signer.validationActions.includes('Deny') || !validationActions.includes('Deny')) &&
+    (signers?.includes(signer.name) ?? true)
+  )
+}
+
+/**
+ * True for a Pod's tag that the signer's policy would deny without its exception. The tag may be
+ * moved to an unsigned image before the node pulls it.
+ */
+function isLeftUnpinned(signer: PreparedPolicy, image: string, view: RequestView): boolean {
+  return (
+    signer.policy.verifyDigest &&
+    !isPinned(image) &&
+    isPod(view.request) &&
+    isNewImage(signer, view, image)
+  )
+}
+
+/** True if the policy has `required` and one of its images is not verified yet. */
+function lacksEvidence({ prepared: { policy }, images }: Finding, scope: EvidenceScope): boolean {
+  return policy.required && images.some((image) => !hasEvidence(policy, image, scope))
+}
+
+/** Two ways to run policies, whose verifications end up in the call cache. */
 interface EvidenceSources {
-  callCache: CallCache
   /** Evaluates the policies, honouring their match conditions and exceptions. */
   evaluateIfApplicable(policies: readonly PreparedPolicy[]): Promise<unknown>
   /** Evaluates the policies, ignoring their match conditions and exceptions. */
@@ -52,12 +103,12 @@ interface EvidenceSources {
 export async function gatherEvidence(
   findings: readonly Finding[],
   skipped: readonly PreparedPolicy[],
-  view: RequestView,
-  { callCache, evaluateIfApplicable, evaluateUnconditionally }: EvidenceSources,
+  scope: EvidenceScope,
+  { evaluateIfApplicable, evaluateUnconditionally }: EvidenceSources,
 ): Promise<void> {
-  if (skipped.length > 0 && findings.some((each) => lacksEvidence(each, callCache)))
+  if (skipped.length > 0 && findings.some((each) => lacksEvidence(each, scope)))
     await evaluateIfApplicable(skipped)
-  await evaluateUnconditionally(selectExempting(findings, view, callCache))
+  await evaluateUnconditionally(selectExempting(findings, scope))
 }
 
 /**
@@ -67,17 +118,13 @@ export async function gatherEvidence(
  */
 export function selectExempting(
   findings: readonly Finding[],
-  view: RequestView,
-  callCache: CallCache,
+  scope: EvidenceScope,
 ): PreparedPolicy[] {
   const exempting = findings.filter(({ exempt, exempted }) => exempt || exempted?.size)
-  const relies = (each: Finding) => each.status === 'pass' && lacksEvidence(each, callCache)
-  if (exempting.length === 0 || !runsImages(view) || !findings.some(relies)) return []
+  const relies = (each: Finding) => each.status === 'pass' && lacksEvidence(each, scope)
+  if (exempting.length === 0 || !runsImages(scope.view) || !findings.some(relies)) return []
   // An exempt tag may have no digest, so `verifyDigest` would fail the policy before it verifies.
-  return exempting.map(({ prepared }) => ({
-    ...prepared,
-    policy: { ...prepared.policy, verifyDigest: false },
-  }))
+  return exempting.map(({ prepared }) => ({ ...prepared, acceptsTags: true }))
 }
 
 function missingEvidence(image: string, isAttempted: boolean): string {

@@ -26,6 +26,13 @@ export interface EngineCall extends TrialSetting {
    */
   policies: readonly string[]
   /**
+   * Set for a default-deny policy that does not deny: the names of the signers' policies that will
+   * share its webhook once all deny. Only their verifications count for it.
+   */
+  signers?: readonly string[] | undefined
+  /** Those of `policies` that are evaluated only for their verifications. `addSigners` sets it. */
+  evidenceOnly?: readonly string[]
+  /**
    * The labels of namespaces cannot be looked up, so the selection by them is left to the webhook
    * that names the policies.
    */

@@ -8,6 +8,7 @@ import { isImageScope, isValidatingKind, type PolicyScope } from '../policy/type
 import { emptySeal, type IncomingSeal, openIncomingSeal } from '../seal/incoming.ts'
 import { type Applied, applyPolicies } from './apply-policies.ts'
 import { evaluateAll } from './evaluation.ts'
+import { addSigners, isReported } from './evidence-only.ts'
 import { excuseFailures, isPass } from './excuses.ts'
 import type { Finding } from './finding.ts'
 import { CallCache } from './host-calls/call-cache.ts'
@@ -21,7 +22,7 @@ import {
 import { type Selection, selectImagePolicies } from './policies-to-evaluate.ts'
 import { gatherEvidence, requireEvidence } from './required.ts'
 import { hasRequiredSignature } from './required-signature.ts'
-import type { Engine, EngineDecision } from './types.ts'
+import type { Engine, EngineCall, EngineDecision } from './types.ts'
 import { needsNoSeal } from './unsealed-workloads.ts'
 import { toDecision, unvalidated } from './verdict.ts'
 
@@ -32,12 +33,16 @@ async function validateImages(
   others: readonly Finding[],
 ): Promise<EngineDecision> {
   const matched = await matchPolicies(view, run)
-  const refusal = matched.needsSeal && checkOutcomesAnnotation(view.request, matched.policies)
+  const own = matched.policies.filter(({ policy }) => isReported(policy, run.call))
+  const refusal = matched.needsSeal && checkOutcomesAnnotation(view.request, own)
   if (refusal) return denied(refusal)
   const seal = await openSeal(matched, view, run)
   const findings = await evaluateMatched(matched, view, seal, run)
-  const decision = toDecision([...findings, ...others], run.resolver, seal.use, run.call)
-  const warnings = warnOfSkipped(matched, view)
+  const reported = [...findings, ...others].filter(({ prepared }) =>
+    isReported(prepared.policy, run.call),
+  )
+  const decision = toDecision(reported, run.resolver, seal.use, run.call)
+  const warnings = warnOfSkipped(matched, view, run.call)
   return warnings.length === 0
     ? decision
     : { ...decision, warnings: [...decision.warnings, ...warnings] }
@@ -49,9 +54,9 @@ async function validateImages(
  */
 export function createValidate(instance: InstanceState): Engine['validate'] {
   const hasCustom = instance.options.policies.some(({ autogen }) => autogen === 'extract')
-  return async (request, call) => {
+  return async (request, sent) => {
     try {
-      const view = createView(request)
+      const [view, call] = [createView(request), addSigners(sent)]
       const run = { call, instance, resolver: instance.createResolver(call, request) }
       if (!hasCustom) return await validate(view, run, [])
       const { evaluateCustomWorkload } = await loadCustomWorkloads()
@@ -115,10 +120,15 @@ async function evaluateMatched(
 ): Promise<readonly Finding[]> {
   const evaluation = await evaluatePolicies(matched, view, seal, run)
   if (evaluation.findings.every(isPass)) return evaluation.findings
-  const { explain } = await import('./messages/explain.ts')
+  const [{ explain }, { withFinalWording }] = await Promise.all([
+    import('./messages/explain.ts'),
+    import('./messages/by-name.ts'),
+  ])
   const { request } = view
-  const findings = await explain(evaluation.findings, { ...run, ...evaluation, request, seal })
-  return excuseFailures(findings, { ...evaluation, isNew: matched.isNew }, run)
+  const explained = await explain(evaluation.findings, { ...run, ...evaluation, request, seal })
+  // Excuses compare a finding with that of the old object, which is not worded.
+  const findings = await excuseFailures(explained, { ...evaluation, isNew: matched.isNew }, run)
+  return withFinalWording({ ...run, ...evaluation, findings })
 }
 
 interface Matched extends Applied, Selection {
@@ -167,7 +177,7 @@ async function evaluatePolicies(
   const callCache = new CallCache(seal.facts, {
     isSealed: (image) => needsSeal && canBeSealed(image, sent),
   })
-  const evaluate = async (some: Pick<Applied, 'policies' | 'exemptions'>) => {
+  const evaluate = async (some: Applied) => {
     if (keepsTags)
       return (await loadKeptTags()).evaluateAsPinned(some, sent, run, { seal, callCache })
     const options = { callCache, resolver, exemptions: some.exemptions }
@@ -175,15 +185,15 @@ async function evaluatePolicies(
   }
   const missing = needsSeal ? failUnevaluated(policies, seal.facts) : []
   const covered = policies.filter((policy) => !missing.some(({ prepared }) => prepared === policy))
-  const { findings, view } = await evaluate({ policies: covered, exemptions })
+  const { findings, view } = await evaluate({ policies: covered, exemptions, findings: settled })
   const found = [...settled, ...missing, ...findings]
-  await gatherEvidence(found, skipped, view, {
-    callCache,
+  const scope = { view, callCache, signers: run.call.signers }
+  await gatherEvidence(found, skipped, scope, {
     evaluateIfApplicable: async (some) => evaluate(await applyPolicies(some, sent, run)),
     evaluateUnconditionally: (some) =>
       evaluateAll(some, view, { callCache, resolver, exemptions: new Map() }),
   })
-  const all = requireEvidence(found, view, callCache)
+  const all = requireEvidence(found, scope)
   const listed = run.call.listsSigned ? all.map((each) => withSigned(each, view, callCache)) : all
   return { findings: listed, view, callCache, exemptions }
 }
@@ -197,13 +207,15 @@ function withSigned(finding: Finding, view: RequestView, callCache: CallCache): 
 }
 
 /** Warns that the images of a ReplicaSet without replicas were not checked. A policy that only audits never warns. */
-function warnOfSkipped({ skipped, isNew }: Matched, view: RequestView): string[] {
+function warnOfSkipped({ skipped, isNew }: Matched, view: RequestView, call: EngineCall): string[] {
   if (!isNew || isControllerOwned(view.request)) return []
   return skipped.flatMap((prepared) => {
     const { name, validationActions } = prepared.policy
     const images = getImages(prepared, view)
     const hasImages = images.status === 'error' || images.all.length > 0
-    return hasImages && validationActions.some((action) => action !== 'Audit')
+    return hasImages &&
+      isReported(prepared.policy, call) &&
+      validationActions.some((action) => action !== 'Audit')
       ? `Policy ${name} skipped: the ReplicaSet has no replicas; its Pods are checked when it is scaled up`
       : []
   })

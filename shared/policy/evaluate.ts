@@ -129,7 +129,8 @@ export function evaluate(
   if (matched.status === 'error') return failure(matched)
   const images = exemption === undefined ? matched : exemption.removeExempt(matched, host)
   if (images.status === 'pending') return images
-  const isChecked = prepared.policy.verifyDigest && runsImages(view) && !isMirrorPod(view.request)
+  const needsDigests = prepared.policy.verifyDigest && !prepared.acceptsTags
+  const isChecked = needsDigests && runsImages(view) && !isMirrorPod(view.request)
   const digests = isChecked ? missingDigest(prepared, view, images.all) : undefined
   if (digests !== undefined) return digests
   const run = new Run(

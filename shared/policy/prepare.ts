@@ -59,6 +59,8 @@ export interface PreparedPolicy {
   readonly readsNamespace?: 'match' | 'evaluation'
   /** Absent where no exception refers to the policy. */
   readonly exceptions?: Exceptions
+  /** Set in a copy that is evaluated as if it had no `verifyDigest`. */
+  readonly acceptsTags?: boolean
   /** Present in the copy for one request that only adds ephemeral containers. */
   readonly debug?: {
     /** Leaves out the images that run already, if the policy checks each image by itself. */

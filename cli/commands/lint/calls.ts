@@ -1,4 +1,3 @@
-import { nodeHash } from '#functions/adapters/hash-node.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import type { Diagnostic } from '#shared/errors.ts'
 import { counted } from '#shared/numbers.ts'
@@ -11,10 +10,7 @@ import {
   MAX_CALLS_PER_POD,
   type SplitCause,
 } from '#shared/tools/webhook/calls.ts'
-import { selectPolicies, toWebhookOptions } from '#shared/tools/webhook/cluster-options.ts'
-import { parseMinor } from '#shared/tools/webhook/version.ts'
-
-const TARGET = { kind: 'url', base: '' } as const
+import { listWebhookSetups, TARGET } from './setups.ts'
 
 /** The warning names at most this many policies for each cause. */
 const MAX_NAMES = 3
@@ -74,7 +70,12 @@ export async function warnAboutManyCalls(
   deployment: Deployment | undefined,
 ): Promise<Diagnostic[]> {
   const costs = deployment
-    ? await listClusterCosts(deployment)
+    ? await Promise.all(
+        listWebhookSetups(deployment).map(async (each) => ({
+          where: ` in cluster ${each.cluster}`,
+          calls: await listPodCalls(each.policies, each.options),
+        })),
+      )
     : [{ where: '', calls: await listPodCalls(policies, { target: TARGET }) }]
   const [most] = costs.sort((a, b) => b.calls.length - a.calls.length)
   if (most === undefined || most.calls.length <= MAX_CALLS_PER_POD) return []
@@ -88,28 +89,6 @@ export async function warnAboutManyCalls(
     field: CAUSES[cause].field,
     message,
   }))
-}
-
-/** Lists the calls that a Pod causes, once for each group of clusters with the same settings. */
-async function listClusterCosts(deployment: Deployment) {
-  const alike = groupsOf(deployment.config.clusters, (each) =>
-    JSON.stringify([
-      each.policies,
-      each.webhooks,
-      each.trialUntilDeny,
-      !each.replacements,
-      each.replacements?.tags,
-    ]),
-  )
-  return Promise.all(
-    alike.map(async ([cluster]) => {
-      const minor = parseMinor(cluster.kubernetes)
-      const more = { target: TARGET, ...(minor !== undefined && { minor }) }
-      const options = toWebhookOptions(deployment, cluster, nodeHash, more)
-      const calls = await listPodCalls(selectPolicies(deployment, cluster, nodeHash), options)
-      return { where: ` in cluster ${cluster.name}`, calls }
-    }),
-  )
 }
 
 function describe(calls: readonly [Call, ...Call[]]): string {

@@ -16,6 +16,7 @@ import { hasDefault, NEWEST_DEFAULTS } from '#shared/deployment/defaults.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
+import { isDefaultDeny } from '#shared/policy/default-deny.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import {
   compareTexts,
@@ -93,6 +94,7 @@ export async function lintFiles(
     ...(await lintMutations(loaded)),
     ...errors,
     ...(await lintCalls(loaded, deployment)),
+    ...(await lintDefaultDeny(loaded, deployment)),
     // Must follow `loadPolicies`: the notes concern the trusted roots that the policies used.
     ...(config?.read?.trust.notes() ?? []).map((note) =>
       toDiagnostic(note, 'warning', 'CONFIG_NOTE'),
@@ -141,6 +143,16 @@ async function lintCalls(
   if (new Set(policies.map(policyId)).size <= 2) return []
   const { warnAboutManyCalls } = await import('./calls.ts')
   const notes = await warnAboutManyCalls(policies, deployment)
+  return notes.map((note) => toDiagnostic(note, 'warning', 'POLICY_NOTE'))
+}
+
+async function lintDefaultDeny(
+  { policies }: LoadedPolicies,
+  deployment: Deployment | undefined,
+): Promise<LintDiagnostic[]> {
+  if (!policies.some(isDefaultDeny)) return []
+  const { warnAboutDefaultDeny } = await import('./default-deny.ts')
+  const notes = await warnAboutDefaultDeny(policies, deployment)
   return notes.map((note) => toDiagnostic(note, 'warning', 'POLICY_NOTE'))
 }
 

@@ -160,7 +160,7 @@ async function tryPins(view: RequestView, run: EngineRun): Promise<PinOutcome> {
   const isPinning = ({ prepared }: Finding) =>
     pins.some(({ policy, isWritten }) => isWritten && policy === prepared.policy)
   const failed =
-    requireEvidence([...again.findings, ...evaluated], pinned, callCache).find(
+    requireEvidence([...again.findings, ...evaluated], { view: pinned, callCache }).find(
       (each) => isFailure(each) && (denies(each) || isPinning(each)),
     ) ?? (await findValidatingDenial(pinned, run))
   return failed === undefined

@@ -14,12 +14,13 @@ import type { CallCache } from '../host-calls/call-cache.ts'
 import { withLookups } from '../host-calls/lookups.ts'
 import type { Resolver } from '../host-calls/resolver.ts'
 import { requireEvidence } from '../required.ts'
+import type { EngineCall } from '../types.ts'
 
 /**
  * The call cache is the request's own, so that the old and the new object are evaluated with the same
  * facts.
  */
-export interface PreexistingOptions {
+export interface PreexistingOptions extends Pick<EngineCall, 'signers'> {
   callCache: CallCache
   resolver: Resolver
   now: () => number
@@ -80,7 +81,7 @@ function failedBefore(
 async function evaluateOldObject(
   policies: readonly PreparedPolicy[],
   unchanged: RequestView,
-  { callCache, resolver, now, enabled }: PreexistingOptions,
+  { callCache, resolver, now, enabled, signers }: PreexistingOptions,
 ): Promise<Map<PreparedPolicy, Finding>> {
   const created = createView(
     { ...unchanged.request, operation: 'CREATE', oldObject: null },
@@ -101,7 +102,7 @@ async function evaluateOldObject(
     { callCache, resolver, exemptions: new Map(applied.flatMap((each) => [...each.exemptions])) },
   )
   const settled = applied.flatMap((each) => each.findings)
-  const found = requireEvidence([...settled, ...evaluated], unchanged, callCache)
+  const found = requireEvidence([...settled, ...evaluated], { view: unchanged, callCache, signers })
   return new Map(found.map((finding) => [finding.prepared, finding]))
 }
 

@@ -4,6 +4,7 @@ import type { JsonValue } from '../../json.ts'
 import { MAX_HOST_CALLS } from '../../limits/cel.ts'
 import { KIB } from '../../limits/units.ts'
 import { TAG_CALL } from '../../policy/image-library.ts'
+import type { PreparedPolicy } from '../../policy/prepare.ts'
 import { type CompiledPolicy, getDraft } from '../../policy/types.ts'
 import type { FactSet } from '../../seal/facts.ts'
 import type { Attestation } from '../../signature/types.ts'
@@ -55,6 +56,8 @@ type Evidence = 'verified' | 'attempted'
  * synchronously; `Resolver` does the waiting.
  */
 export class CallCache {
+  /** The policies that have been evaluated with these answers, each once. */
+  readonly evaluated: PreparedPolicy[] = []
   readonly #settled = new SettledCalls()
   /** By the JSON of their texts. */
   readonly #inputs = new Map<string, AttestorInputs>()
@@ -72,6 +75,11 @@ export class CallCache {
   constructor(facts: FactSet, options: CallCacheOptions) {
     this.#facts = facts
     this.#options = options
+  }
+
+  noteEvaluated(prepared: PreparedPolicy): void {
+    if (!this.evaluated.some(({ policy }) => policy === prepared.policy))
+      this.evaluated.push(prepared)
   }
 
   /** Questions asked since the last call of this method. */

@@ -28,10 +28,10 @@ export interface PolicyRecord
   /** The outside calls that kept the policy from a verdict. */
   errors?: RecordedError[]
   /**
-   * The seal does not list the policy, an expression read a field that the object lacks, or the
-   * only errors are faults of the images.
+   * The seal does not list the policy, an expression read a field that the object lacks, the policy
+   * failed without any verification beside another's error, or the only errors are faults of the images.
    */
-  cause?: 'not-sealed' | 'missing-field' | ImageFault
+  cause?: 'not-sealed' | 'missing-field' | 'rejected-by-name' | ImageFault
 }
 
 /**
@@ -69,6 +69,7 @@ export function toPolicyRecord(finding: Finding): PolicyRecord {
 function getCause(finding: Finding): PolicyRecord['cause'] {
   const { status, isMissing, fault } = finding
   if (isMissing && status === 'fail') return 'not-sealed'
+  if (finding.isByName) return 'rejected-by-name'
   if (hasFault(fault, 'missing-key')) return 'missing-field'
   const faults = listFailureCauses(finding)
     .filter((cause) => cause !== 'rejected')

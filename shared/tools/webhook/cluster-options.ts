@@ -38,6 +38,26 @@ export function getSelectors({
   }
 }
 
+/**
+ * What decides, beside the selectors, which policies share a webhook. It is for commands that
+ * evaluate policies as the webhooks do, and generate none.
+ */
+export function getGroupingOptions({
+  trialUntilDeny,
+  sharedWebhooks,
+  replacements,
+}: Pick<WebhookOptions, 'trialUntilDeny' | 'sharedWebhooks'> & {
+  replacements?: { tags?: boolean | undefined } | undefined
+}): WebhookOptions {
+  const digestMap = replacements?.tags && { hasDigestMap: true as const }
+  return {
+    target: { kind: 'url', base: '' },
+    trialUntilDeny,
+    sharedWebhooks,
+    ...(replacements && { replacements: { settings: '', formerSettings: '', ...digestMap } }),
+  }
+}
+
 /** What the generator needs to know of a cluster. `more` is what the config alone does not say. */
 export function toWebhookOptions(
   deployment: Deployment,

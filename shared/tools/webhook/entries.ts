@@ -1,20 +1,12 @@
 import { sha256, toHex, utf8 } from '../../bytes.ts'
-import type { Environment } from '../../cel/compile/environment.ts'
-import { isOnTrial } from '../../policy/trial.ts'
-import { type CompiledPolicy, compareTexts, isValidatingKind } from '../../policy/types.ts'
-import { NOT_MARKED, NOT_PASSING } from '../apiserver/verified-list.ts'
-import { bootstrapCondition } from './bootstrap.ts'
-import { selectConditions } from './conditions.ts'
+import { namesSigner } from '../../policy/analysis/signers.ts'
+import { type CompiledPolicy, compareTexts } from '../../policy/types.ts'
 import type { EntryIdentity } from './names.ts'
-import { describeOwnRequests, namesIpAddresses, ownRequestsCondition } from './own-requests.ts'
-import { ownedCondition } from './owned.ts'
-import { mutatingRules, toWebhookRules } from './rules.ts'
-import { resolveSelectors, type Selectors, selectorHash, selectsNothing } from './selectors.ts'
-import { costsTwin, listTraits, mayTrustOthers } from './sharing.ts'
-import { checksImages, describePolicy, getForms, mutates, type PolicySource } from './sources.ts'
-import type { WebhookCondition, WebhookNote, WebhookOptions, WebhookRule } from './types.ts'
-import { NOT_LISTED, notTheListCondition } from './verified-list/conditions.ts'
-import { matchesOwnedWorkloads } from './verified-list/passing/requests.ts'
+import { toWebhookRules } from './rules.ts'
+import type { Selectors } from './selectors.ts'
+import { needsOwnWebhook } from './sharing.ts'
+import { getForms, type PolicySource } from './sources.ts'
+import type { WebhookCondition, WebhookRule } from './types.ts'
 import { isShadowed, mayConvert } from './versions.ts'
 
 /** A webhook of either phase, before it has a name and an address. */
@@ -23,6 +15,11 @@ export interface Entry {
   /** The policy names that go into its path. */
   policies: string[]
   sources: PolicySource[]
+  /**
+   * The signers' policies that count for its default-deny policy on trial, unless they are exactly
+   * those among `sources`. Its call evaluates the others for evidence only.
+   */
+  signers?: readonly PolicySource[]
   rules: WebhookRule[]
   selectors: Selectors
   matchPolicy: 'Exact' | 'Equivalent'
@@ -49,99 +46,11 @@ export interface Prepared {
   hash: string
   /** It admits bare tags, and would cost the policies that it shared a webhook with their twin. */
   costsTwin?: true
+  /** For a default-deny policy that does not deny: the signers' policies in its webhook once all do. */
+  signers?: readonly PolicySource[]
 }
 
-/** Resolves each policy's selectors and match conditions, appending to `notes` and `errors`. */
-export async function preparePolicies(
-  sources: readonly PolicySource[],
-  environment: Environment,
-  options: WebhookOptions,
-  { notes, errors }: { notes: WebhookNote[]; errors: WebhookNote[] },
-): Promise<Prepared[]> {
-  const prepared = await Promise.all(
-    sources.map(async (source): Promise<Prepared> => {
-      const { base } = source
-      const path = describePolicy(source)
-      const selectors = resolveSelectors(base, options)
-      const nothing = selectsNothing(selectors)
-      if (nothing !== undefined) {
-        const message = `${nothing}, so the policy would never be enforced in this cluster: change the selectors of the policy or of the cluster, or remove the policy from the cluster`
-        errors.push({ path, message })
-      }
-      const rules = toWebhookRules(getForms(source))
-      if (rules.length === 0) {
-        const kind = checksImages(source)
-          ? 'an ImageValidatingPolicy'
-          : `a ${base.kind.replace('Namespaced', '')}`
-        const message = `its rules match no namespaced resources, so the policy would never be enforced: write it as ${kind}`
-        errors.push({ path, message })
-      } else if (mutates(source) && mutatingRules(rules).length === 0) {
-        errors.push({
-          path,
-          message:
-            'its rules match neither CREATE nor UPDATE, so it would change nothing: add one of them to operations',
-        })
-      }
-      const reserved = [
-        bootstrapCondition(options),
-        ownRequestsCondition(rules, selectors.namespaceSelector),
-        ownedCondition([source], 'mutate'),
-        notTheListCondition(rules, options),
-      ].flatMap((each) => each?.name ?? [])
-      if (options.replacements && !mutates(source))
-        reserved.push(checksImages(source) ? NOT_LISTED : NOT_PASSING)
-      if (options.replacements?.hasDigestMap && checksImages(source)) reserved.push(NOT_MARKED)
-      const offloaded = selectConditions(source, environment, reserved)
-      const skipped = describeOwnRequests(rules, selectors.namespaceSelector)
-      for (const message of [...offloaded.notes, ...skipped]) notes.push({ path, message })
-      const isOpen =
-        options.forceIgnore || base.failurePolicy === 'Ignore' || isOnTrial(base, options)
-      const isAlone =
-        isExact(base) ||
-        base.isReinvoked === true ||
-        base.timeoutSeconds !== undefined ||
-        // In a shared webhook, the wildcards of other policies would get IPAddresses too.
-        namesIpAddresses(rules)
-      // Each webhook that uses the verified list makes its own authorizer check for every request,
-      // so such policies share a webhook even without `sharedWebhooks`.
-      const maySkip = options.replacements !== undefined && !isOpen && isValidatingKind(base.kind)
-      // The API server fills in defaults between two webhooks, and a MutatingPolicy may rely on that.
-      const mayShare =
-        offloaded.isFineGrained &&
-        !isAlone &&
-        (options.sharedWebhooks ? !mutates(source) : maySkip && matchesOwnedWorkloads(rules))
-      const getTraits = () => (options.sharedWebhooks ? [isOpen, ...listTraits(base, options)] : [])
-      return {
-        source,
-        failure: isOpen ? 'ignore' : 'fail',
-        isFineGrained: offloaded.isFineGrained || isAlone,
-        traits: mayShare ? getTraits() : undefined,
-        conditions: offloaded.conditions,
-        selectors,
-        hash: await selectorHash(selectors),
-      }
-    }),
-  )
-  if (!options.replacements?.hasDigestMap) return prepared
-  const basic = prepared.filter(({ isFineGrained }) => !isFineGrained)
-  return prepared.map((each) => {
-    const peers = basic.filter((other) => isPeer(each, other)).map(({ source }) => source)
-    return basic.includes(each) && costsTwin(each.source, peers, options)
-      ? { ...each, costsTwin: true }
-      : each
-  })
-}
-
-/** True if the two policies share a webhook, provided that neither is fine-grained. */
-function isPeer(one: Prepared, other: Prepared): boolean {
-  return (
-    one.source.route === other.source.route &&
-    one.hash === other.hash &&
-    one.failure === other.failure
-  )
-}
-
-function isExact({ matchConstraints }: CompiledPolicy): boolean {
+export function isExact({ matchConstraints }: CompiledPolicy): boolean {
   return matchConstraints.matchPolicy === 'Exact'
 }
 
@@ -168,7 +77,18 @@ export async function groupIntoEntries(policies: readonly Prepared[]): Promise<E
         ...(await groupByRules(apart)),
       ]
     })
-  return (await Promise.all(entries)).flat()
+  return (await Promise.all(entries)).flat().map((entry) => withSigners(entry, policies))
+}
+
+function withSigners(entry: Entry, policies: readonly Prepared[]): Entry {
+  const onTrial = policies.filter(
+    ({ source, signers }) => signers && entry.sources.includes(source),
+  )
+  if (onTrial.length === 0) return entry
+  const signers = [...new Set(onTrial.flatMap((each) => each.signers ?? []))]
+  const own = entry.sources.filter(({ base }) => namesSigner(base))
+  const isSame = own.length === signers.length && own.every((each) => signers.includes(each))
+  return isSame ? entry : { ...entry, signers }
 }
 
 /** True if the policy is shadowed by another that would share its webhook. */
@@ -230,7 +150,7 @@ async function groupByConditions(policies: readonly Prepared[]): Promise<Entry[]
   })
   return [...groups].flatMap(([hash, group]): Entry[] => {
     const sources = group.map(({ source }) => source)
-    const apart = group.filter(({ source }) => mayTrustOthers(source, sources))
+    const apart = group.filter(({ source }) => needsOwnWebhook(source, sources))
     const sharing = group.filter((each) => !apart.includes(each))
     const conditions = group[0]?.conditions ?? []
     const entries =

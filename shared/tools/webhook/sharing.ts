@@ -1,6 +1,7 @@
 import { listNeeds } from '../../policy/analysis/list-needs.ts'
 import { mayTakeEvidence } from '../../policy/analysis/own-evidence.ts'
 import { deniesBareTags } from '../../policy/bare-tags.ts'
+import { isDefaultDeny } from '../../policy/default-deny.ts'
 import { selectorKey } from '../../policy/selector.ts'
 import { isOnTrial } from '../../policy/trial.ts'
 import { type CompiledPolicy, isImagePolicy } from '../../policy/types.ts'
@@ -37,11 +38,16 @@ function listOutageTraits(policy: CompiledPolicy): unknown[] {
   ]
 }
 
+/** True if the policy leaves `group`, so that no other signer counts for it. Default deny wants just that. */
+export function needsOwnWebhook(source: PolicySource, group: readonly PolicySource[]): boolean {
+  return !isDefaultDeny(source.base) && mayTrustOthers(source, group)
+}
+
 /**
  * True if the signer of another policy in `group` could satisfy this policy's `required`, and so
  * admit an image that the policy denies in a webhook of its own.
  */
-export function mayTrustOthers(source: PolicySource, group: readonly PolicySource[]): boolean {
+function mayTrustOthers(source: PolicySource, group: readonly PolicySource[]): boolean {
   return (
     checksImages(source) &&
     group.some(

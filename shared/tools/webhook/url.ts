@@ -1,6 +1,7 @@
 import { stringAt } from '../../json/fields.ts'
 import type { JsonObject } from '../../json.ts'
-import { POLICY_SCOPES, type PolicyScope, URL_HASH_SUFFIX } from '../../policy/types.ts'
+import { POLICY_SCOPES, type PolicyScope } from '../../policy/types.ts'
+import { parseUrlSegments } from '../../policy/url-segments.ts'
 import type { WebhookPhase } from './types.ts'
 
 /** Matches the end of a Countersign webhook URL; the endpoint may add a path prefix. */
@@ -44,5 +45,5 @@ export function isUrlToken(text: string): boolean {
 /** The scope, the phase and the policy names in a webhook's URL. */
 export function getRoute(webhook: JsonObject): string[] {
   const segments = parseWebhookUrl(webhook)?.path.split('/').slice(4) ?? []
-  return segments.filter((segment) => !segment.endsWith(URL_HASH_SUFFIX))
+  return parseUrlSegments(segments).policies
 }

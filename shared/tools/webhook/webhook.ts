@@ -1,4 +1,5 @@
 import type { CompiledPolicy } from '../../policy/types.ts'
+import { formatUrlSegments } from '../../policy/url-segments.ts'
 import { bootstrapCondition } from './bootstrap.ts'
 import { NOT_MARKED_CONDITION } from './digest-map/conditions.ts'
 import type { Entry } from './entries.ts'
@@ -66,12 +67,13 @@ function listMutatedForms({ base, variants }: PolicySource): CompiledPolicy[] {
 }
 
 function getClientConfig(
-  { identity, policies }: Entry,
+  { identity, policies, signers }: Entry,
   segment: string | undefined,
   phase: WebhookPhase,
   { target, caBundle }: WebhookOptions,
 ): ClientConfig {
-  const path = `/${identity.route}/${phase}/${policies.concat(segment ?? []).join('/')}`
+  const names = { policies, signers: signers?.map(({ key }) => key), hashes: segment }
+  const path = `/${identity.route}/${phase}/${formatUrlSegments(names)}`
   const ca = caBundle === undefined ? {} : { caBundle }
   const below = (base: ByPhase) => {
     const start = typeof base === 'string' ? base : base[phase]

@@ -8,6 +8,7 @@ import { loadPolicies } from '#shared/policy/compile/load.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { STAND_IN_SETTINGS } from '#shared/policy/document/stand-in.ts'
 import type { CompiledPolicy, PolicyError } from '#shared/policy/types.ts'
+import { parseUrlSegments } from '#shared/policy/url-segments.ts'
 import {
   isKyvernoDocument,
   resemblesKyvernoDocument,
@@ -141,12 +142,14 @@ async function offlineReply(
 
 /** The path is `/<scope>/<phase>/<policy>…`. */
 function getRoute({ url }: HookCall): EngineCall {
-  const [, scope, , ...policies] = new URL(url).pathname.split('/')
+  const [, scope, , ...segments] = new URL(url).pathname.split('/')
+  const { policies, signers } = parseUrlSegments(segments)
   const { signal } = new AbortController()
   return {
     cluster: 'playground',
     scope: toScope(scope) ?? 'ivpol',
     policies,
+    signers,
     triesAgain: true,
     signal,
   }

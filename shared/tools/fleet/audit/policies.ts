@@ -4,6 +4,8 @@ import type { CheckedExpression } from '../../../cel/types.ts'
 import type { ClusterConfig } from '../../../deployment/config.ts'
 import type { EngineCall } from '../../../engine/types.ts'
 import { AdmissionError } from '../../../errors.ts'
+import { namesSigner } from '../../../policy/analysis/signers.ts'
+import { isDefaultDeny } from '../../../policy/default-deny.ts'
 import { matchesPodCreation, POD_CREATION } from '../../../policy/match.ts'
 import { everyExpression } from '../../../policy/prepare.ts'
 import {
@@ -14,9 +16,11 @@ import {
 } from '../../../policy/types.ts'
 import { grouped } from '../../grouped.ts'
 import { restoreConditions } from '../../migrated-conditions.ts'
+import { getGroupingOptions } from '../../webhook/cluster-options.ts'
 import { webhookEnvironment } from '../../webhook/conditions.ts'
-import { groupIntoEntries, preparePolicies } from '../../webhook/entries.ts'
+import { groupIntoEntries } from '../../webhook/entries.ts'
 import type { Term } from '../../webhook/platforms.ts'
+import { preparePolicies } from '../../webhook/prepare.ts'
 import { groupPolicySources } from '../../webhook/sources.ts'
 import type { WebhookOptions } from '../../webhook/types.ts'
 import { listNeeds } from '../needs.ts'
@@ -63,7 +67,10 @@ export interface AuditPlan {
    * There is one route for each webhook, because only policies in the same webhook can satisfy each
    * other's `required`.
    */
-  routes: readonly (Pick<EngineCall, 'scope' | 'granted'> & { namespace: string | undefined })[]
+  routes: readonly (Pick<EngineCall, 'scope' | 'granted' | 'signers'> & {
+    policies?: readonly string[]
+    namespace: string | undefined
+  })[]
   /** The webhooks that `kubectl debug` may call. Only a plan of image policies has them. */
   debugRoutes?: AuditPlan['routes']
   exceptions: ReadonlySet<string> | undefined
@@ -83,12 +90,10 @@ export async function planAudit(
   const { sources } = groupPolicySources(own)
   const { namespaceSelector, objectSelector, forceIgnore } = cluster.webhooks ?? {}
   const options: WebhookOptions = {
-    target: { kind: 'url', base: '' },
+    ...getGroupingOptions(cluster),
     ...(namespaceSelector && { namespaceSelector }),
     ...(objectSelector && { objectSelector }),
     ...(forceIgnore && { forceIgnore }),
-    trialUntilDeny: cluster.trialUntilDeny,
-    sharedWebhooks: cluster.sharedWebhooks,
   }
   const environment = webhookEnvironment(undefined, await loadRegex())
   const prepared = await preparePolicies(sources, environment, options, { notes: [], errors: [] })
@@ -100,7 +105,13 @@ export async function planAudit(
         .filter((some) => some.some(({ base }) => isAudited(base)))
         .map((some) => ({
           scope: entry.identity.route,
-          granted: new Set(some.map(({ key }) => key)),
+          policies: some.map(({ base }) => base.name),
+          signers: (entry.signers ?? entry.sources)
+            .filter(({ base }) => base.admission !== false || some[0].base.admission === false)
+            .filter(
+              ({ base }) => some.some((each) => isDefaultDeny(each.base)) && namesSigner(base),
+            )
+            .map(({ key }) => key),
           namespace: some[0].base.namespace,
         })),
     )

@@ -10,7 +10,7 @@ import { createView } from '../../../policy/request-view.ts'
 import { type CompiledPolicy, POLICY_SCOPES, policyKey } from '../../../policy/types.ts'
 import { withOwnListeners } from '../../../timeout.ts'
 import { groupsOf } from '../../grouped.ts'
-import type { ImageList } from '../../webhook/verified-list/lists.ts'
+import { getScopeKey, type ImageList } from '../../webhook/verified-list/lists.ts'
 import { CONCURRENT_PODS, createAuditValidate, POD_TIMEOUT_MS } from '../audit/evaluate-pod.ts'
 import type { ListingPorts } from '../audit/listing.ts'
 import { withWorkTimeout } from '../audit/pauses.ts'
@@ -93,15 +93,6 @@ export async function createNameVerifier(
 function toFailure(thrown: unknown): EntryVerdict {
   const error = toAdmissionError(thrown, 'verifying the images')
   return { status: isOutage(error) ? 'unavailable' : 'rejected', message: error.message }
-}
-
-/**
- * Returns the same key for policies that match the same Pods. Only those may satisfy each other's
- * `required`, because any other policy may not run for a given Pod.
- */
-function getScopeKey({ kind, namespace, matchConstraints, matchConditions }: CompiledPolicy) {
-  const conditions = matchConditions.map(({ expression }) => expression.source)
-  return JSON.stringify([kind, namespace, matchConstraints, conditions])
 }
 
 /**

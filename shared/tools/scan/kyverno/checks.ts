@@ -3,14 +3,14 @@ import type { Finding } from '../../../engine/finding.ts'
 import { parseAttestors } from '../../../engine/host-calls/call-parts.ts'
 import { withoutDigests } from '../../../engine/messages/reporting.ts'
 import { listRemarks, withRemarks } from '../../../policy/denial-message.ts'
+import { getSource, mayCompareDigests } from '../../../policy/digest-reads.ts'
 import { describeFailedValidation } from '../../../policy/evaluate.ts'
 import type { PartialExemption } from '../../../policy/exemption.ts'
-import { hasDigest } from '../../../policy/images.ts'
+import { getImages, hasDigest } from '../../../policy/images.ts'
 import type { PreparedPolicy } from '../../../policy/prepare.ts'
 import type { RequestView } from '../../../policy/request-view.ts'
 import { isNewImage } from '../../../policy/update/new-images.ts'
 import { withOneImage } from './fields.ts'
-import { findImagesRead, getSource, mayCompareDigests } from './sources.ts'
 import type { PolicyCheck, ScanRun } from './types.ts'
 import { isAboutImage, type ScanCallCache, type UnknownReason, type Watched } from './unknown.ts'
 
@@ -128,12 +128,14 @@ async function runAllChecks(applied: MatchedPolicy, exam: Examination): Promise<
   if (start.value.status === 'error' || start.unknownReasons.length > 0)
     return toChecks('images', start)
   const checks = start.value.isUnpinned ? unpinned(start.value, exam) : []
-  const policy = { ...bare.policy, verifyDigest: false }
   const reported = new Set(
     checks.flatMap(({ images }) => images.filter((each) => exam.missing.has(each))),
   )
   for (const [index, validation] of applied.prepared.validations.entries()) {
-    const alone = { ...applied, prepared: { ...bare, policy, validations: [validation] } }
+    const alone = {
+      ...applied,
+      prepared: { ...bare, acceptsTags: true, validations: [validation] },
+    }
     const result = await evaluateChecks(alone, exam)
     // A missing image fails every validation that uses it, but is reported once.
     const missing = getMissingImages(result, exam)
@@ -204,6 +206,21 @@ async function validationChecks(
   return certain.length === 0
     ? toUnknownChecks(check, unknownReasons)
     : [found, ...toUnknownChecks(check, unknownReasons)]
+}
+
+/** The images that a validation is about: those of the lists that it names, such as `initContainers`. */
+function findImagesRead(
+  source: string,
+  { prepared, images }: Finding,
+  view: RequestView,
+): readonly string[] {
+  const found = getImages(prepared, view)
+  if (found.status === 'error' || !/image/i.test(source)) return []
+  const words = new Set(source.match(/[\w-]+/g))
+  const named = new Set(
+    Object.entries(found.map).flatMap(([list, all]) => (words.has(list) ? all : [])),
+  )
+  return named.size === 0 ? images : images.filter((image) => named.has(image))
 }
 
 /** Finds the images that fail the validation on their own. If there are none, returns all. */

@@ -1,8 +1,11 @@
+import { isReported } from '../../../engine/evidence-only.ts'
 import { excuseFailures } from '../../../engine/excuses.ts'
 import type { Finding } from '../../../engine/finding.ts'
+import { type DenialContext, explainDefaultDeny } from '../../../engine/messages/default-deny.ts'
 import { withEndedExceptions } from '../../../engine/messages/ended-exceptions.ts'
 import type { Selection } from '../../../engine/policies-to-evaluate.ts'
-import { gatherEvidence, requireEvidence } from '../../../engine/required.ts'
+import { countsFor, gatherEvidence, requireEvidence } from '../../../engine/required.ts'
+import { namesSigner } from '../../../policy/analysis/signers.ts'
 import { listRemarks, withRemarks } from '../../../policy/denial-message.ts'
 import { matchesImage } from '../../../policy/images.ts'
 import type { PreparedPolicy } from '../../../policy/prepare.ts'
@@ -42,8 +45,8 @@ export async function examine(
   const open: OpenEvidence = new Map()
   const judge = (some: readonly PreparedPolicy[]) => judgePolicies(some, keepsTags, open, sent)
   const { outcomes, findings, evaluated, exam } = await judge(concerned)
-  await gatherEvidence(findings, skipped, exam.view, {
-    callCache,
+  const scope = { view: exam.view, callCache, signers: exam.call.signers }
+  await gatherEvidence(findings, skipped, scope, {
     evaluateIfApplicable: judge,
     async evaluateUnconditionally(policies) {
       for (const prepared of policies) {
@@ -53,9 +56,12 @@ export async function examine(
     },
   })
   // This runs before the single checks, which verify images that a cluster would never reach.
-  const required = evaluated.map(({ result }) => requiredChecks(result.value, open, exam))
-  const found = requireEvidence(findings, exam.view, callCache)
+  const required = await Promise.all(
+    evaluated.map(({ result }) => requiredChecks(result.value, open, { ...exam, findings })),
+  )
+  const found = requireEvidence(findings, scope)
   for (const [index, each] of evaluated.entries()) {
+    if (!isReported(each.prepared.policy, exam.call)) continue
     const checks = await check(each, required[index] ?? [])
     const exempt = checks.length === 0 ? skipExempt(each.result.value) : undefined
     outcomes.set(each.prepared.policy, exempt ?? { checks })
@@ -90,7 +96,7 @@ async function judgePolicies(
     if (match.finding) findings.push(match.finding)
     if ('checks' in match) open.set(prepared, match.checks.filter(isUnknown))
   }
-  const kept = keepsTags ? await pinKeptTags(matched, sent) : undefined
+  const kept = keepsTags ? await pinKeptTags(matched, findings, sent) : undefined
   const pinned = kept ? { ...sent, view: kept.view } : sent
   const evaluated: Evaluated[] = []
   for (const match of matched) {
@@ -110,24 +116,30 @@ function skipExempt({ images, exempted }: Finding): PolicyOutcome | undefined {
   return { skipped: `every image is exempt by PolicyException ${names}`, leftOutBy: 'exception' }
 }
 
-function requiredChecks(
+async function requiredChecks(
   finding: Finding,
   open: OpenEvidence,
-  { view, callCache }: Examination,
-): PolicyCheck[] {
-  if (finding.status !== 'pass') return []
-  return finding.images.flatMap((image): PolicyCheck[] => {
-    const [found] = requireEvidence([{ ...finding, images: [image] }], view, callCache)
-    if (found?.status !== 'fail') return []
+  context: DenialContext,
+): Promise<PolicyCheck[]> {
+  if (finding.status !== 'pass' || !finding.prepared.policy.required) return []
+  const { view, callCache, call } = context
+  const scope = { view, callCache, signers: call.signers }
+  const checks: PolicyCheck[] = []
+  for (const image of finding.images) {
+    const [found] = requireEvidence([{ ...finding, images: [image] }], scope)
+    if (found?.status !== 'fail') continue
+    const mayCount = ({ policy }: PreparedPolicy) =>
+      !found.lacksSigner || (namesSigner(policy) && countsFor(found.prepared.policy, policy, call))
     const [unknownReason] = [...open].flatMap(([prepared, unknownReasons]) => {
       const match = matchesImage(prepared, view, image)
-      return match.status === 'ok' && match.matched ? unknownReasons : []
+      return match.status === 'ok' && match.matched && mayCount(prepared) ? unknownReasons : []
     })
-    const { message } = unknownReason ?? found
-    return [
-      { check: REQUIRED, status: unknownReason ? 'unknown' : 'failed', message, images: [image] },
-    ]
-  })
+    const { message } =
+      unknownReason ?? (found.lacksSigner ? await explainDefaultDeny(found, context) : found)
+    const status = unknownReason ? 'unknown' : 'failed'
+    checks.push({ check: REQUIRED, status, message, images: [image] })
+  }
+  return checks
 }
 
 /**

@@ -1,4 +1,5 @@
 import { createPolicySelector } from '../../../engine/selection.ts'
+import { withoutStandIns } from '../../../policy/digest-reads.ts'
 import { isPolicyKind } from '../../../policy/document/kinds.ts'
 import {
   type CompiledPolicy,
@@ -15,7 +16,6 @@ import type { JudgedRequest, KyvernoJudge, PolicyJudgement } from '../ports.ts'
 import type { ScanFinding, ScanPolicy } from '../report.ts'
 import { loadDocuments } from './documents.ts'
 import { findImageFields } from './fields.ts'
-import { withoutStandIns } from './pinning.ts'
 import { admitImages, type RequestOutcomes, type ScanDeployment } from './request.ts'
 import type { KyvernoSettings, PolicyCheck } from './types.ts'
 import { getWebhooks } from './webhooks.ts'

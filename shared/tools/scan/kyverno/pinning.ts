@@ -1,12 +1,14 @@
 import { isPatchable } from '../../../admission/patchable.ts'
 import type { AdmissionRequest } from '../../../admission/types.ts'
 import { applyPolicies } from '../../../engine/apply-policies.ts'
+import { selectExemptSigners } from '../../../engine/exempt-signers.ts'
 import {
   keepDigests,
   ofAllWebhooks,
   renewTags,
   restoreDigests,
 } from '../../../engine/existing/unchanged.ts'
+import type { Finding } from '../../../engine/finding.ts'
 import { planKeptTags } from '../../../engine/kept-tags.ts'
 import { describeUnpinned } from '../../../engine/messages/outage.ts'
 import { checkMirroredTags } from '../../../engine/mirrored-tags.ts'
@@ -23,18 +25,13 @@ import {
 } from '../../../engine/pinning.ts'
 import { pinPatches } from '../../../image/pin.ts'
 import { withDigest } from '../../../image/reference.ts'
+import { STAND_IN_DIGEST } from '../../../policy/digest-reads.ts'
 import { hasDigest } from '../../../policy/images.ts'
 import { createView, type RequestView } from '../../../policy/request-view.ts'
 import { findTags } from '../../../policy/tags.ts'
 import type { Examination, MatchedPolicy } from './checks.ts'
 import type { ScanRun } from './types.ts'
 import { NO_REGISTRY, ScanCallCache } from './unknown.ts'
-
-/**
- * The placeholder digest for a tag that cannot be resolved, because validate only sees pinned
- * images.
- */
-const STAND_IN_DIGEST = `sha256:${'5ca9'.repeat(16)}`
 
 /**
  * The request as the mutating webhooks leave it, apart from their annotations: `known` with the
@@ -52,8 +49,9 @@ export async function pinRequest(
     (each) => each.policy.mutateDigest && findTags(each, view).length > 0,
   )
   const applied = await applyPolicies(await policiesToPin(pinning, view, run), view, run)
-  const keeping = await selectKeepingTags(applied.policies, view, run)
-  const pins = planPins(applied, view, keeping, run.call)
+  const policies = [...applied.policies, ...(await selectExemptSigners(applied, view, run))]
+  const keeping = await selectKeepingTags(policies, view, run)
+  const pins = planPins({ ...applied, policies }, view, keeping, run.call)
   const { resolved, standIns } = await resolveTags(pins, view, run)
   const callCache = new ScanCallCache(run)
   const digests = await checkMirroredTags(resolved, { ...run, applied, view, pins, callCache })
@@ -67,9 +65,14 @@ export async function pinRequest(
  * Adds digests to the tags that mutate leaves unpinned, for evaluation only. Returns that view, and
  * the policies (`demanding`) that must see the request as it was sent instead.
  */
-export async function pinKeptTags(matched: readonly MatchedPolicy[], exam: Examination) {
+export async function pinKeptTags(
+  matched: readonly MatchedPolicy[],
+  findings: readonly Finding[],
+  exam: Examination,
+) {
   const { view, callCache } = exam
   const applied = {
+    findings,
     policies: matched.map(({ prepared }) => prepared),
     exemptions: new Map(
       matched.flatMap((each) => (each.exemption ? [[each.prepared, each.exemption]] : [])),
@@ -100,8 +103,4 @@ async function resolveTags(pins: readonly Pin[], view: RequestView, run: ScanRun
     else standIn(image, `could not resolve ${image}: ${error.message}`)
   }
   return { resolved: digests, standIns }
-}
-
-export function withoutStandIns(text: string): string {
-  return text.replaceAll(`@${STAND_IN_DIGEST}`, '').replaceAll(STAND_IN_DIGEST, 'sha256:…')
 }

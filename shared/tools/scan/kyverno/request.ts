@@ -2,9 +2,10 @@ import { isControllerOwned } from '../../../admission/owner.ts'
 import type { AdmissionRequest } from '../../../admission/types.ts'
 import { toListItem } from '../../../cluster/list.ts'
 import type { ClusterSession, Collection } from '../../../cluster/types.ts'
+import { addSigners, isReported } from '../../../engine/evidence-only.ts'
 import { createInstanceState, type InstanceState } from '../../../engine/instance.ts'
 import { selectImagePolicies } from '../../../engine/policies-to-evaluate.ts'
-import { type EngineCall, getPinScope } from '../../../engine/types.ts'
+import { getPinScope } from '../../../engine/types.ts'
 import { AdmissionError } from '../../../errors.ts'
 import { fieldAt, objectAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
@@ -58,8 +59,10 @@ export async function admitImages(
       : { known: sent, judged: sent }
   const outcomes: RequestOutcomes['outcomes'] = []
   for (const { route, resource } of called) {
-    const found = await examineCall(startCall(start(route), resource, judged.object), examineImages)
-    for (const [policy, outcome] of found) outcomes.push({ policy, outcome, request: judged })
+    const run = start(route)
+    const found = await examineCall(startCall(run, resource, judged.object), examineImages)
+    for (const [policy, outcome] of found)
+      if (isReported(policy, run.call)) outcomes.push({ policy, outcome, request: judged })
   }
   return { outcomes, ...(known !== sent && known.object !== null && { pinned: known.object }) }
 }
@@ -158,7 +161,7 @@ export function getEngine(
   }
   const images = { unresolved: new Map<string, string>(), missing: new Map<string, string>() }
   return (route) => {
-    const call: EngineCall = { ...common, ...enabled, ...route }
+    const call = addSigners({ ...common, ...enabled, ...route })
     return { ...images, asked, settings, instance, call, resolver: instance.createResolver(call) }
   }
 }

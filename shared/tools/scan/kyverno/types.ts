@@ -14,6 +14,7 @@ export interface JudgedCluster extends TrialSetting {
   mode?: string
   pin?: string
   sharedWebhooks?: boolean
+  replacements?: { tags?: boolean | undefined } | undefined
   dropsSuppliedDigests?: boolean | undefined
   /** The keys of the policies that apply. All apply if this is absent. */
   policies?: readonly string[]

@@ -13,9 +13,11 @@ import { type MatchCriteria, readCriteria } from '../../apiserver/match.ts'
 import { reviewRequest } from '../../apiserver/review.ts'
 import { givenNamespace } from '../../apiserver/server/cluster.ts'
 import { bootstrapCondition } from '../../webhook/bootstrap.ts'
+import { getGroupingOptions } from '../../webhook/cluster-options.ts'
 import { webhookEnvironment } from '../../webhook/conditions.ts'
-import { groupIntoEntries, preparePolicies } from '../../webhook/entries.ts'
+import { groupIntoEntries } from '../../webhook/entries.ts'
 import { groupInOrder, isReinvoked } from '../../webhook/mutating.ts'
+import { preparePolicies } from '../../webhook/prepare.ts'
 import { getSafeSelector } from '../../webhook/selectors.ts'
 import { groupPolicySources, mutates } from '../../webhook/sources.ts'
 import type { WebhookOptions } from '../../webhook/types.ts'
@@ -25,7 +27,7 @@ import type { JudgedCluster, PolicyOutcome } from './types.ts'
 
 /** One generated webhook. Only policies that share one can give each other evidence for `required`. */
 export interface ScanWebhook {
-  route: Pick<EngineCall, 'scope' | 'policies'>
+  route: Pick<EngineCall, 'scope' | 'policies' | 'signers'>
   keys: readonly string[]
   /** Its MutatingPolicies say `IfNeeded`. */
   isReinvoked: boolean
@@ -41,9 +43,7 @@ export async function getWebhooks(
 ): Promise<ScanWebhook[]> {
   const options: WebhookOptions = {
     ...cluster.webhooks,
-    trialUntilDeny: cluster.trialUntilDeny,
-    sharedWebhooks: cluster.sharedWebhooks,
-    target: { kind: 'url', base: '' },
+    ...getGroupingOptions(cluster),
   }
   const environment = webhookEnvironment(undefined, await loadRegex())
   const { sources } = groupPolicySources(policies)
@@ -54,10 +54,14 @@ export async function getWebhooks(
     condition && compileConditions([{ ...condition }], { minor: TYPES_MINOR, path: '' })
   const entries = sources.some(mutates) ? groupInOrder(prepared) : await groupIntoEntries(prepared)
   return entries.map((entry) => {
-    const { identity, sources, rules, matchPolicy } = entry
+    const { identity, sources, signers, rules, matchPolicy } = entry
     const keys = sources.map(({ key }) => key)
     return {
-      route: { scope: identity.route, policies: sources.map(({ base }) => base.name) },
+      route: {
+        scope: identity.route,
+        policies: sources.map(({ base }) => base.name),
+        signers: signers?.map(({ key }) => key),
+      },
       keys,
       isReinvoked: isReinvoked(entry),
       criteria: readCriteria({ rules: rules.map((rule) => ({ ...rule })), matchPolicy }, 'rules'),

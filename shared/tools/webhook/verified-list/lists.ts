@@ -98,7 +98,9 @@ export async function planLists(
   const lists: PlannedList[] = []
   for (const phase of [policies, pinning]) {
     const entries = await groupIntoEntries(phase.filter(({ source }) => checksImages(source)))
-    for (const { sources, selectors } of entries) {
+    for (const { sources, selectors, signers, identity } of entries) {
+      // No entry could pass a default-deny policy without its signers, and a trial stops no Pod.
+      if (signers !== undefined && identity.failure === 'ignore') continue
       const own = analyzed.filter(({ source }) => sources.includes(source))
       const qualifies = own.length > 0 && own.every(({ causes }) => causes.length === 0)
       if (sources.some((source) => uncopied.has(source))) continue
@@ -145,6 +147,20 @@ export async function planLists(
     return cause ? [{ ...cause, policy: source.base, selectors }] : []
   })
   return { lists, obstacles }
+}
+
+/**
+ * Returns the same key for policies that match the same Pods. In an entry of the list, only those may
+ * satisfy each other's `required`, because any other policy may not run for a given Pod.
+ */
+export function getScopeKey({
+  kind,
+  namespace,
+  matchConstraints,
+  matchConditions,
+}: CompiledPolicy) {
+  const conditions = matchConditions.map(({ expression }) => expression.source)
+  return JSON.stringify([kind, namespace, matchConstraints, conditions])
 }
 
 /** The list whose entries have passed all of these policies. */

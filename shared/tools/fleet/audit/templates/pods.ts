@@ -39,9 +39,12 @@ export interface NextPod {
 /** Lists the keys of the policies that apply to the Pods and Jobs that templates would create. */
 export function listTemplatePolicies({ plan, objects, mutations }: SharedPlan): string[] {
   const needs = objects.plan.needs.filter((need) => needsPods(need) || needsJobs(need))
-  const keys = [...plan.routes, ...mutations.plan.routes].flatMap(({ granted = [] }) => [
-    ...granted,
-  ])
+  const keys = [...plan.routes, ...mutations.plan.routes].flatMap(
+    ({ granted = [], policies = [], namespace }) => [
+      ...granted,
+      ...policies.map((name) => policyKey({ name, ...(namespace && { namespace }) })),
+    ],
+  )
   return [...new Set([...keys, ...needs.map(({ policy }) => policyKey(policy))])].sort()
 }
 

@@ -1,10 +1,22 @@
-import { findAllChains } from '../../../cel/chains.ts'
-import type { CheckedExpression } from '../../../cel/types.ts'
-import type { Finding } from '../../../engine/finding.ts'
-import { type JsonValue, stringifyJson } from '../../../json.ts'
-import { getImages } from '../../../policy/images.ts'
-import type { RequestView } from '../../../policy/request-view.ts'
-import type { CompiledPolicy } from '../../../policy/types.ts'
+import { findAllChains } from '../cel/chains.ts'
+import type { CheckedExpression } from '../cel/types.ts'
+import { type JsonValue, stringifyJson } from '../json.ts'
+import type { RequestView } from './request-view.ts'
+import type { CompiledPolicy } from './types.ts'
+
+// A tag that cannot be resolved is evaluated with a placeholder for its digest. The verdict holds
+// for the real digest too, unless the policy compares digests.
+
+export const STAND_IN_DIGEST = `sha256:${'5ca9'.repeat(16)}`
+
+export function withoutStandIns(text: string): string {
+  return text.replaceAll(`@${STAND_IN_DIGEST}`, '').replaceAll(STAND_IN_DIGEST, 'sha256:…')
+}
+
+/** The distinct digests that these texts spell out. */
+export function listDigests(texts: readonly string[]): string[] {
+  return [...new Set(texts.flatMap((text) => text.match(/sha256:[0-9a-f]{64}/g) ?? []))]
+}
 
 const DIGEST = /sha256:[0-9a-f]|[0-9a-f]{64}/
 const IMAGE_FIELD = /"image":"[^"]*"/g
@@ -29,21 +41,6 @@ function withVariables(root: CheckedExpression, variables: CompiledPolicy['varia
     }
   }
   return [...reached].map(({ source }) => source).join('\n')
-}
-
-/** The images that a validation is about: those of the lists that it names, such as `initContainers`. */
-export function findImagesRead(
-  source: string,
-  { prepared, images }: Finding,
-  view: RequestView,
-): readonly string[] {
-  const found = getImages(prepared, view)
-  if (found.status === 'error' || !/image/i.test(source)) return []
-  const words = new Set(source.match(/[\w-]+/g))
-  const named = new Set(
-    Object.entries(found.map).flatMap(([list, all]) => (words.has(list) ? all : [])),
-  )
-  return named.size === 0 ? images : images.filter((image) => named.has(image))
 }
 
 /**

@@ -1,0 +1,158 @@
+import type { Host } from '../../cel/types.ts'
+import { isPinned, pinPatches } from '../../image/pin.ts'
+import { isReference, withDigest } from '../../image/reference.ts'
+import type { JsonValue } from '../../json.ts'
+import { isDefaultDeny } from '../../policy/default-deny.ts'
+import {
+  getSource,
+  listDigests,
+  mayCompareDigests,
+  STAND_IN_DIGEST,
+  withoutStandIns,
+} from '../../policy/digest-reads.ts'
+import { describeFailedValidation, evaluate } from '../../policy/evaluate.ts'
+import type { PartialExemption } from '../../policy/exemption.ts'
+import { getImages } from '../../policy/images.ts'
+import type { PreparedPolicy } from '../../policy/prepare.ts'
+import type { RequestView } from '../../policy/request-view.ts'
+import { findTags } from '../../policy/tags.ts'
+import { isImagePolicy } from '../../policy/types.ts'
+import type { Exemptions } from '../evaluation.ts'
+import { type Finding, finding as toFinding, withExceptions } from '../finding.ts'
+import { IMAGE_CALLS } from '../host-calls/call-parts.ts'
+import { withLookups } from '../host-calls/lookups.ts'
+import type { Resolver } from '../host-calls/resolver.ts'
+import { patchView } from '../pinning.ts'
+import { type DenialContext, explainDefaultDeny, isAbout, selectSigners } from './default-deny.ts'
+import { exemptOthers } from './reevaluate.ts'
+
+export interface NameContext extends DenialContext {
+  exemptions: Exemptions
+  resolver: Resolver
+}
+
+/**
+ * The last step in wording a call's findings. An error becomes a failure if the policy would fail
+ * whatever a registry had answered, so that a mistyped name is neither tried again nor taken for an
+ * outage. Default-deny policies then say why, from the findings of the signers' policies.
+ */
+export async function withFinalWording(context: NameContext): Promise<Finding[]> {
+  const findings = await Promise.all(context.findings.map((each) => rejectByName(each, context)))
+  const worded = await Promise.all(
+    findings.map((each) =>
+      each.lacksSigner ? explainDefaultDeny(each, { ...context, findings }) : each,
+    ),
+  )
+  if (!worded.some(({ status }) => status === 'error')) return worded
+  return worded.map((each) => (failsByName(each) ? { ...each, isByName: true } : each))
+}
+
+function failsByName({ prepared, status, learned = [], isUnpinned, isMissing }: Finding): boolean {
+  const asksNothing = learned.length === 0 && !isUnpinned && !isMissing
+  return status === 'fail' && asksNothing && isImagePolicy(prepared.policy)
+}
+
+async function rejectByName(finding: Finding, context: NameContext): Promise<Finding> {
+  const { prepared, status, isUnpinned, causes = [] } = finding
+  const { view, exemptions } = context
+  const isOpen = status === 'error' && (isUnpinned || causes.length > 0) && !finding.stage
+  const found = isOpen && isImagePolicy(prepared.policy) && getImages(prepared, view)
+  if (!found || found.status === 'error') return finding
+  const exemption = exemptions.get(prepared)
+  const images = found.all.filter((image) => isReference(image) && !mayBeExempt(image, exemption))
+  const failure =
+    (await failValidation(prepared, images, context)) ??
+    (isDefaultDeny(prepared.policy) ? await failStrangers(prepared, images, context) : undefined)
+  if (failure === undefined) return finding
+  const { excuse, ended, endedExceptions, exempted } = finding
+  return {
+    ...withExceptions({ ...failure, ...(exempted && { exempted }) }, exemption),
+    ...(excuse && { excuse }),
+    ...(ended && { ended, endedExceptions }),
+  }
+}
+
+/** True if the image is exempt, or would be with a digest that an exception names. */
+function mayBeExempt(image: string, exemption: PartialExemption | undefined): boolean {
+  if (exemption === undefined) return false
+  const forms = listForms(image, exemption.variable.allowedImages)
+  return forms.some(exemption.namesImage)
+}
+
+/** The image as it is written and, for a tag, with each digest that could matter to these globs. */
+function listForms(image: string, globs: readonly string[]): string[] {
+  const digests = isPinned(image) ? [] : [STAND_IN_DIGEST, ...listDigests(globs)]
+  return [image, ...digests.map((digest) => withDigest(image, digest))]
+}
+
+/** The failure of the first validation that is false although no registry answers. */
+async function failValidation(
+  prepared: PreparedPolicy,
+  images: readonly string[],
+  { view, exemptions, resolver, callCache }: NameContext,
+): Promise<Finding | undefined> {
+  const { policy } = prepared
+  const tags = findTags(prepared, view).filter(({ image }) => images.includes(image))
+  const standIns = new Map(tags.map(({ image }) => [image, STAND_IN_DIGEST]))
+  const pinned = patchView(view, pinPatches(tags, standIns))
+  const kept = images.map((each) => (standIns.has(each) ? withDigest(each, STAND_IN_DIGEST) : each))
+  const exemption = exemptOthers(kept, exemptions.get(prepared))
+  for (const [index, validation] of prepared.validations.entries()) {
+    const run = (alone: typeof validation) =>
+      withLookups({ resolver, callCache }, (lookups) => {
+        const trace = { asksRegistry: false, answers: [] as JsonValue[] }
+        const policyAlone = { ...prepared, validations: [alone], auditAnnotations: [] }
+        const host = withoutRegistry(lookups(policy), trace)
+        const result = evaluate({ ...policyAlone, acceptsTags: true }, pinned, host, exemption)
+        return { result, ...trace }
+      })
+    const { result, answers } = await run({ ...validation, messageProgram: undefined })
+    if (result.status !== 'fail') continue
+    const source = getSource(policy, index)
+    const allowed = source.includes('exceptions') ? Object.values(exemption.variable).flat() : []
+    if (tags.length > 0 && mayCompareDigests(source, view, [...answers, ...allowed])) continue
+    const worded = await run(validation)
+    const { message, hasDefaultMessage } =
+      worded.result.status === 'fail' && !worded.asksRegistry ? worded.result : result
+    const text = hasDefaultMessage ? describeFailedValidation(index) : withoutStandIns(message)
+    return { ...toFinding(prepared, 'fail', text), images }
+  }
+  return undefined
+}
+
+/** A host that fails every call to a registry, and notes what else the policy has read. */
+function withoutRegistry(
+  lookUp: Host,
+  trace: { asksRegistry: boolean; answers: JsonValue[] },
+): Host {
+  return (call) => {
+    if (IMAGE_CALLS.has(call.name)) {
+      trace.asksRegistry = true
+      return { kind: 'error', message: 'the registry is not asked' }
+    }
+    const answer = lookUp(call)
+    if (answer.kind === 'value') trace.answers.push(answer.value)
+    return answer
+  }
+}
+
+/** The failure of a default-deny policy for the images that no signer's policy could match. */
+async function failStrangers(
+  prepared: PreparedPolicy,
+  images: readonly string[],
+  context: NameContext,
+): Promise<Finding | undefined> {
+  const signers = await selectSigners(context)
+  const strangers = images.filter(
+    (image) => !signers.some((each) => mayMatch(each, image, context.view)),
+  )
+  if (strangers.length === 0) return undefined
+  return { ...toFinding(prepared, 'fail', ''), images: strangers, lacksSigner: true }
+}
+
+function mayMatch(signer: PreparedPolicy, image: string, view: RequestView): boolean {
+  const texts = signer.policy.matchImageReferences.map((each) =>
+    'glob' in each ? each.glob : each.expression.source,
+  )
+  return listForms(image, texts).some((form) => isAbout(signer, form, view))
+}
