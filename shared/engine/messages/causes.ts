@@ -44,8 +44,10 @@ export function withRecordedFailure(finding: Finding, record: OutcomeRecord): Fi
   const notFound = known
     .filter(isNotFound)
     .map((reason) => new AdmissionError('REGISTRY_NOT_FOUND', message, { reason }))
+  // Mutate has found a failure that no digest would have prevented.
+  const { isUnpinned: _, ...byName } = finding
   return {
-    ...finding,
+    ...(status === 'fail' && message !== finding.message ? byName : finding),
     status,
     message,
     summary:

@@ -71,7 +71,7 @@ export function dropOpenWebhooks(configurations: readonly JsonObject[]): JsonObj
 export function drawCluster(
   random: Random,
   supply: Supply,
-  { hasMap = false, mayAudit = true } = {},
+  { hasMap = false, mayAudit = true, config = {}, draw = drawSpec } = {},
 ) {
   const { clock, registry } = supply.world
   const now = () => clock.now
@@ -86,6 +86,7 @@ export function drawCluster(
     trialUntilDeny: random.chance(0.5),
     ...(random.chance(0.5) && { staleWebhooks: 'evaluate' }),
     registries: { allow: [registry.host], plainHttp: [registry.host] },
+    ...config,
   }
   const own = {
     replacements: { validHours: 24, ...(hasMap && { tags: true }) },
@@ -95,7 +96,7 @@ export function drawCluster(
   // The mark tells a refresh that a Pod's digests may have been tags.
   const annotations = hasMap ? { [MARK_ANNOTATION]: MARK.notNeeded } : {}
   const pods = Array.from({ length: hasMap ? 10 : 16 }, (_, at) =>
-    toNewPod(`db-${at}`, drawSpec(random, supply), random.pick(NAMESPACES), drawLabels(random)),
+    toNewPod(`db-${at}`, draw(random, supply), random.pick(NAMESPACES), drawLabels(random)),
   ).map((pod) => withMetadata(pod, { annotations }))
   const drawZone = () => random.pick([{}, { zone: 'prod' }, { zone: 'prod' }])
   const namespaces = NAMESPACES.map((name) => storedNamespace(name, drawZone()))
