@@ -58,7 +58,7 @@ describe('which policies apply', () => {
     const { ask } = await backend({ policies: [anything, own] })
     expect(await ask([signed.pinned])).toMatchObject({
       allowed: false,
-      reason: `Policy signed failed: image ${signed.pinned} is not verified: no policy performed a signature or attestation check on it`,
+      reason: `Policy signed failed: no policy names a signer for image ${signed.tagged}: correct the name, or ask for a policy for the signer or an exception to policy signed`,
     })
   })
 

@@ -1,7 +1,6 @@
 import { CONTAINER_LISTS } from '../../admission/workloads.ts'
 import type { FoldNode, Node } from '../../cel/ast.ts'
 import { DOCKER_HUB } from '../../image/spelling.ts'
-import { isDefaultDeny } from '../default-deny.ts'
 import { COUNTS } from '../image-library.ts'
 import type { CompiledPolicy } from '../types.ts'
 
@@ -10,12 +9,7 @@ import type { CompiledPolicy } from '../types.ts'
  * doubt it is true.
  */
 export function mayTakeEvidence(policy: CompiledPolicy, other: CompiledPolicy): boolean {
-  return (
-    policy.required &&
-    !isDefaultDeny(other) &&
-    mayShareImages(policy, other) &&
-    !verifiesEveryImage(policy)
-  )
+  return policy.required && mayShareImages(policy, other) && !verifiesEveryImage(policy)
 }
 
 function mayShareImages(one: CompiledPolicy, other: CompiledPolicy): boolean {

@@ -38,9 +38,13 @@ function listOutageTraits(policy: CompiledPolicy): unknown[] {
   ]
 }
 
-/** True if the policy leaves `group`, so that no other signer counts for it. Default deny wants just that. */
+/**
+ * True if the policy has to leave `group`, so that no other signer counts for it. A default-deny
+ * policy needs the other signers, and verifies nothing that could count for them.
+ */
 export function needsOwnWebhook(source: PolicySource, group: readonly PolicySource[]): boolean {
-  return !isDefaultDeny(source.base) && mayTrustOthers(source, group)
+  const verifying = group.filter(({ base }) => !isDefaultDeny(base))
+  return !isDefaultDeny(source.base) && mayTrustOthers(source, verifying)
 }
 
 /**

@@ -222,7 +222,7 @@ describe('a total exception', () => {
       const judge = async ({ tagged }: PushedImage) =>
         (await admit(engine, podWith([tagged]))).validated.status?.message
       expect(await judge(signed)).toBeUndefined()
-      expect(await judge(unsigned)).toMatch(/^Policy noop failed: image .*unsigned/)
+      expect(await judge(unsigned)).toMatch(/^Policy noop failed: .*unsigned.* name both policies/)
     },
   )
 

@@ -98,8 +98,7 @@ describe('actions, required evidence and digests', () => {
     {
       name: 'a policy that verifies nothing is denied',
       validations: '    - expression: "true"',
-      message:
-        /^Policy signed failed: image .* is not verified: no policy performed a signature or attestation check on it$/,
+      message: /^Policy signed failed: no policy names a signer for image /,
     },
     {
       name: 'a policy that tolerates failed verification is denied',

@@ -33,7 +33,9 @@ describe('required', () => {
   ])('$name, in any order of policies', async ({ images, met }) => {
     const expected = met
       ? undefined
-      : `Policy noop failed: image ${unsigned.tagged} is not verified: no policy performed a signature or attestation check on it`
+      : expect.stringContaining(
+          `Policy noop failed: no policy names a signer for image ${unsigned.tagged}`,
+        )
     for (const texts of [
       [noop(), real()],
       [real(), noop()],
@@ -41,7 +43,7 @@ describe('required', () => {
     ]) {
       const call = await setUp(texts)
       const { status } = await call('ivpol/validate', requestFor(podWith(images())))
-      expect(status?.message).toBe(expected)
+      expect(status?.message).toEqual(expected)
     }
   })
 
@@ -49,7 +51,7 @@ describe('required', () => {
     const call = await setUp([noop(), real()])
     await call('ivpol/validate', requestFor(podWith([signed.tagged])))
     const alone = await call('ivpol/validate/noop', requestFor(podWith([signed.tagged])))
-    expect(alone.status.message).toMatch(/no policy performed a signature or attestation check/)
+    expect(alone.status.message).toMatch(/policy real names a signer .* but shares no webhook/)
   })
 })
 
@@ -57,7 +59,7 @@ test('a missing image denies, and the other images are still pinned', async () =
   const gone = signed.tagged.replace('shop/signed', 'shop/gone')
   const text = policyText(world.keys, {
     name: 'pin',
-    spec: `  matchImageReferences: [{glob: "${world.registry.host}/*"}]`,
+    spec: `  matchImageReferences: [{glob: "${world.registry.host}/*"}]\n  validationConfigurations: {required: false}`,
     validations: '    - expression: "true"',
   })
   const call = await setUp([text])

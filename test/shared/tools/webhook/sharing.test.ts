@@ -168,7 +168,6 @@ describe("no other policy's signer can satisfy `required`", () => {
   })
 
   test.each([
-    'true',
     PARTIAL,
     `${ALL}.exists(i, ${COUNT} > 0)`,
     `${ALL}.all(i, ${COUNT} == 0)`,
@@ -187,6 +186,12 @@ describe("no other policy's signer can satisfy `required`", () => {
   test('so does one that leaves out the images of its extractor', async () => {
     const images = [{ name: 'more', expression: '[string(object.metadata.name)]' }]
     expect(await isShared(`${ALL}.all(i, ${COUNT} > 0)`, { images })).toBe(false)
+  })
+
+  test('a default-deny policy joins the signers, and parts none of them from the others', async () => {
+    expect(await isShared('true')).toBe(true)
+    const { validating } = await generate([verifying('a', PARTIAL), verifying('b', 'true')])
+    expect(listGroups(validating)).toBe('a+b')
   })
 
   test('a policy without `required` shares', async () => {
@@ -209,14 +214,14 @@ describe("no other policy's signer can satisfy `required`", () => {
   })
 
   test('an audit and a scan group the policies as the webhooks do', async () => {
-    const relying = starter('c', { validations: [{ expression: 'true' }] })
+    const relying = starter('c', { validations: [{ expression: 'variables.unsigned.size() < 2' }] })
     const { validating, policies, subject } = await generate([starter('a'), starter('b'), relying])
     const { routes } = await planAudit(policies, subject.cluster)
     const scanned = await getWebhooks(policies, subject.cluster)
     expect([
       listGroups(validating),
       routes
-        .map(({ granted = [] }) => [...granted].join('+'))
+        .map(({ policies = [] }) => policies.join('+'))
         .sort()
         .join(' '),
       scanned
