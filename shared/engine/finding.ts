@@ -37,7 +37,7 @@ export interface Finding extends Pick<EvaluationError, 'stage' | 'fault'> {
   isUnpinned?: true
   /** A default-deny policy failed because no signer's policy has verified `images`, which lists no others. */
   lacksSigner?: true
-  /** The policy failed without any verification, so the errors of other policies decide nothing. */
+  /** The policy fails whatever a registry answers, so no error of a registry decides anything. */
   isByName?: true
   /** The seal does not list the policy as evaluated (`onMissing: deny`). */
   isMissing?: true

@@ -244,8 +244,9 @@ function record(finding: Finding, { outcomes }: SealingOptions): OutcomeRecord {
   const { prepared, status, message, auditAnnotations } = finding
   const isBad = status === 'fail' || status === 'error'
   const warns = isBad && prepared.policy.validationActions.includes('Warn')
-  // Validate can rebuild the summary of a failure, unless `onMissing: deny` forbids it to verify.
-  const needsSummary = status === 'error' || outcomes.onMissing === 'deny'
+  // Validate can rebuild the summary of a failure, unless it lacks the digests or may not verify.
+  const needsSummary =
+    status === 'error' || finding.isByName === true || outcomes.onMissing === 'deny'
   return {
     name: getRuleName(finding),
     ruleType: finding.exempt ? 'Validation' : 'ImageVerify',

@@ -187,7 +187,7 @@ describe('a request from a stale webhook', () => {
         ],
       ],
       'audit',
-      /Policy a failed: image \S+ is not verified/,
+      /Policy a failed: no policy names a signer/,
     ],
     [
       'is denied if a new label selector cannot be decided',

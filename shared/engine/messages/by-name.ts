@@ -24,7 +24,10 @@ import { withLookups } from '../host-calls/lookups.ts'
 import type { Resolver } from '../host-calls/resolver.ts'
 import { patchView } from '../pinning.ts'
 import { type DenialContext, explainDefaultDeny, isAbout, selectSigners } from './default-deny.ts'
-import { exemptOthers } from './reevaluate.ts'
+import { exemptOthers, MAX_REEVALUATED_IMAGES } from './reevaluate.ts'
+import { withFailures } from './summary.ts'
+
+type Validation = PreparedPolicy['validations'][number]
 
 export interface NameContext extends DenialContext {
   exemptions: Exemptions
@@ -53,16 +56,23 @@ function failsByName({ prepared, status, learned = [], isUnpinned, isMissing }: 
 }
 
 async function rejectByName(finding: Finding, context: NameContext): Promise<Finding> {
-  const { prepared, status, isUnpinned, causes = [] } = finding
-  const { view, exemptions } = context
-  const isOpen = status === 'error' && (isUnpinned || causes.length > 0) && !finding.stage
-  const found = isOpen && isImagePolicy(prepared.policy) && getImages(prepared, view)
+  const { prepared, status, isUnpinned, stage } = finding
+  const { view, exemptions, callCache } = context
+  const { policy } = prepared
+  const found = status === 'error' && !stage && isImagePolicy(policy) && getImages(prepared, view)
   if (!found || found.status === 'error') return finding
   const exemption = exemptions.get(prepared)
   const images = found.all.filter((image) => isReference(image) && !mayBeExempt(image, exemption))
+  const open = images.filter((image) =>
+    isUnpinned
+      ? !isPinned(image)
+      : callCache.failedReads(policy, image).length > 0 ||
+        callCache.learned(policy, image).some(({ settled }) => settled.status === 'inconclusive'),
+  )
+  if (open.length === 0) return finding
   const failure =
-    (await failValidation(prepared, images, context)) ??
-    (isDefaultDeny(prepared.policy) ? await failStrangers(prepared, images, context) : undefined)
+    (await failValidation(prepared, open, context)) ??
+    (isDefaultDeny(policy) ? await failStrangers(prepared, open, context) : undefined)
   if (failure === undefined) return finding
   const { excuse, ended, endedExceptions, exempted } = finding
   return {
@@ -85,37 +95,62 @@ function listForms(image: string, globs: readonly string[]): string[] {
   return [image, ...digests.map((digest) => withDigest(image, digest))]
 }
 
-/** The failure of the first validation that is false although no registry answers. */
+/** The failure of the first validation that one of these images fails although no registry answers. */
 async function failValidation(
   prepared: PreparedPolicy,
   images: readonly string[],
   { view, exemptions, resolver, callCache }: NameContext,
 ): Promise<Finding | undefined> {
   const { policy } = prepared
-  const tags = findTags(prepared, view).filter(({ image }) => images.includes(image))
+  const tags = findTags(prepared, view)
   const standIns = new Map(tags.map(({ image }) => [image, STAND_IN_DIGEST]))
   const pinned = patchView(view, pinPatches(tags, standIns))
-  const kept = images.map((each) => (standIns.has(each) ? withDigest(each, STAND_IN_DIGEST) : each))
-  const exemption = exemptOthers(kept, exemptions.get(prepared))
+  const exemption = exemptions.get(prepared)
+  const run = (validation: Validation, some: readonly string[]) =>
+    withLookups({ resolver, callCache }, (lookups) => {
+      const trace = { asksRegistry: false, answers: [] as JsonValue[] }
+      const alone = {
+        ...prepared,
+        validations: [validation],
+        auditAnnotations: [],
+        acceptsTags: true,
+      }
+      const kept = some.map((each) =>
+        standIns.has(each) ? withDigest(each, STAND_IN_DIGEST) : each,
+      )
+      const host = withoutRegistry(lookups(policy), trace)
+      const result = evaluate(alone, pinned, host, exemptOthers(kept, exemption))
+      return { result, ...trace }
+    })
+  const found = getImages(prepared, view)
+  const all = found.status === 'ok' ? found.all.filter((each) => !mayBeExempt(each, exemption)) : []
   for (const [index, validation] of prepared.validations.entries()) {
-    const run = (alone: typeof validation) =>
-      withLookups({ resolver, callCache }, (lookups) => {
-        const trace = { asksRegistry: false, answers: [] as JsonValue[] }
-        const policyAlone = { ...prepared, validations: [alone], auditAnnotations: [] }
-        const host = withoutRegistry(lookups(policy), trace)
-        const result = evaluate({ ...policyAlone, acceptsTags: true }, pinned, host, exemption)
-        return { result, ...trace }
-      })
-    const { result, answers } = await run({ ...validation, messageProgram: undefined })
+    const plain = { ...validation, messageProgram: undefined }
+    const { result, answers } = await run(plain, all)
     if (result.status !== 'fail') continue
     const source = getSource(policy, index)
-    const allowed = source.includes('exceptions') ? Object.values(exemption.variable).flat() : []
+    const allowed = source.includes('exceptions')
+      ? Object.values(exemption?.variable ?? {}).flat()
+      : []
     if (tags.length > 0 && mayCompareDigests(source, view, [...answers, ...allowed])) continue
-    const worded = await run(validation)
+    // If only another image fails, the outage is still worth reporting.
+    const failing: string[] = []
+    for (const image of all.slice(0, MAX_REEVALUATED_IMAGES))
+      if ((await run(plain, [image])).result.status === 'fail') failing.push(image)
+    if (!failing.some((image) => images.includes(image))) continue
+    const worded = await run(validation, all)
     const { message, hasDefaultMessage } =
       worded.result.status === 'fail' && !worded.asksRegistry ? worded.result : result
     const text = hasDefaultMessage ? describeFailedValidation(index) : withoutStandIns(message)
-    return { ...toFinding(prepared, 'fail', text), images }
+    const failure: Finding = {
+      ...toFinding(prepared, 'fail', text),
+      images: failing,
+      isByName: true,
+    }
+    return withFailures(
+      failure,
+      failing.map((image) => ({ image })),
+    )
   }
   return undefined
 }

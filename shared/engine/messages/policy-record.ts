@@ -29,7 +29,7 @@ export interface PolicyRecord
   errors?: RecordedError[]
   /**
    * The seal does not list the policy, an expression read a field that the object lacks, the policy
-   * failed without any verification beside another's error, or the only errors are faults of the images.
+   * fails by name beside a registry's error, or the only errors are faults of the images.
    */
   cause?: 'not-sealed' | 'missing-field' | 'rejected-by-name' | ImageFault
 }

@@ -45,7 +45,7 @@ test.each<[string, object[], string, string]>([
     TYPO,
     `no policy names a signer for image ${TYPO} (`,
   ],
-  ['a list of registries', [byName(IS_OURS)], TYPO, 'failed at index 0'],
+  ['a list of registries', [byName(IS_OURS)], TYPO, `failed at index 0 (image ${TYPO})`],
   [
     'a list of registries after a signature',
     [byName('', forEvery(SIGNED, IS_OURS))],

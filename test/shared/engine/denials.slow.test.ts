@@ -245,7 +245,7 @@ describe('of several policies', () => {
     'one that needs the evidence of another for the image %s gives %i',
     async (name, code) => {
       const relying = policyText(world.keys, { name: 'relying', validations: rule('true') })
-      const engine = await world.engine([relying, only('a', name, '  validationActions: [Audit]')])
+      const engine = await world.engine([relying, only('a', name)])
       const { status } = await engine.validate(requestFor(podWith([pinOf(name)])), callFor())
       expect(status?.code).toBe(code)
     },
