@@ -34,6 +34,15 @@ const foreign = (namespace: string) =>
   runningPod('tool', [['other.example/tool:1', '']], { namespace })
 const oursIn = (namespace: string) => [...pods('signed'), running('old', images.old, { namespace })]
 
+const unrequired = (expression: string, more: object = {}, name = 'signed') =>
+  policy(
+    { validationConfigurations: { required: false }, validations: [{ expression }], ...more },
+    {},
+    name,
+  )
+const signatures = (test: string) =>
+  `images.containers.all(i, verifyImageSignatures(i, [attestors.release]) ${test})`
+
 type Row = [name: string, scene: () => Partial<Scene>, state: string, said: string[], text?: RegExp]
 
 // The state is the enforcement, and then the images that are covered, partly covered and running.
@@ -43,6 +52,36 @@ const ROWS: Row[] = [
     'an image of another registry',
     () => ({ objects: [...pods('signed'), foreign('shop')] }),
     'denies 1+0/2',
+    [],
+  ],
+  [
+    'a signer without `required`',
+    () => ({ policies: [unrequired(signatures('> 0'))] }),
+    'denies 1+0/1',
+    [],
+  ],
+  [
+    'a block list',
+    () => ({ policies: [unrequired(signatures('== 0'))], objects: pods('other') }),
+    'covers-nothing 0+0/1',
+    [],
+  ],
+  [
+    'a policy that reads only the names of images',
+    () => ({ policies: [unrequired("images.containers.all(i, i.contains('/shop/'))")] }),
+    'covers-nothing 0+0/1',
+    [],
+  ],
+  [
+    'a policy whose demand depends on what status does not read',
+    () => ({
+      policies: [
+        unrequired(
+          `images.containers.all(i, getImageData(i).config.config.User == 'x' || verifyImageSignatures(i, [attestors.release]) > 0)`,
+        ),
+      ],
+    }),
+    'covers-nothing 0+0/1',
     [],
   ],
   ['a new cluster', () => ({ objects: [foreign('kube-system')] }), 'denies 0+0/0', []],

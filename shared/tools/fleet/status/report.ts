@@ -69,7 +69,7 @@ export type Enforcement = 'denies' | 'audits' | 'covers-nothing' | 'unknown'
 export interface Coverage {
   /** The running images that status has looked at. */
   images: number
-  /** The images that a denying image policy covers in every Pod that runs them. */
+  /** The images that a denying policy would not pass without a signature, in every Pod that runs them. */
   denying: number
   /** The images that such a policy covers in only some of their Pods. */
   partly: number

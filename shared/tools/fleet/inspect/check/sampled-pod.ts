@@ -15,6 +15,7 @@ import { getAnnotation, OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '../../../..
 import { listImages } from '../../../pod-images.ts'
 import { selectPolicies } from '../../../webhook/cluster-options.ts'
 import { dropDebugContainers, readPod, toPodCreation } from '../../audit/pod.ts'
+import { needsSignature } from '../../needs-signature.ts'
 import type { Namespace } from '../dry-run/namespaces.ts'
 import type { Subject } from '../wanted.ts'
 
@@ -132,8 +133,10 @@ export interface Covered {
   isExempt: boolean
   /** The images that an image policy matches. */
   matched: readonly string[]
-  /** The images in `matched` that the policy verifies, because no exception exempts them. */
+  /** The images in `matched` that the policy evaluates, because no exception exempts them. */
   images: readonly string[]
+  /** Those in `images` that could not pass the policy without a signature. */
+  needSignature: readonly string[]
   /** The exceptions that exempt the Pod, or may exempt some of its images. */
   exceptions: readonly string[]
   /** The Pod's seal has each image that the policy covers. */
@@ -198,14 +201,16 @@ export async function createCoverage(
       const wasVerified =
         sealedImages.length > 0 && (images ?? []).every((each) => sealedImages.includes(each))
       const partial = applied.exemptions.get(prepared)
-      const verified = isExempt ? [] : (images ?? []).filter((each) => !partial?.namesImage(each))
+      const evaluated = isExempt ? [] : (images ?? []).filter((each) => !partial?.namesImage(each))
+      const needSignature = evaluated.filter((each) => needsSignature(prepared, view, each))
       return [...new Set(images?.map(getRegistry) ?? [''])].map((registry) => ({
         wasVerified,
         policy,
         registry,
         isExempt,
         matched: images ?? [],
-        images: verified,
+        images: evaluated,
+        needSignature,
         exceptions: partial?.exceptions ?? by,
         ended,
       }))

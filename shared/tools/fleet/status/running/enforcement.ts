@@ -30,8 +30,8 @@ function denies({ validationActions }: CompiledPolicy): boolean {
 }
 
 /**
- * Counts the running images that a denying policy covers. The Pods in `unchecked` count as
- * uncovered, because the webhooks miss them or the cluster is in audit mode.
+ * Counts the running images that a denying policy would not pass without a signature. The Pods in
+ * `unchecked` count as uncovered, because the webhooks miss them or the cluster is in audit mode.
  */
 export function countCoverage(survey: Survey, unchecked: ReadonlySet<SampledPod>): Coverage {
   const denying = new Set(survey.policies.filter(denies).map(policyId))
@@ -39,7 +39,9 @@ export function countCoverage(survey: Survey, unchecked: ReadonlySet<SampledPod>
   for (const each of survey.pods.filter(({ isSystem }) => !isSystem)) {
     const { pod, exclusion } = each
     const policies = exclusion || unchecked.has(pod) ? [] : each.covered
-    const verified = policies.flatMap(({ policy, images }) => (denying.has(policy) ? images : []))
+    const verified = policies.flatMap(({ policy, needSignature }) =>
+      denying.has(policy) ? needSignature : [],
+    )
     for (const image of pod.images) {
       const running = pod.rewrites?.find(({ to }) => to === image)?.running ?? image
       const own = verified.includes(image) ? covered : open

@@ -23,7 +23,11 @@ export async function noteUnlistedPolicies(
     .filter(({ exclusion }) => exclusion === undefined)
     .flatMap(({ pod, covered }) => {
       // An image that an exception exempts is unverified on purpose, so it counts as covered.
-      const isKnown = (image: string) => covered.some(({ matched }) => matched.includes(image))
+      const isKnown = (image: string) =>
+        covered.some(
+          ({ matched, images, needSignature }) =>
+            needSignature.includes(image) || (matched.includes(image) && !images.includes(image)),
+        )
       // A policy for all images is ignored, because it is presumably meant for stricter clusters.
       const catchAll = cover(withUnknownImages(pod)).map(({ policy }) => policy)
       return cover(pod)
