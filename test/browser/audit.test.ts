@@ -121,6 +121,32 @@ test('without a script, the unreadable cluster comes first, and every reason can
   expect(await page.getByRole('searchbox').isVisible()).toBe(false)
 })
 
+test('the bar of a cluster shows the share of each state, and unchecked images are named', async () => {
+  const none = {
+    denying: 0,
+    auditing: 0,
+    onTrial: 0,
+    exempt: 0,
+    excluded: 0,
+    unknown: 0,
+    failing: 0,
+  }
+  const clusters = [
+    { ...cluster('lab'), coverage: { ...none, images: 2, verified: 2, unchecked: 0 } },
+    {
+      ...cluster('eu'),
+      coverage: { ...none, images: 4, verified: 3, unchecked: 1 },
+      uncheckedImages: [{ repository: 'a.example/api', images: [API.image] }],
+    },
+  ]
+  const page = await open({ ...FLEET, clusters }, { javaScriptEnabled: false })
+  expect(await tableOf(page, 'images')).toEqual(['eu 4 3 verified 1 unchecked', 'lab 2 2 verified'])
+  expect(await tableOf(page, 'unchecked')).toEqual(['a.example/api in eu 1'])
+  const getWidth = async (at: number) =>
+    (await page.locator('#images .bar span').nth(at).boundingBox())?.width ?? 0
+  expect((await getWidth(0)) / (await getWidth(1))).toBeCloseTo(3, 0)
+})
+
 test('a clean fleet says so, and has nothing to search', async () => {
   const clusters = [cluster('lab', workload('shop', 'web'))]
   const page = await open({

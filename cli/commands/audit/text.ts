@@ -9,9 +9,10 @@ import {
 } from '#shared/tools/fleet/audit/blind-spots.ts'
 import { describeCovered, describeEnd } from '#shared/tools/fleet/audit/exceptions.ts'
 import { needsAction } from '#shared/tools/fleet/audit/exit-code.ts'
+import { describeCoverage } from '#shared/tools/fleet/audit/image-states.ts'
 import type { OutageForecast } from '#shared/tools/fleet/audit/outage-report.ts'
 import { getRunningReference } from '#shared/tools/fleet/audit/pod.ts'
-import { describeCoverage, describeUnused } from '#shared/tools/fleet/audit/policy-coverage.ts'
+import { describeUnused } from '#shared/tools/fleet/audit/policy-coverage.ts'
 import type {
   AuditedWorkload,
   AuditFinding,
@@ -33,6 +34,9 @@ const MAX_REASONS = 4
 
 /** The Pods or policies of a finding that are named without `--verbose`: enough to start looking. */
 const MAX_NAMED = 3
+
+/** The most unchecked repositories that are named for a cluster without `--verbose`. */
+const MAX_REPOSITORIES = 10
 
 const TYPES: Readonly<Record<AuditFindingType, { style: Style; summary: string }>> = {
   fail: { style: 'red', summary: 'failing' },
@@ -100,6 +104,7 @@ function printCluster(out: Printer, cluster: ClusterAudit): void {
       printFinding(out, workload, finding)
   }
   printWarnings(out, cluster)
+  printUnchecked(out, cluster)
   if (out.isVerbose) return
   // A namespace that is left out gets one line, however many workloads it has.
   const excluded = all.filter(({ finding }) => finding.type === 'not-covered')
@@ -111,6 +116,17 @@ function printCluster(out: Printer, cluster: ClusterAudit): void {
       .join(' and ')
     out.line('  ', [TYPES['not-covered'].style, 'not-covered'], `  ${count}: ${message}`)
   }
+}
+
+function printUnchecked(out: Printer, { uncheckedImages = [] }: ClusterAudit): void {
+  if (uncheckedImages.length === 0) return
+  const count = counted(uncheckedImages.flatMap(({ images }) => images).length, 'image')
+  out.line('  ', ['yellow', 'unchecked'], `  ${count} for which no policy requires a signature`)
+  out.list(uncheckedImages, MAX_REPOSITORIES, '    ', ({ repository, images }) => {
+    out.line(`    ${repository}${images.length > 1 ? ` (${counted(images.length, 'image')})` : ''}`)
+    if (out.isVerbose) for (const image of images) out.line(['dim', `      ${image}`])
+  })
+  out.line(['dim', '    To see who signs them, run `countersign audit --signers`'])
 }
 
 function printOutageForecast(out: Printer, count: OutageForecast): void {
@@ -253,6 +269,11 @@ function printSummary(out: Printer, report: AuditReport): void {
     const where = clusters.length > 1 ? ' in at least one cluster' : ''
     out.line(['yellow', `Policies that cover nothing${where}: ${nameFirst(names, out)}`])
   }
+  const unchecked = clusters
+    .filter(({ uncheckedImages }) => uncheckedImages)
+    .map(({ name }) => name)
+  if (clusters.length > 1 && unchecked.length > 0)
+    out.line(['yellow', `Clusters with unchecked images: ${nameFirst(unchecked, out)}`])
   const bare = clusters.filter(({ webhooks }) => webhooks === 'missing').length
   if (bare > 0) out.line(['red', `${counted(bare, 'cluster')} without webhooks`])
   if (unread > 0) out.line(['red', `${counted(unread, 'cluster')} could not be audited`])

@@ -7,7 +7,7 @@ import {
   describeUnlisted,
 } from '#shared/tools/fleet/audit/blind-spots.ts'
 import { describeCovered, describeEnd } from '#shared/tools/fleet/audit/exceptions.ts'
-import { describeCoverage, describeUnused } from '#shared/tools/fleet/audit/policy-coverage.ts'
+import { describeUnused } from '#shared/tools/fleet/audit/policy-coverage.ts'
 import type { AuditedPolicy, AuditReport, ClusterAudit } from '#shared/tools/fleet/audit/report.ts'
 import { describeWarnings } from '#shared/tools/fleet/audit/warnings.ts'
 import type { StatusReport } from '#shared/tools/fleet/status/report.ts'
@@ -27,6 +27,7 @@ import {
 } from '#shared/tools/reports/html/summary.ts'
 import { html, type Markup, renderList } from '#shared/tools/reports/html/template.ts'
 import { KINDS, listFindings } from './findings.ts'
+import { IMAGES_STYLE, renderImages, renderUnchecked } from './images.ts'
 import { renderStatus, STATUS_STYLE } from './status.ts'
 import { renderOutageForecast } from './verified-list.ts'
 
@@ -54,13 +55,19 @@ export function renderPage(report: AuditReport, status?: StatusReport): Iterable
       ${status && renderStatus(status)}
       ${renderOutcome(report, findings, status)}
       ${renderTiles(tiles)}
+      ${renderImages(report)}
       ${report.isWhatIf && renderNew(report, findings)}
       ${drillDown}
+      ${renderUnchecked(report)}
       ${renderClusters(report, findings)}
       ${renderAttestors(report)}
       ${renderExceptions(report)}${renderOutageForecast(report)}
     </main>`
-  const head = { title, version: packageVersion(), style: `${STYLE} ${STATUS_STYLE}` }
+  const head = {
+    title,
+    version: packageVersion(),
+    style: `${STYLE} ${STATUS_STYLE} ${IMAGES_STYLE}`,
+  }
   return renderFindingsPage(head, statuses, findings, renderBody)
 }
 
@@ -110,7 +117,6 @@ function renderOutcome(report: AuditReport, findings: Findings, status?: StatusR
     ${renderList('unread', describeUnlisted(report), (line) => printable(`In ${line}`))}
     ${renderList('unread', listByCluster(report, describeUnused), (line) => printable(line, 1000))}
     ${renderList('unread', listByCluster(report, describeWarnings), (line) => printable(line, 1000))}
-    ${renderList('muted', listByCluster(report, describeCoverage), (line) => printable(line))}
     ${renderList('muted', listByCluster(report, describeNative), (line) => printable(line, 1000))}
     ${renderList('muted', describeUnforeseen(report), (line) => line)}
     ${renderList('muted', skipped, renderSkipped)}

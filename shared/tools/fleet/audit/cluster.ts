@@ -2,13 +2,14 @@ import { AdmissionError } from '../../../errors.ts'
 import type { Contents } from './contents.ts'
 import { checkDigests } from './digests/check.ts'
 import { addDigests } from './digests/findings.ts'
+import { countImages } from './image-states.ts'
 import { type Listing, refuseIfNothingAudited } from './listing.ts'
 import { warnOfMappedPods } from './mapped-pods.ts'
 import { addObjects } from './objects/workloads.ts'
 import { warnOfOperators } from './operators.ts'
 import { type AuditPlan, whySkipped } from './policies.ts'
-import { countCoverage, listUnusedPolicies } from './policy-coverage.ts'
-import type { ClusterAudit, ImageCoverage } from './report.ts'
+import { listUnusedPolicies } from './policy-coverage.ts'
+import type { ClusterAudit } from './report.ts'
 import { type AuditRun, type ClusterOptions, startRun } from './run.ts'
 import { UNKNOWN_REVISION } from './templates/revisions.ts'
 import { addTemplates } from './templates/workloads.ts'
@@ -55,7 +56,7 @@ export async function auditCluster(
     ...(objects && { objects: objects.length }),
     ...((objects || unlisted.length > 0) && { unlisted }),
     ...(notInDump.length > 0 && { notInDump }),
-    ...(shared.plan.policies.size > 0 && { coverage: getCoverage(pods, run) }),
+    ...(shared.plan.policies.size > 0 && getCoverage(pods, run)),
     ...(unusedPolicies.length > 0 && { unusedPolicies }),
   }
 }
@@ -73,16 +74,20 @@ function listPolicies({ policies }: AuditPlan) {
 }
 
 /**
- * Counts the covered images. A what-if counts a Deny policy as denying even if the cluster is in
+ * Counts the running images. A what-if counts a Deny policy as denying even if the cluster is in
  * audit mode.
  */
 function getCoverage(
   pods: readonly EvaluatedPod[],
   { cluster, shared: { plan }, isWhatIf }: AuditRun,
-): ImageCoverage {
+): Pick<ClusterAudit, 'coverage' | 'uncheckedImages'> {
   const denies = (key: string) =>
     (isWhatIf || cluster.mode !== 'audit') &&
     plan.policies.get(key)?.policy.validationActions.includes('Deny') === true
   const isPartial = listPolicies(plan).some((policy) => whySkipped(policy) !== undefined)
-  return { ...countCoverage(pods, denies), ...(isPartial && { isPartial }) }
+  const { coverage, uncheckedImages } = countImages(pods, denies)
+  return {
+    coverage: { ...coverage, ...(isPartial && { isPartial }) },
+    ...(uncheckedImages.length > 0 && { uncheckedImages }),
+  }
 }

@@ -1,7 +1,7 @@
 import { writeCsvRow } from '../../reports/csv.ts'
 import { describeCovered, describeEnd } from './exceptions.ts'
+import { describeCoverage } from './image-states.ts'
 import { getRunningReference } from './pod.ts'
-import { describeCoverage } from './policy-coverage.ts'
 import type { AuditReport } from './report.ts'
 import { describeWarning } from './warnings.ts'
 
@@ -63,10 +63,17 @@ export function* writeAuditCsv({ clusters, exceptions }: AuditReport): Generator
     ])
   }
   for (const cluster of clusters) {
-    const toRow = (type: string, policy: string, message: string) =>
-      writeCsvRow([cluster.name, '', '', '', type, policy, '', message, '', '', ''])
+    const toRow = (type: string, policy: string, message: string, images = '') =>
+      writeCsvRow([cluster.name, '', '', '', type, policy, '', message, images, '', ''])
     for (const { key, message } of cluster.unusedPolicies ?? [])
       yield toRow('unused-policy', key, message)
+    for (const { repository, images } of cluster.uncheckedImages ?? [])
+      yield toRow(
+        'unchecked',
+        '',
+        `no policy requires a signature of these images of ${repository}`,
+        images.join(' '),
+      )
     for (const message of describeCoverage(cluster)) yield toRow('coverage', '', message)
   }
 }

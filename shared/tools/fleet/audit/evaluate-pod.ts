@@ -9,11 +9,13 @@ import { SEAL_TTL_MS } from '../../../limits/seal.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
 import type { KeyVersion } from '../../../signature/types.ts'
 import { listSkips, markEnded } from './exceptions.ts'
+import { type ImageResult, listImageResults, type PolicyResult } from './image-results.ts'
 import { type Pauses, withWorkTimeout } from './pauses.ts'
 import {
   dropDebugContainers,
   getRunningReference,
   hasDebugContainers,
+  isDebugContainer,
   type RunningPod,
 } from './pod.ts'
 import {
@@ -60,6 +62,8 @@ export interface PodVerdict {
   evidence: readonly Evidence[]
   /** What each policy covered. It is absent if no policy was evaluated. */
   uses?: readonly PolicyUse[]
+  /** Only an evaluator with `countsImages` has any, and only for a running Pod. */
+  imageResults?: readonly ImageResult[]
 }
 
 /** A signature or attestation of a running digest that an attestor verified. */
@@ -106,16 +110,21 @@ export function createAuditInstance(
 /**
  * Returns the function that evaluates a Pod. It never rejects: an error is an `unknown` finding.
  */
-export function createPodEvaluator(plan: AuditPlan, ports: EvaluationPorts) {
+export function createPodEvaluator(
+  plan: AuditPlan,
+  ports: EvaluationPorts,
+  { countsImages = false } = {},
+) {
   const { live } = ports
   const policies = [...plan.policies.values()].map(({ policy }) => policy)
   const validate = createAuditValidate(policies, ports)
   return async (pod: RunningPod, replacement: Replacement): Promise<PodVerdict> => {
     const evaluate = async (own: AbortSignal) => {
       const tags = new TagLookup(live, own)
+      const listsSigned = countsImages && !pod.isTemplate
       const toRun = (each: RunningPod) => ({
         pod: each,
-        replay: new Replay(each, plan, validate, own),
+        replay: new Replay(each, plan, validate, own, { listsSigned }),
         tags,
       })
       const verdict = await evaluatePod(plan, toRun(dropDebugContainers(pod)), replacement)
@@ -161,7 +170,7 @@ async function evaluatePod(
   const passed: string[] = []
   const findings: PodFinding[] = []
   const evidence: Evidence[] = []
-  const uses: PolicyUse[] = []
+  const results: PolicyResult[] = []
   for (const key of new Set([...asRunning.keys(), ...asRestarted.keys()])) {
     const planned = plan.policies.get(key)
     if (planned === undefined || whySkipped(planned.policy) !== undefined) continue
@@ -179,9 +188,10 @@ async function evaluatePod(
     findings.push(...found)
     if (found.length === 0 && running?.result.status === 'pass') passed.push(key)
     if (running) evidence.push(...listEvidence(running, pod))
-    if (running) uses.push(toPolicyUse(running.result, pod.containers, running.containers))
+    if (running) results.push({ planned, running })
   }
-  return { passed, findings, evidence, uses }
+  const uses = results.map(({ running }) => toPolicyUse(running.result))
+  return { passed, findings, evidence, uses, imageResults: await listImageResults(results, run) }
 }
 
 /**
@@ -198,6 +208,7 @@ async function addDebugContainers(
   const findings = [...created.findings]
   const evidence = [...created.evidence]
   const uses = [...(created.uses ?? [])]
+  const results: PolicyResult[] = []
   for (const [key, first] of await replay.run(pod.containers.map(getRunningReference))) {
     const planned = plan.policies.get(key)
     if (planned === undefined || !coversDebugContainers(planned.policy)) continue
@@ -208,9 +219,12 @@ async function addDebugContainers(
     findings.push(...found.flatMap((each) => dropReported(each, created.findings)))
     if (found.length > 0) passed.delete(key)
     evidence.push(...listEvidence(running, pod))
-    uses.push(toPolicyUse(running.result, pod.containers, running.containers))
+    uses.push(toPolicyUse(running.result))
+    results.push({ planned, running })
   }
-  return { passed: [...passed], findings, evidence, uses }
+  const added = await listImageResults(results, run, isDebugContainer)
+  const imageResults = [...(created.imageResults ?? []), ...added]
+  return { passed: [...passed], findings, evidence, uses, imageResults }
 }
 
 /** The request that adds a debug container has the other containers too, which are reported once. */

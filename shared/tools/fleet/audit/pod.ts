@@ -88,7 +88,11 @@ function dropEndedDebugContainers(stored: JsonObject): JsonObject {
 }
 
 export function hasDebugContainers({ containers }: RunningPod): boolean {
-  return containers.some(({ list }) => list === DEBUG_LIST)
+  return containers.some(isDebugContainer)
+}
+
+export function isDebugContainer({ list }: Container): boolean {
+  return list === DEBUG_LIST
 }
 
 /** The Pod as it was created: `kubectl debug` adds its containers later. */

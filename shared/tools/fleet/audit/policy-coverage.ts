@@ -1,36 +1,12 @@
-import { counted, numberText } from '../../../numbers.ts'
 import { matchesPodCreation } from '../../../policy/match.ts'
 import { type CompiledPolicy, isImagePolicy, policyKey } from '../../../policy/types.ts'
 import { grouped } from '../../grouped.ts'
 import type { PodVerdict } from './evaluate-pod.ts'
-import { getRunningReference } from './pod.ts'
 import { whySkipped } from './policies.ts'
 import type { PolicyUse } from './policy-use.ts'
-import type { ClusterAudit, ImageCoverage, RunningImage, UnusedPolicy } from './report.ts'
+import type { ClusterAudit, UnusedPolicy } from './report.ts'
 
-// These functions count what the policies cover, so that an audit in which they matched nothing
-// does not look clean.
-
-/** Counts distinct images. An image counts as covered only if it is covered in all of its Pods. */
-export function countCoverage(
-  pods: readonly { images: readonly RunningImage[]; verdict: PodVerdict }[],
-  denies: (policy: string) => boolean,
-): ImageCoverage {
-  const [all, notDenied, notEvaluated] = [new Set<string>(), new Set<string>(), new Set<string>()]
-  for (const { images, verdict } of pods) {
-    for (const image of images.map(getRunningReference)) {
-      const uses = verdict.uses?.filter((each) => each.images.includes(image)) ?? []
-      all.add(image)
-      if (uses.length === 0) notEvaluated.add(image)
-      if (!uses.some(({ policy }) => denies(policy))) notDenied.add(image)
-    }
-  }
-  return {
-    images: all.size,
-    denying: all.size - notDenied.size,
-    auditing: notDenied.size - notEvaluated.size,
-  }
-}
+// These functions name the policies that matched nothing, so that such an audit does not look clean.
 
 /** Lists the audited policies that evaluated nothing. The list is empty for an empty cluster. */
 export function listUnusedPolicies(
@@ -68,17 +44,4 @@ function explainUnused(policy: CompiledPolicy, isExempt: boolean): string {
 /** Returns a sentence for each policy that covers nothing in a cluster. */
 export function describeUnused({ unusedPolicies = [] }: ClusterAudit): string[] {
   return unusedPolicies.map(({ key, message }) => `policy ${key} covers nothing: ${message}`)
-}
-
-/** The sentence on how many running images are covered. There is none without an image policy. */
-export function describeCoverage({ coverage }: ClusterAudit): string[] {
-  if (coverage === undefined) return []
-  const { images, denying, auditing, isPartial } = coverage
-  return [
-    [
-      `${counted(images, 'running image')}: ${numberText(denying)} covered by a policy that denies`,
-      auditing > 0 ? `, ${numberText(auditing)} only by a policy that audits or warns` : '',
-      isPartial ? ' (policies that the audit skips are not counted)' : '',
-    ].join(''),
-  ]
 }

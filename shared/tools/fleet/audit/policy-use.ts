@@ -1,8 +1,6 @@
 import type { AppliedPolicy } from '../../../engine/types.ts'
 import { isImagePolicy } from '../../../policy/types.ts'
-import { getRunningReference } from './pod.ts'
-import { isEvaluatedAs, listEvaluatedImages } from './replay.ts'
-import type { RunningImage } from './report.ts'
+import { listEvaluatedImages } from './replay.ts'
 
 /** What one policy did with a Pod or another object. */
 export interface PolicyUse {
@@ -11,21 +9,11 @@ export interface PolicyUse {
   /** False if it matched no image, or exceptions exempted everything that it matched. */
   hasEvaluated: boolean
   hasExceptions: boolean
-  /** The container images that the policy evaluated, each with the digest that runs. */
-  images: readonly string[]
   /** All references that it has evaluated or exempted, as the engine saw them. */
   references: readonly string[]
 }
 
-/**
- * Summarizes a policy's result. `evaluatedAs` has the same containers with the digests that were
- * evaluated, which may be those of their tags and not the running ones.
- */
-export function toPolicyUse(
-  result: AppliedPolicy,
-  containers: readonly RunningImage[] = [],
-  evaluatedAs: readonly RunningImage[] = containers,
-): PolicyUse {
+export function toPolicyUse(result: AppliedPolicy): PolicyUse {
   const { policy, kind, status, isExempt, exceptions } = result
   const evaluated = listEvaluatedImages(result)
   const hasFailed = status === 'fail' || status === 'error'
@@ -34,9 +22,6 @@ export function toPolicyUse(
     kind,
     hasEvaluated: hasFailed || (isImagePolicy(result) ? evaluated.length > 0 : !isExempt),
     hasExceptions: exceptions.length > 0,
-    images: containers
-      .filter((own, at) => evaluated.some((image) => isEvaluatedAs(evaluatedAs[at] ?? own, image)))
-      .map(getRunningReference),
     references: [...evaluated, ...(result.exempted?.keys() ?? [])],
   }
 }

@@ -1,6 +1,7 @@
 import type { AppliedPolicy, Engine } from '../../../engine/types.ts'
 import { AdmissionError } from '../../../errors.ts'
 import { pinnedDigest } from '../../../image/pin.ts'
+import { objectAt, objectsAt } from '../../../json/fields.ts'
 import {
   type Container,
   getRunningReference,
@@ -26,25 +27,50 @@ export class Replay {
   readonly #plan: AuditPlan
   readonly #validate: Engine['validate']
   readonly #signal: AbortSignal
+  /** The results say which images each policy has verified, which costs further evaluations. */
+  readonly listsSigned: boolean
 
-  constructor(pod: RunningPod, plan: AuditPlan, validate: Engine['validate'], signal: AbortSignal) {
+  constructor(
+    pod: RunningPod,
+    plan: AuditPlan,
+    validate: Engine['validate'],
+    signal: AbortSignal,
+    { listsSigned = false } = {},
+  ) {
     this.#pod = pod
     this.#plan = plan
     this.#validate = validate
     this.#signal = signal
+    this.listsSigned = listsSigned
   }
 
   /**
    * Evaluates the Pod with these images, one for each container. Throws if the engine could not
    * evaluate the request.
    */
-  async run(images: readonly string[]): Promise<Results> {
-    const key = JSON.stringify(images)
+  run(images: readonly string[]): Promise<Results> {
+    return this.#send(JSON.stringify(images), this.#pod, images)
+  }
+
+  /** Evaluates the Pod with this image in every container, and without its image volumes. */
+  runAlone(image: string): Promise<Results> {
+    const { object, containers } = this.#pod
+    const spec = objectAt(object, 'spec')
+    const volumes = objectsAt(spec, 'volumes').filter((each) => each.image === undefined)
+    const alone = { ...object, spec: { ...spec, ...(spec.volumes !== undefined && { volumes }) } }
+    return this.#send(
+      image,
+      { ...this.#pod, object: alone },
+      containers.map(() => image),
+    )
+  }
+
+  async #send(key: string, pod: RunningPod, images: readonly string[]): Promise<Results> {
     const known = this.#results.get(key)
     if (known !== undefined) return known
-    const creation = toCreateRequest(this.#pod, images)
+    const creation = toCreateRequest(pod, images)
     const { exceptions } = this.#plan
-    const [request, routes] = hasDebugContainers(this.#pod)
+    const [request, routes] = hasDebugContainers(pod)
       ? [toDebugRequest(creation), this.#plan.debugRoutes ?? []]
       : [creation, this.#plan.routes]
     const results = new Map<string, AppliedPolicy>()
@@ -57,6 +83,7 @@ export class Replay {
         // to.
         pin: 'nothing',
         standsInForMutate: true,
+        listsSigned: this.listsSigned,
         signal: this.#signal,
         ...(exceptions && { exceptions }),
         ...route,

@@ -40,6 +40,8 @@ export interface ClusterAudit {
   notInDump?: readonly string[]
   /** Set if the cluster has image policies. */
   coverage?: ImageCoverage
+  /** The images that `coverage.unchecked` counts. Set if there are any. */
+  uncheckedImages?: readonly UncheckedRepository[]
   /** The audited image policies and ValidatingPolicies that matched nothing. */
   unusedPolicies?: readonly UnusedPolicy[]
   /** Set if the cluster has `replacements`, except under `--policies`. */
@@ -63,8 +65,26 @@ export interface UndecidedPolicy {
   workloads: readonly { namespace: string; kind: string; name: string }[]
 }
 
-/** How many distinct running images the image policies cover, wherever those images run. */
-export interface ImageCoverage {
+/**
+ * `verified`: a policy that denies requires a signature of the image, and has verified it.
+ * `onTrial`: only a policy that does not deny has. `exempt`: it would need a signature but for an
+ * exception. `excluded`: the webhooks leave its Pod out. `unchecked`: no policy requires a signature
+ * of it. `unknown`: a result could not be determined. `failing`: it fails a policy.
+ */
+export type ImageState =
+  | 'verified'
+  | 'onTrial'
+  | 'exempt'
+  | 'excluded'
+  | 'unchecked'
+  | 'unknown'
+  | 'failing'
+
+/**
+ * How many distinct running images have each state, and how many are covered. A policy covers an
+ * image that could not pass it without a signature, whether or not the image has one.
+ */
+export interface ImageCoverage extends Record<ImageState, number> {
   /** All running images, including those in namespaces that the webhooks leave out. */
   images: number
   /** The images that are covered by a policy that denies in this cluster. */
@@ -73,6 +93,13 @@ export interface ImageCoverage {
   auditing: number
   /** An image policy is left out of the audit, and may cover more. */
   isPartial?: true
+}
+
+export interface UncheckedRepository {
+  /** With its registry. */
+  repository: string
+  /** Each with the digest that runs, if that is known. */
+  images: readonly string[]
 }
 
 export interface UnusedPolicy {

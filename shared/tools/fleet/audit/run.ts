@@ -64,7 +64,10 @@ export async function startRun(listing: Listing, options: ClusterOptions): Promi
 
 /** Returns a function that evaluates each group once. */
 function createGroupEvaluator({ plan, current, share }: SharedPlan, options: ClusterOptions) {
-  const evaluate = dropNeedlessSkips(plan, (each) => createPodEvaluator(each, options))
+  // The evaluations without exceptions, and by the current policies, are only compared with this one.
+  const evaluate = dropNeedlessSkips(plan, (each) =>
+    createPodEvaluator(each, options, { countsImages: each === plan }),
+  )
   const before = current && { plan: current, evaluate: createPodEvaluator(current, options) }
   const limit = pLimit(CONCURRENT_PODS)
   const verdicts = new Map<PodGroup, Promise<PodVerdict>>()

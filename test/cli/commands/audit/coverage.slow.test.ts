@@ -45,20 +45,20 @@ describe('the running images that policies cover', () => {
     ['a Deny that is for the background only', { policies: [policy(BACKGROUND)] }, [0, 2]],
   ])('under %s', async (_, setup, [denying, auditing]) => {
     const { report } = await audit(PODS, setup)
-    expect(report.clusters[0]?.coverage).toEqual({ images: 2, denying, auditing })
+    expect(report.clusters[0]?.coverage).toMatchObject({ images: 2, denying, auditing })
   })
 
   test('an image that also runs where the webhooks are not called is not covered', async () => {
     const system = runningPod('dns', [runs(signed)], { namespace: 'kube-system' })
     const { report } = await audit([...PODS, storedNamespace('kube-system'), system])
-    expect(report.clusters[0]?.coverage).toEqual({ images: 2, denying: 1, auditing: 0 })
+    expect(report.clusters[0]?.coverage).toMatchObject({ images: 2, denying: 1, auditing: 0 })
   })
 
   test('the count says that it lacks a policy which opts out of audits', async () => {
     const optsOut = policy({ evaluation: { background: { enabled: false } } }, 'b')
     const { out } = await run(PODS, { policies: [policy(SIGNED_ONLY), optsOut] })
     expect(out).toContain(
-      '2 running images: 1 covered by a policy that denies (policies that the audit skips',
+      '2 running images: 1 verified, 1 unchecked (policies that the audit skips',
     )
   })
 })
@@ -89,11 +89,11 @@ describe('a policy that covers nothing', () => {
   })
 
   test.each([
-    ['text', 'Policies that cover nothing: signed', '2 running images: 0 covered'],
+    ['text', 'Policies that cover nothing: signed', '2 running images: 2 unchecked'],
     ['yaml', 'unusedPolicies:', 'denying: 0'],
-    ['csv', 'prod,,,,unused-policy,signed,', 'prod,,,,coverage,,,2 running images: 0 covered'],
-    ['html', 'In cluster prod, policy signed covers nothing', '2 running images: 0 covered'],
-    ['openreports', 'cluster prod: policy signed covers nothing', '2 running images: 0 covered'],
+    ['csv', 'prod,,,,unused-policy,signed,', 'prod,,,,coverage,,,2 running images: 2 unchecked'],
+    ['html', 'In cluster prod, policy signed covers nothing', '<b>2</b> unchecked'],
+    ['openreports', 'cluster prod: policy signed covers nothing', '2 running images: 2 unchecked'],
   ])('is named in %s, with the count, and changes no exit code', async (format, ...texts) => {
     const { code, out, err } = await run(PODS, { policies: [MISTYPED] }, '-o', format)
     for (const text of texts) expect(format === 'openreports' ? err : out).toContain(text)

@@ -121,7 +121,7 @@ describe('output', () => {
       'cluster,namespace,kind,name,type,policy,new,message,images,reasons,pods',
       expect.stringMatching(/^prod,kube-system,Pod,dns,not-covered,/),
       expect.stringMatching(/^prod,shop,Pod,'=web.*,fail,signed,,every image must be signed,/),
-      'prod,,,,coverage,,,2 running images: 1 covered by a policy that denies,,,',
+      'prod,,,,coverage,,,"2 running images: 1 excluded from the webhooks, 1 failing",,,',
       '',
     ])
   })
