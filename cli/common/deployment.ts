@@ -33,14 +33,28 @@ export interface DeploymentFiles {
   skipped: readonly SkippedPolicy[]
 }
 
+interface ReadOptions {
+  /** Accepts a folder that has only background policies. */
+  isForAudit?: boolean
+  /** Refuses the exceptions that `exceptions.maxDays` does not allow. */
+  checksMaxDays?: boolean
+}
+
 /**
  * Calls `loadDeployment` for a command that ships or serves it, and collects all warnings. Warnings
  * about files are listed first, or after the errors if loading fails.
  */
-export async function readDeployment(configFile: string): Promise<DeploymentFiles> {
+export async function readDeployment(
+  configFile: string,
+  options?: ReadOptions,
+): Promise<DeploymentFiles> {
   const notes: Diagnostic[] = []
   try {
-    const files = await loadDeployment(configFile, (note) => notes.push(toDiagnostic(note)))
+    const files = await loadDeployment(
+      configFile,
+      (note) => notes.push(toDiagnostic(note)),
+      options,
+    )
     const deployment = await withRelativeSources(files.deployment, path.dirname(configFile))
     return { ...files, deployment, warnings: [...notes, ...files.warnings] }
   } catch (thrown) {
@@ -89,15 +103,16 @@ export function onStderr(io: Io, command: string): ReportNote {
 export async function loadDeployment(
   configFile: string,
   tell: ReportNote,
-  { isForAudit = false } = {},
+  { isForAudit, checksMaxDays }: ReadOptions = {},
 ): Promise<DeploymentFiles> {
   // The webhooks of each cluster take hundreds of short hashes.
   hashInPlaceWith(nodeHash.sha256)
-  const { config, folder, trust, rootWarnings, policyOptions } = await readConfig(configFile).catch(
-    withErrorsOfPolicies(configFile, tell),
-  )
+  const { config, folder, trust, rootWarnings, policyOptions, exceptionLimit } = await readConfig(
+    configFile,
+  ).catch(withErrorsOfPolicies(configFile, tell))
   const policies = resolveFrom(folder, config.policies)
-  const loaded = await loadPolicyFolder(policies, policyOptions, tell)
+  const options = { ...policyOptions, ...(checksMaxDays && exceptionLimit) }
+  const loaded = await loadPolicyFolder(policies, options, tell)
   if (loaded.policies.length === 0 && !(isForAudit && loaded.background.length > 0)) {
     const message = `${policies}: no policy in any .yaml, .yml or .json file; a deployment without policies would admit everything. To stop verifying, delete the webhooks (docs/guides/leaving.md)`
     throw new AdmissionError('POLICY_INVALID', message, {

@@ -6,7 +6,9 @@ import { locateDiagnostic, locateErrors, readYaml, type YamlFile } from '#cli/fi
 import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
 import { LOGIN_NAMES } from '#shared/deployment/logins.ts'
 import { AdmissionError, type Diagnostic, toAdmissionError } from '#shared/errors.ts'
+import { valueAt } from '#shared/json/fields.ts'
 import { MAX_CLUSTER_CA_CHARS } from '#shared/limits/cluster.ts'
+import type { ExceptionLimit } from '#shared/policy/compile/exception-limit.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { importVerifyingKey } from '#shared/signature/keys/key.ts'
 import { publicKeyFromPem } from '#shared/signature/keys/pem.ts'
@@ -26,6 +28,8 @@ export interface ConfigFiles {
   rootWarnings: TrustStore['notes']
   /** The options for loading policies under this config. */
   policyOptions: LoadOptions
+  /** `exceptions.maxDays`, which only `lint` and the commands that ship policies add to those options. */
+  exceptionLimit: ExceptionLimit
 }
 
 /** A config file, checked, with its trusted roots. Throws `CONFIG_INVALID` with `file:line:column` of every error. */
@@ -53,7 +57,16 @@ export async function readConfig(file: string, now: number = Date.now()): Promis
         locateDiagnostic(yaml, note),
       ),
     ]
-    return { config, folder, trust: { ...trust, notes }, rootWarnings: trust.notes, policyOptions }
+    const maxDays = valueAt(yaml.document.toJS(), 'exceptions', 'maxDays')
+    const exceptionLimit = typeof maxDays === 'number' ? { maxExceptionDays: maxDays } : {}
+    return {
+      config,
+      folder,
+      trust: { ...trust, notes },
+      rootWarnings: trust.notes,
+      policyOptions,
+      exceptionLimit,
+    }
   } catch (thrown) {
     throw locateErrors(yaml, thrown)
   }

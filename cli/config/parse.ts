@@ -132,9 +132,11 @@ function checkKubernetesSink({ clusters: listed, events }: Record<string, unknow
 function toConfig(document: ConfigDocument): Config {
   const { key, ...outcomes } = document.outcomes
   const { credentials, ...registries } = document.registries
-  const { policyBundle, pin, trialUntilDeny, secrets, ...rest } = applyDefaults(document)
+  const { policyBundle, pin, trialUntilDeny, secrets, exceptions, ...rest } =
+    applyDefaults(document)
   return {
     ...rest,
+    ...(exceptions && withoutMaxDays(exceptions)),
     outcomes: {
       ...outcomes,
       key:
@@ -154,6 +156,14 @@ function toConfig(document: ConfigDocument): Config {
       ...toCluster(cluster),
     })),
   }
+}
+
+/** `maxDays` is no part of a deployment, so that setting it changes no hash. `readConfig` reads it. */
+function withoutMaxDays({
+  maxDays,
+  ...exceptions
+}: NonNullable<ConfigDocument['exceptions']>): Pick<Config, 'exceptions'> {
+  return maxDays !== undefined && Object.keys(exceptions).length === 0 ? {} : { exceptions }
 }
 
 function toCluster(document: ConfigDocument['clusters'][number]): ClusterConfig {

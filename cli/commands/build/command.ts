@@ -70,7 +70,11 @@ export function buildCommand(cli: Cli): Command {
 
 async function run(io: Io, options: BuildCommandOptions): Promise<ExitCode> {
   const { cluster, config, target } = options
-  const { deployment: read, policies, warnings } = await readDeployment(config)
+  const {
+    deployment: read,
+    policies,
+    warnings,
+  } = await readDeployment(config, { checksMaxDays: true })
   const selected = cluster === undefined ? read : await selectClusters(read, cluster, config)
   const deployment = options.pinKeys ? await withKeys(io, selected) : selected
   const notes = target ? await checkTarget(target, { deployment, whole: read.config }, config) : []

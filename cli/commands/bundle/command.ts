@@ -73,7 +73,11 @@ export function bundleCommand(cli: Cli): Command {
 
 async function make(io: Io, options: BundleOptions, now: number): Promise<ExitCode> {
   const { out, pinKeys } = options
-  const { deployment: read, policies, warnings } = await readDeployment(options.config)
+  const {
+    deployment: read,
+    policies,
+    warnings,
+  } = await readDeployment(options.config, { checksMaxDays: true })
   const settings = getSettings(read.config, options.config)
   const times = getTimes(options, now)
   const signer = await createSigner(settings, read.config, { keyFile: options.key, env: io.env })

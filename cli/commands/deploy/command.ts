@@ -1,6 +1,7 @@
 import path from 'node:path'
 import { Command, Option } from 'commander'
 import { configOption } from '#cli/common/config-option.ts'
+import { readDeployment } from '#cli/common/deployment.ts'
 import { CommandError } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
 import { findPlaceholders } from '#cli/common/placeholder.ts'
@@ -77,7 +78,11 @@ function takeForce(
 async function deploy(io: Io, args: readonly string[], flags: Flags): Promise<ExitCode> {
   const { config: configFile, target } = flags
   const folder = path.dirname(configFile)
-  let { config } = await readConfig(configFile)
+  const read = await readConfig(configFile)
+  // Not every target runs a build, and no tool should start for policies that will be refused.
+  if (read.exceptionLimit.maxExceptionDays !== undefined)
+    await readDeployment(configFile, { checksMaxDays: true })
+  let { config } = read
   const tools = new Tools(io, folder)
   const job: Job = { io, tools, configFile, folder, config, ...takeForce(args, config, flags) }
   if (target !== 'server' && findPlaceholders(config).some((each) => each.path === 'endpoint')) {

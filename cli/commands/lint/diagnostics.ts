@@ -67,7 +67,7 @@ export async function lintFiles(
   const { files } = own
   const loaded = await loadPolicies(
     files.map(({ file, text }) => ({ name: file, text })),
-    options,
+    { ...options, ...config?.read?.exceptionLimit },
   )
   const kyverno = findKyvernoNotes(files)
   const { deployment, errors } =

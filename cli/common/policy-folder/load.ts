@@ -6,6 +6,7 @@ import {
 } from '#cli/config/policy-files.ts'
 import { countErrors, type TextFile } from '#cli/files/read.ts'
 import { AdmissionError } from '#shared/errors.ts'
+import type { ExceptionLimit } from '#shared/policy/compile/exception-limit.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import type { LoadedPolicies, PolicyError } from '#shared/policy/types.ts'
@@ -53,7 +54,7 @@ export async function selectPolicyFiles(
  */
 export async function loadPolicyFolder(
   where: string,
-  options: LoadOptions,
+  options: LoadOptions & ExceptionLimit,
   tell: ReportNote,
 ): Promise<LoadedPolicies> {
   const files = await selectPolicyFiles(where, options, tell)

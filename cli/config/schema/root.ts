@@ -9,7 +9,7 @@ import { POLICY_BUNDLE } from './policy-bundle.ts'
 import { REGISTRIES } from './registries.ts'
 import { SECRETS } from './secrets.ts'
 import { REVOCATION, TRUST } from './signatures.ts'
-import { HOST, listBy, set, text } from './values.ts'
+import { HOST, integer, listBy, set, text } from './values.ts'
 
 const NAMESPACE = text(
   /^(\*|[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)$/,
@@ -26,6 +26,11 @@ const EXCEPTIONS = z.strictObject({
     .boolean()
     .exactOptional()
     .describe('Let an exception apply to namespaced policies of other namespaces, as in Kyverno.'),
+  maxDays: integer(1, 3650)
+    .exactOptional()
+    .describe(
+      '`lint`, `build`, `deploy` and `bundle` refuse an exception that has no `expiresAt`, or that expires more than this many days from now. By default there is no limit.',
+    ),
 })
 
 /** Cloud metadata services, which hand out the machine's credentials. Kyverno blocks them too. */

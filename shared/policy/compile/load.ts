@@ -33,6 +33,7 @@ import {
 } from '../types.ts'
 import { addContainerNotes } from './container-notes.ts'
 import { isDefinition, needsDefinition, withSchemas } from './definitions.ts'
+import { checkExpiry, type ExceptionLimit } from './exception-limit.ts'
 import {
   addExceptionFieldNotes,
   addTargetNotes,
@@ -53,7 +54,7 @@ import { addWriteNotes } from './write-notes.ts'
  */
 export async function loadPolicies(
   files: readonly PolicyFile[],
-  options: LoadOptions = {},
+  options: LoadOptions & ExceptionLimit = {},
 ): Promise<LoadedPolicies> {
   const loader = new Loader(options)
   for (const file of files) await loader.file(file)
@@ -68,7 +69,7 @@ interface FoundException {
 }
 
 class Loader {
-  readonly #options: LoadOptions
+  readonly #options: LoadOptions & ExceptionLimit
   readonly #policies: CompiledPolicy[] = []
   readonly #exceptions: FoundException[] = []
   readonly #definitions: { value: JsonObject; file: string; object: SourceObject }[] = []
@@ -82,7 +83,7 @@ class Loader {
   /** Every policy of every document, also those with errors. */
   readonly #named: NamedPolicy[] = []
 
-  constructor(options: LoadOptions) {
+  constructor(options: LoadOptions & ExceptionLimit) {
     this.#options = options
   }
 
@@ -204,6 +205,7 @@ class Loader {
     const exception = await loadException(object, source, this.#options, found)
     if (found.errors.count > 0 || exception === undefined) return
     if (isAllowedNamespace(exception.namespace, this.#options.exceptions ?? {})) {
+      checkExpiry(exception.exception, this.#options, object.path, found.errors)
       this.#exceptions.push({ exception, file, object })
       return
     }
