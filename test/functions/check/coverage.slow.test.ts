@@ -299,6 +299,17 @@ const ROWS: Row[] = [
     /does not list tools/,
   ],
   [
+    'the same where a block list matches those images',
+    () => ({
+      policies: [unrequired(signatures('== 0'), {}, 'block'), policy({}, {}, 'tools')],
+      cluster: { policies: ['block'] },
+      objects: pods('other'),
+    }),
+    'covers-nothing 0+0/1',
+    ['note missing-policy'],
+    /does not list tools/,
+  ],
+  [
     'a cluster that lacks a stricter policy for all images',
     () => ({
       policies: [policy(), policy(ALL_IMAGES, {}, 'strict')],
