@@ -76,8 +76,13 @@ function listStatuses({ exceptions }: AuditReport) {
 }
 
 /** Under `--policies`, exit code 0 says only that the other policies break nothing more. */
-function getOutcome({ exitCode, isWhatIf }: AuditReport, status: StatusReport | undefined) {
-  const isOpen = status?.clusters.some((each) => getStatusLabel(each) !== 'protected')
+function getOutcome(
+  { exitCode, isWhatIf, clusters }: AuditReport,
+  status: StatusReport | undefined,
+) {
+  const isOpen =
+    clusters.some(({ uncheckedImages }) => uncheckedImages) ||
+    status?.clusters.some((each) => getStatusLabel(each) !== 'protected')
   if (exitCode === 0 && !isWhatIf && isOpen) return { title: 'No findings', tone: 'passed' }
   return isWhatIf && exitCode === 0 ? { title: 'Nothing new', tone: 'passed' } : OUTCOMES[exitCode]
 }

@@ -129,6 +129,27 @@ describe('a running image', () => {
       [signer(), defaultDeny(TRIAL)],
       { failing: 1, auditing: 1 },
     ],
+    [
+      'is unknown, and covered, if the key of its signer cannot be read from the cluster',
+      [pod(ours)],
+      {
+        policies: [
+          signer({
+            attestors: [
+              {
+                name: 'release',
+                cosign: {
+                  key: { expression: "resource.Get('v1', 'configmaps', 'keys', 'shop').data.pem" },
+                  ctlog: { insecureIgnoreTlog: true },
+                },
+              },
+            ],
+          }),
+        ],
+        cluster: { api: { server: 'https://api.shop.test', tokenEnv: 'KUBE_TOKEN' } },
+      },
+      { unknown: 1, denying: 1 },
+    ],
     ['is excluded in a system namespace', podIn('kube-system', ours), [signer()], { excluded: 1 }],
     [
       'is verified by a policy that leaves the verdict to `required`',
@@ -277,7 +298,7 @@ describe('unchecked images', () => {
       ',coverage,,,"3 running images: 1 verified, 2 unchecked"',
       `${foreign.pinned} ${second}`,
     ],
-    ['html', '<b>2</b> unchecked', `${foreign.reference} <span`],
+    ['html', '<b>2</b> unchecked', `${foreign.reference} <span`, '<h2>No findings</h2>'],
   ])('are counted and named in %s, and change no exit code', async (format, ...texts) => {
     const { code, out } = await run(PODS, setup, '-o', format)
     for (const text of texts) expect(out).toContain(text)
