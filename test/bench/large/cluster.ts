@@ -2,6 +2,7 @@ import { createDevCertificates, type DevCertificates } from '#cli/emulators/tls.
 import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
 import { createList } from '#shared/tools/fleet/rbac/verified-list.ts'
 import type { StatusReport } from '#shared/tools/fleet/status/report.ts'
+import type { Api } from '#test/cluster/parts/api.ts'
 import { startApiServer } from '#test/cluster/parts/control-plane.ts'
 import { freePort } from '#test/cluster/parts/ports.ts'
 import { SERVER_VERSION } from '#test/cluster/parts/version.ts'
@@ -23,7 +24,7 @@ import {
 } from './report.ts'
 import { createWorkloads, fillCluster, NEW_LABEL, UNLABELLED_EVERY } from './workloads.ts'
 
-const CLUSTER = 'large'
+export const CLUSTER = 'large'
 const NEW_POLICY = 'new-label'
 const RBAC = '/apis/rbac.authorization.k8s.io/v1'
 
@@ -85,11 +86,7 @@ async function measureIn(
     startFunctions(workspace, tls, port),
   ])
   const pods = await fillCluster(plane.api, workloads)
-  const { role, binding } = createList(CLUSTER)
-  await plane.api('POST', `${RBAC}/clusterroles`, role)
-  await plane.api('POST', `${RBAC}/clusterrolebindings`, binding)
-  const proxy = await serveCounting(workspace, tls.ca)
-  writeKubectl(workspace, proxy.url, [CLUSTER])
+  const proxy = await connectCommands(workspace, plane.api, tls)
 
   const commands: CommandFigures[] = []
   const failures: string[] = []
@@ -138,6 +135,16 @@ async function measureIn(
   return { scale, commands, server, failures }
 }
 
+/** Creates the verified list, and leads the commands to the cluster through a proxy that counts requests. */
+export async function connectCommands(workspace: Workspace, api: Api, tls: DevCertificates) {
+  const { role, binding } = createList(CLUSTER)
+  await api('POST', `${RBAC}/clusterroles`, role)
+  await api('POST', `${RBAC}/clusterrolebindings`, binding)
+  const proxy = await serveCounting(workspace, tls.ca)
+  writeKubectl(workspace, proxy.url, [CLUSTER])
+  return proxy
+}
+
 async function generateWebhooks(workspace: Workspace): Promise<{ kind: string }[]> {
   const token = `--token-file=tokens/${CLUSTER}.token`
   const line = [CLI, 'webhooks', `--cluster=${CLUSTER}`, token, '--output=json']
@@ -145,7 +152,11 @@ async function generateWebhooks(workspace: Workspace): Promise<{ kind: string }[
   return items.filter(({ kind }: { kind: string }) => kind.endsWith('WebhookConfiguration'))
 }
 
-function startFunctions(workspace: Workspace, tls: DevCertificates, port: number): Promise<number> {
+export function startFunctions(
+  workspace: Workspace,
+  tls: DevCertificates,
+  port: number,
+): Promise<number> {
   const pem = (name: 'cert' | 'key') => workspace.write(`functions/${name}.pem`, tls[name])
   return serveLogged(workspace, port, [
     ...['env', `SEAL=${btoa('s'.repeat(32))}`, process.execPath, CLI, 'serve'],

@@ -1,11 +1,12 @@
 import { parseArgs } from 'node:util'
 import { printVerdicts } from '../peers/report.ts'
 import { measureCluster } from './cluster.ts'
+import { measureDefaultDeny } from './default-deny.ts'
 import { measureDigestMap } from './digest-map.ts'
 import { measureEqualClusters } from './equal-clusters.ts'
-import { checkFleet, checkGrowth, checkMap, type Figures } from './report.ts'
+import { checkDefaultDeny, checkFleet, checkGrowth, checkMap, type Figures } from './report.ts'
 
-const CASES = ['cluster', 'fleet', 'map']
+const CASES = ['cluster', 'fleet', 'map', 'deny']
 
 /** A smaller cluster would have no ValidatingPolicy for Pods. */
 const MIN_SCALE = 0.02
@@ -13,8 +14,8 @@ const MIN_SCALE = 0.02
 const USAGE = `Usage: npm run bench -- --large [--cluster-policies DIR] [--scale N]… [--case NAME]…
   --cluster-policies  a checkout of Kyverno's policy library (default: policies of our own)
   --scale   1 is the large cluster, and 0.1 the usual size (default: both)
-  --case    cluster for a real API server, fleet for status of equal clusters, or map for the
-            digest map's policy (default: all)
+  --case    cluster for a real API server, fleet for status of equal clusters, map for the
+            digest map's policy, or deny for a default-deny policy (default: all)
 COUNTERSIGN_CLI names another build of the command to measure.`
 
 /** Returns the exit code: 1 if a target is missed, and 2 for bad arguments. */
@@ -50,6 +51,10 @@ export async function benchLarge(args: string[]): Promise<number> {
   for (const scale of cases.includes('map') ? scales : []) {
     console.log(`\nThe API server's CPU for a Pod, with the digest map of scale ${scale}`)
     results.push(printVerdicts((await measureDigestMap(scale)).map(checkMap)))
+  }
+  for (const scale of cases.includes('deny') ? scales : []) {
+    console.log(`\nThe commands' CPU with a default-deny policy, at scale ${scale}`)
+    results.push(printVerdicts((await measureDefaultDeny(scale, library)).map(checkDefaultDeny)))
   }
   return results.every(Boolean) ? 0 : 1
 }

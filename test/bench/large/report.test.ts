@@ -1,5 +1,11 @@
 import { describe, expect, it } from 'vitest'
-import { type CommandFigures, checkFleet, checkGrowth, type Figures } from './report.ts'
+import {
+  type CommandFigures,
+  checkDefaultDeny,
+  checkFleet,
+  checkGrowth,
+  type Figures,
+} from './report.ts'
 
 const SYNC = { name: 'sync', cpu: 2, megabytes: 100, registryRequests: 50, apiRequests: 0 }
 const SERVER = { acceptingMs: 100, unguardedMs: 3, listedMs: 5, calls: 0, blocking: [] }
@@ -43,5 +49,13 @@ describe('the targets of the large cluster', () => {
     ['a fleet that was not measured misses it', Number.NaN, false],
   ])('%s', (_, all, isMet) => {
     expect(checkFleet({ one: 2, all }).isMet).toBe(isMet)
+  })
+
+  it.each([
+    ['a quarter more CPU with default deny meets the target', 5, true],
+    ['more than a quarter misses it', 5.1, false],
+    ['a command that was not measured misses it', Number.NaN, false],
+  ])('%s', (_, withCpu, isMet) => {
+    expect(checkDefaultDeny({ name: 'audit', withCpu, withoutCpu: 4 }).isMet).toBe(isMet)
   })
 })

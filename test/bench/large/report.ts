@@ -9,6 +9,9 @@ const MAX_FLEET_RATIO = 2
 /** A Pod may cost the API server this many times as much with the digest map's policy as without. */
 const MAX_MAP_RATIO = 4
 
+/** A command may take this many times the CPU with a default-deny policy as without. */
+const MAX_DEFAULT_DENY_RATIO = 1.25
+
 /** A figure may grow by this factor more than the cluster does, for noise. */
 const NOISE = 1.25
 
@@ -52,6 +55,13 @@ export interface MapFigures {
   name: string
   withMs: number
   withoutMs: number
+}
+
+/** A command's seconds of CPU, with and without a default-deny policy. */
+export interface DefaultDenyFigures {
+  name: string
+  withCpu: number
+  withoutCpu: number
 }
 
 const COLUMNS = {
@@ -124,6 +134,12 @@ export function checkFleet({ one, all }: FleetFigures): Verdict {
   const ratio = all / one
   const text = `${EQUAL_CLUSTERS} equal clusters take ${all.toFixed(1)} s of CPU, and one ${one.toFixed(1)} s: ×${ratio.toFixed(2)}, at most ${MAX_FLEET_RATIO}`
   return { text, isMet: ratio > 0 && ratio <= MAX_FLEET_RATIO }
+}
+
+export function checkDefaultDeny({ name, withCpu, withoutCpu }: DefaultDenyFigures): Verdict {
+  const ratio = withCpu / withoutCpu
+  const text = `${name}: ${withCpu.toFixed(1)} s, and ${withoutCpu.toFixed(1)} s without the policy: ×${ratio.toFixed(2)}, at most ${MAX_DEFAULT_DENY_RATIO}`
+  return { text, isMet: ratio > 0 && ratio <= MAX_DEFAULT_DENY_RATIO }
 }
 
 export function checkMap({ name, withMs, withoutMs }: MapFigures): Verdict {

@@ -1,6 +1,6 @@
 import pLimit from 'p-limit'
 import type { Api } from '#test/cluster/parts/api.ts'
-import type { World } from '#test/fakes/world.ts'
+import type { KeyName, World } from '#test/fakes/world.ts'
 import { createNamespace } from '../peers/pods.ts'
 import { IMAGE_OWNERS, type Size } from './documents.ts'
 
@@ -16,16 +16,28 @@ export const NEW_LABEL = 'tier'
 /** The library's policy `allowed-image-repos` demands that a repository ends in this. */
 const LAST_FOLDER = 'myknownimage'
 
+/** The first folder of the unsigned images, for which there is no policy. */
+export const STRANGER = 'stranger'
+
 export type Workload = ReturnType<typeof describeWorkload>
 
-/** Pushes and signs the images, and describes the workloads that run them, each with a sidecar. */
-export async function createWorkloads(world: World, size: Size): Promise<Workload[]> {
-  const push = async (name: string) =>
-    (await world.push(`${name}/${LAST_FOLDER}`, ['release'])).pinned
+/**
+ * Pushes and signs the images, and describes the workloads that run them, each with a sidecar. One
+ * in `unsignedEvery` images is a stranger's.
+ */
+export async function createWorkloads(
+  world: World,
+  size: Size,
+  unsignedEvery = Number.POSITIVE_INFINITY,
+): Promise<Workload[]> {
+  const push = async (name: string, by: KeyName[] = ['release']) =>
+    (await world.push(`${name}/${LAST_FOLDER}`, by)).pinned
   const sidecar = await push(`${IMAGE_OWNERS[1]}/proxy`)
   const count = Math.ceil(size.workloads / WORKLOADS_PER_IMAGE)
   const images = await forEachIndex(count, (at) =>
-    push(`${IMAGE_OWNERS[at % IMAGE_OWNERS.length]}/app-${at}`),
+    (at + 1) % unsignedEvery === 0
+      ? push(`${STRANGER}/app-${at}`, [])
+      : push(`${IMAGE_OWNERS[at % IMAGE_OWNERS.length]}/app-${at}`),
   )
   return Array.from({ length: size.workloads }, (_, at) => {
     const image = images[Math.floor(at / WORKLOADS_PER_IMAGE)]!
