@@ -150,6 +150,30 @@ describe('a running image', () => {
       },
       { unknown: 1, denying: 1 },
     ],
+    [
+      'is unknown under default deny if its signer cannot tell',
+      [pod(unreadable)],
+      [signer(), defaultDeny()],
+      { unknown: 1, denying: 1 },
+    ],
+    [
+      'is on trial if its signer and default deny both are',
+      [pod(ours)],
+      [signer(TRIAL), defaultDeny(TRIAL)],
+      { onTrial: 1, auditing: 1 },
+    ],
+    [
+      'is verified beside default deny on trial',
+      [pod(ours)],
+      [signer(), defaultDeny(TRIAL)],
+      { verified: 1, denying: 1 },
+    ],
+    [
+      'fails default deny while its signer is on trial',
+      [pod(ours)],
+      [signer(TRIAL), defaultDeny()],
+      { failing: 1, denying: 1 },
+    ],
     ['is excluded in a system namespace', podIn('kube-system', ours), [signer()], { excluded: 1 }],
     [
       'is verified by a policy that leaves the verdict to `required`',
@@ -243,6 +267,12 @@ describe('an image keeps its state beside one that', () => {
       [pod(foreign, ours)],
       [signer(), defaultDeny()],
       { verified: 1, failing: 1, denying: 2 },
+    ],
+    [
+      'cannot be verified under default deny',
+      [pod(unreadable, ours, foreign)],
+      [signer(), defaultDeny()],
+      { verified: 1, unknown: 1, failing: 1, denying: 3 },
     ],
     [
       'is an unsigned image volume',
