@@ -69,7 +69,9 @@ async function measureIn(
     if (coverage?.[state] !== count || coverage.verified + count !== coverage.images)
       throw new Error(`expected ${count} ${state} images, but found ${JSON.stringify(coverage)}`)
     if (replacements?.comeBack !== workloads.length)
-      throw new Error(`only ${replacements?.comeBack} workloads would come back in an outage`)
+      throw new Error(
+        `some workloads would not come back in an outage: ${JSON.stringify(replacements).slice(0, 2000)}`,
+      )
     return { refresh: refresh.cpu, audit: audit.cpu }
   }
 
@@ -117,7 +119,7 @@ function createExceptions(workloads: readonly Workload[]): JsonObject[] {
       spec: {
         policyRefs: [{ name: POLICY, kind: 'ImageValidatingPolicy' }],
         matchConditions: [{ name: 'namespaces', expression: `request.namespace in ${namespaces}` }],
-        images: [`${repository}:*`],
+        images: [`${repository}:*`, `${repository}@*`],
         expiresAt: new Date(Date.now() + 90 * 86_400_000).toISOString(),
       },
     }
