@@ -40,7 +40,7 @@ export function listProblems({ policies, error }: Explanation, refusal: unknown)
 
 function classifyResult({ status, cause, errors = [] }: PolicyRecord): ProblemKind {
   if (cause === 'not-sealed') return cause
-  if (status === 'fail') return 'rejected'
+  if (status === 'fail' || cause === 'rejected-by-name') return 'rejected'
   if (status === 'failed-open') return status
   return errors.map(classifyError).find((kind) => kind !== 'other') ?? cause ?? 'other'
 }
