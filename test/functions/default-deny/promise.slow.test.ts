@@ -61,7 +61,7 @@ interface Project {
   /** The policies that deny, for all namespaces, and require a signature. */
   signers: { folder: string; key: KeyName }[]
   /** The exceptions to default deny that have not expired. */
-  exempt: { folder?: string; namespace?: string }[]
+  exempt: { folder: string | undefined; namespace: string | undefined }[]
 }
 
 function drawProject(random: Random, common: object): Project {

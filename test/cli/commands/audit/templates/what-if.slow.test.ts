@@ -244,7 +244,9 @@ describe('the what-if before a trial ends', () => {
     async (_, config, expected) => {
       const relying = policyText(world.keys, {
         name: 'relies',
-        validations: '    - expression: "true"',
+        // Without a call that verifies, this would be a default-deny policy, for which a trial never counts.
+        validations:
+          '    - expression: "true || verifyImageSignatures(images.containers[0], []) > 0"',
       })
       const setup = { policies: [tried], proposed: [tried, relying], config }
       expect((await audit([runningPod('a', [runs(signed)])], setup)).found).toEqual(expected)
