@@ -1,12 +1,15 @@
+import { type AdmissionError, isOutage } from '../../errors.ts'
 import { MAX_LISTED_ERRORS } from '../../limits/review.ts'
 import { namesSigner } from '../../policy/analysis/signers.ts'
 import { shortenImages } from '../../policy/denial-message.ts'
+import { TAG_CALL } from '../../policy/image-library.ts'
 import { matchesImage } from '../../policy/images.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
 import type { RequestView } from '../../policy/request-view.ts'
 import { policyKey } from '../../policy/types.ts'
+import type { Exemptions } from '../evaluation.ts'
 import type { Finding } from '../finding.ts'
-import type { CallCache } from '../host-calls/call-cache.ts'
+import { type CallCache, createPass } from '../host-calls/call-cache.ts'
 import type { EngineRun } from '../instance.ts'
 import { countsFor } from '../required.ts'
 import { findNearGlob } from './near-glob.ts'
@@ -16,6 +19,7 @@ import { withFailures } from './summary.ts'
 export interface DenialContext extends Pick<EngineRun, 'call' | 'instance'> {
   view: RequestView
   callCache: CallCache
+  exemptions: Exemptions
   findings: readonly Finding[]
 }
 
@@ -24,7 +28,7 @@ type Cause = readonly [before: string, after: string]
 
 /**
  * Words the failure of a default-deny policy, with what to do about each image. If the signers'
- * policies could not decide about any of the images, the failure becomes their error.
+ * policies or its own exceptions could not decide about any of the images, the failure becomes an error.
  */
 export async function explainDefaultDeny(
   finding: Finding,
@@ -33,7 +37,9 @@ export async function explainDefaultDeny(
   const signers = await selectSigners(context)
   const explained = finding.images.map((image) => {
     const own = signers.filter((each) => isAbout(each, image, context.view))
-    const undecided = own.map((each) => inheritError(finding, each, image, context)).find(Boolean)
+    const undecided =
+      own.map((each) => inheritError(finding, each, image, context)).find(Boolean) ??
+      findTagOutage(finding, image, context)
     return { image, own, undecided }
   })
   const rejected = explained.filter(({ undecided }) => undecided === undefined)
@@ -88,6 +94,24 @@ function inheritError(
   const errors = context.callCache
     .learned(signer.policy, image)
     .flatMap(({ settled }) => (settled.status === 'inconclusive' ? [settled.error] : []))
+  return toError(finding, image, errors)
+}
+
+/** The finding with the outage that left open whether an exception's tag points to the image's digest, if any did. */
+function findTagOutage(
+  finding: Finding,
+  image: string,
+  { exemptions, callCache }: DenialContext,
+): Finding | undefined {
+  const { prepared } = finding
+  if (!exemptions.get(prepared)?.namesImage(image)) return undefined
+  const call = { name: TAG_CALL, args: [image] }
+  const answer = callCache.peek(prepared.policy, call, createPass('low'))
+  const errors = answer.kind === 'error' ? (answer.causes ?? []) : []
+  return toError(finding, image, errors.filter(isOutage))
+}
+
+function toError(finding: Finding, image: string, errors: AdmissionError[]): Finding | undefined {
   const [error] = errors
   if (error === undefined) return undefined
   const message = `could not verify image ${image}: ${error.message}`

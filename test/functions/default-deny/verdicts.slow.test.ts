@@ -258,8 +258,13 @@ describe.each([
     ['its tag', api.tagged, []],
     ['its digest', api.pinned, []],
     ['its digest, with an exception to its signer', api.pinned, [exempt('shop')]],
+    [
+      'its digest, with an exception for its tag and no signer',
+      stranger.pinned,
+      [exempt('default-deny', { images: [stranger.tagged] })],
+    ],
   ])(
-    "cannot tell about a signer's image by %s while the registry is down",
+    'cannot tell about an image by %s while the registry is down',
     async (_, image, more) => {
       const { admit, lines } = await start(world, [shop, deny, ...more])
       world.registry.failures.add({ kind: 'status', status: 503, headers: { 'retry-after': '0' } })
