@@ -120,7 +120,12 @@ export function selectExempting(
   findings: readonly Finding[],
   scope: EvidenceScope,
 ): PreparedPolicy[] {
-  const exempting = findings.filter(({ exempt, exempted }) => exempt || exempted?.size)
+  // Allowed values can end a validation before it verifies, which default deny would hold against the image.
+  const hasDefaultDeny = findings.some(({ prepared }) => isDefaultDeny(prepared.policy))
+  const exempting = findings.filter(
+    ({ exempt, exempted, exceptions }) =>
+      exempt || exempted?.size || (hasDefaultDeny && exceptions),
+  )
   const relies = (each: Finding) => each.status === 'pass' && lacksEvidence(each, scope)
   if (exempting.length === 0 || !runsImages(scope.view) || !findings.some(relies)) return []
   // An exempt tag may have no digest, so `verifyDigest` would fail the policy before it verifies.

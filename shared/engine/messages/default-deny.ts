@@ -144,8 +144,9 @@ function describeSigners(
   const { call, callCache } = context
   const counted = signers.filter((each) => countsFor(policy, each.policy, call))
   const found = counted.flatMap((each) => findOwn(each, context) ?? [])
-  for (const { prepared, exempt, exceptions, exempted } of found) {
-    const exception = exempt ? exceptions?.[0] : exempted?.get(image)
+  for (const { prepared, status, exempt, exceptions, exempted } of found) {
+    const passesByValues = status === 'pass' && !exempted?.size
+    const exception = exempt || passesByValues ? exceptions?.[0] : exempted?.get(image)
     if (exception === undefined) continue
     return [
       `exception ${exception} exempts`,

@@ -115,6 +115,12 @@ describe.each([
 
   const images = { images: [`${host}/shop/*`] }
   const exempt = (policy: string, spec = {}) => exception([policy], spec)
+  const byValue = [
+    shopWith([`'legacy' in exceptions.allowedValues || ${by('release')} > 0`], {
+      validationConfigurations: { required: false },
+    }),
+    exempt('shop', { allowedValues: ['legacy'] }),
+  ]
   const NAME_BOTH = 'but not from policy default-deny: name both policies in its policyRefs'
   test.each<[string, object[], string, string | undefined]>([
     [
@@ -182,6 +188,13 @@ describe.each([
       [shop, exempt('shop')],
       api.tagged,
       undefined,
+    ],
+    ['a signed image that an allowed value lets past its signer', byValue, api.tagged, undefined],
+    [
+      'an unsigned image that an allowed value lets past its signer',
+      byValue,
+      unsigned.tagged,
+      NAME_BOTH,
     ],
     [
       "a stranger's image with an exception",
