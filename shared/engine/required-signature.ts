@@ -3,7 +3,7 @@ import { CEL_POLICY_COST } from '../limits/cel.ts'
 import { activationOf } from '../policy/evaluate.ts'
 import { COUNTS } from '../policy/image-library.ts'
 import { getImages } from '../policy/images.ts'
-import type { PreparedPolicy } from '../policy/prepare.ts'
+import type { ImageLists, PreparedPolicy } from '../policy/prepare.ts'
 import type { RequestView } from '../policy/request-view.ts'
 import type { PlannedExpression } from '../policy/types.ts'
 import { type CallCache, createPass } from './host-calls/call-cache.ts'
@@ -32,12 +32,12 @@ export function hasRequiredSignature(
   const verified = listVerified(image)
   const found = verified.length > 0 ? getImages(prepared, view) : undefined
   if (found?.status !== 'ok') return false
-  const alone = Object.fromEntries(
+  const alone: ImageLists = Object.fromEntries(
     Object.entries(found.map).map(([name, list]) => [name, list.filter((each) => each === image)]),
   )
 
   /** Evaluates a validation as if the image had only these signatures. Undefined is an error. */
-  const holds = (program: PlannedExpression, own: Signatures): boolean | undefined => {
+  const holds = (program: PlannedExpression, own: Signatures, images = alone) => {
     let readsPayload = false
     const host: Host = (call) => {
       const [asked, attestation] = call.args
@@ -54,7 +54,7 @@ export function hasRequiredSignature(
       return { kind: 'value', value: names.filter((name) => has.includes(toKey(name, of))).length }
     }
     const budget = { limit: CEL_POLICY_COST, spent: 0 }
-    const result = program.evaluate(activationOf(prepared, view, alone, undefined), {
+    const result = program.evaluate(activationOf(prepared, view, images, undefined), {
       host,
       budget,
     })
@@ -64,6 +64,10 @@ export function hasRequiredSignature(
 
   const wanting = prepared.validations.filter(({ program }) => holds(program, []) === false)
   if (wanting.some(({ program }) => holds(program, verified))) return true
+  // A validation that counts the images, or takes one by its position, holds only with all of them.
+  const isWantedAmongAll = ({ program }: PreparedPolicy['validations'][number]) =>
+    holds(program, [], found.map) === false && holds(program, verified, found.map)
+  if (prepared.validations.some(isWantedAmongAll)) return true
   // The image has only a part of what a validation wants, such as one of two signatures. That part
   // is required if the least that is missing would not be enough by itself.
   const lacking = listSignatures(prepared).filter((each) => !verified.includes(each))

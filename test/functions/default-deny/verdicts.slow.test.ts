@@ -384,6 +384,16 @@ test("an operator's Pod is denied, and not pinned, if an exception skips only it
   expect(denial).toContain('name both policies')
 })
 
+test.each([
+  ['counts the containers', 'images.containers.size() == object.spec.containers.size()'],
+  ['takes one by its position', "images.containers[1] != ''"],
+])('signed images pass beside a signer whose validation also %s', async (_, check) => {
+  const expression = `${check} && images.containers.all(i, ${by('release')} > 0)`
+  const own = shopWith([], { validations: [{ expression }] })
+  const { admit } = await start(world, [own, defaultDeny()])
+  expect((await admit(podWith([api.tagged, both.tagged]))).denial).toBeUndefined()
+})
+
 test('an image that is exempt from both policies stays as it is written, and costs no request', async () => {
   const { admit } = await start(world, [shop, exception(['shop', 'default-deny']), defaultDeny()])
   const { object } = await admit(podWith([unsigned.tagged, stranger.tagged]))
