@@ -12,7 +12,7 @@ import type {
 } from '../types.ts'
 import { certificatesFromPem } from '../x509/pem.ts'
 import { describeLapse } from './certificate.ts'
-import { createIdentityMatcher } from './identity.ts'
+import { createIdentityMatcher, type IdentityMatcher } from './identity.ts'
 import { createCertificateSigner, createTrust } from './trust.ts'
 import type { BundleVerdict, SigstoreSigner, Trust } from './types.ts'
 import { verifyBundle, verifyLayer } from './verify.ts'
@@ -81,8 +81,13 @@ async function signerOf(attestor: CosignAttestor): Promise<SigstoreSigner | unde
   switch (attestor.kind) {
     case 'cosign-key':
       return undefined
-    case 'cosign-keyless':
-      return { identity: await createIdentityMatcher(attestor.identities) }
+    case 'cosign-keyless': {
+      const matches = await createIdentityMatcher(attestor.identities)
+      if (!attestor.trust.roots) return { identity: matches }
+      // A company's CA writes no OIDC issuer. As in cosign, that is the empty text.
+      const identity: IdentityMatcher = (found) => matches({ ...found, issuer: found.issuer ?? '' })
+      return { identity, hasOwnRoots: true }
+    }
     case 'cosign-certificate':
       return { certificate: await createCertificateSigner(attestor) }
   }

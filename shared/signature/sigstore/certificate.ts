@@ -40,7 +40,9 @@ export async function verifyCertificateChain(
   if (found.status === 'refused') throw new Refusal(`certificate is not trusted: ${found.reason}`)
   if (found.status !== 'found')
     throw new UnsupportedForm(`certificate cannot be verified: ${found.reason}`)
-  const unusual = whyUnusualSigner(certificate, 'identity' in signer)
+  const isFulcio =
+    'identity' in signer && (!signer.hasOwnRoots || readIdentity(certificate).issuer !== undefined)
+  const unusual = whyUnusualSigner(certificate, isFulcio)
   if (unusual !== undefined) throw new UnsupportedForm(`certificate ${unusual}`)
   return found.chain
 }
@@ -83,13 +85,14 @@ export function verifyIdentity(
     const subject = [printName(certificate.subject), ...names].filter(Boolean).join(', ')
     return { signer: subject, issuer: printName(certificate.issuer) }
   }
-  if (issuer === undefined) throw new Refusal('certificate names no issuer')
-  const found = { signer: names.join(', '), issuer }
+  if (issuer === undefined && !signer.hasOwnRoots) throw new Refusal('certificate names no issuer')
+  const found = { signer: names.join(', '), issuer: issuer ?? printName(certificate.issuer) }
   const { isMatch, differing } = signer.identity(identity)
   if (isMatch) return found
+  const withIssuer = issuer === undefined ? 'no OIDC issuer' : `issuer ${JSON.stringify(issuer)}`
   const reason =
     differing === undefined
-      ? `signed by subject ${JSON.stringify(found.signer)} with issuer ${JSON.stringify(issuer)}, expected another identity`
+      ? `signed by subject ${JSON.stringify(found.signer)} with ${withIssuer}, expected another identity`
       : describeExtensions(differing)
   throw new Refusal(reason, found)
 }
@@ -105,12 +108,12 @@ function describeExtensions(differing: NonNullable<IdentityMatch['differing']>):
 /**
  * Why Countersign refuses a signing certificate that cosign accepts, or undefined if it is fine.
  */
-function whyUnusualSigner(certificate: Certificate, isIdentity: boolean): string | undefined {
+function whyUnusualSigner(certificate: Certificate, isFulcio: boolean): string | undefined {
   const { basicConstraints, keyUsage, extendedKeyUsage } = certificate
   if (isSelfIssued(certificate)) return 'is a root certificate, expected a leaf'
   if (basicConstraints?.ca === true) return 'is a CA certificate, expected a leaf'
   if (keyUsage?.usages.has('digitalSignature') === false) return 'is not for digital signatures'
   // Fulcio always sets the extended key usage; a private CA may omit it.
-  const lacksPurpose = isIdentity && extendedKeyUsage?.purposes.includes(CODE_SIGNING) !== true
+  const lacksPurpose = isFulcio && extendedKeyUsage?.purposes.includes(CODE_SIGNING) !== true
   return lacksPurpose ? 'lacks the extended key usage for code signing' : undefined
 }

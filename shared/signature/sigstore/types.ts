@@ -12,8 +12,8 @@ import type { TimestampAuthority } from './tsa.ts'
 
 /** The expected signer. */
 export type SigstoreSigner =
-  /** Keyless: a Fulcio certificate with a matching identity. */
-  | { identity: IdentityMatcher }
+  /** Keyless: a certificate with a matching identity, from Fulcio or from the attestor's own roots. */
+  | { identity: IdentityMatcher; hasOwnRoots?: boolean }
   /** One public key. Without `hashAlgorithm` the key's default hashes are tried. */
   | { key: VerifyingKey; spki: Bytes; hashAlgorithm?: HashAlgorithm }
   /** A pinned certificate, or one issued by a private CA. */

@@ -14,9 +14,9 @@ export async function findIdentityMistakes(policy: CompiledPolicy): Promise<Mist
   const { explainIdentity } = await import('./identities.ts')
   return drafts.flatMap((draft, index) => {
     if (draft.kind !== 'cosign-keyless') return []
-    const isTrusted = !isBlocked(policy, draft)
+    const use = { isTrusted: !isBlocked(policy, draft), hasOwnRoots: Boolean(draft.trust.roots) }
     return draft.identities.flatMap((identity, at) =>
-      explainIdentity(identity, isTrusted).map(([field, message]) => ({
+      explainIdentity(identity, use).map(([field, message]) => ({
         message,
         at: { path: ['attestors', index, 'cosign', 'keyless', 'identities', at, field] },
       })),

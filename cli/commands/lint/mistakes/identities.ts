@@ -26,11 +26,12 @@ const OWNER_EXTENSIONS = [
 
 /**
  * Explains the fields of an identity that can never match. If the policy trusts the identity, it
- * also explains those that match too much, which in a block list only denies more.
+ * also explains those that match too much, which in a block list only denies more. The certificates
+ * of a company's own roots have no issuer, so only a pattern for every issuer matches them.
  */
 export function explainIdentity(
   { issuer, issuerRegExp, subject, subjectRegExp, extensions = {} }: Identity,
-  isTrusted: boolean,
+  { isTrusted, hasOwnRoots }: { isTrusted: boolean; hasOwnRoots: boolean },
 ): [field: string, message: string][] {
   const hasOwner = Object.keys(extensions).some((name) =>
     OWNER_EXTENSIONS.includes(extensionId(name)),
@@ -47,7 +48,7 @@ export function explainIdentity(
       : undefined
   const messages = {
     issuer: issuer && explainIssuer(issuer),
-    issuerRegExp: anyIssuer,
+    issuerRegExp: !hasOwnRoots && anyIssuer,
     // The loader warns of a `*`.
     subject: subject && !subject.includes('*') && explainSubject(issuer, subject, PATTERN_FIELD),
     subjectRegExp:

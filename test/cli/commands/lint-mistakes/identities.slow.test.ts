@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { GITHUB_ISSUER } from '#cli/common/sample-policies/init.ts'
 import { createIdentityMatcher } from '#shared/signature/sigstore/identity.ts'
+import { mintRoot, pemOf } from '#test/fakes/pki.ts'
 import { policyDocument } from '#test/shared/policy/documents.ts'
 import { saved } from '../saved-project.ts'
 import { listNotes } from './lint.ts'
@@ -125,4 +126,10 @@ test.each<[string, object, string, number]>([
   const identity = { issuer: GITHUB_ISSUER, subjectRegExp: '^.*$' }
   const notes = await lint(identity, { additionalExtensions }, comparison)
   expect(notes.filter((each) => each.includes('would trust strangers'))).toHaveLength(count)
+})
+
+test("every issuer is no mistake under a company's own roots, whose certificates have none", async () => {
+  const identity = { issuerRegExp: '.*', subject: 'release@shop.example' }
+  expect(await lint(identity, { roots: pemOf(mintRoot()) })).toEqual([])
+  expect(await lint(identity)).toEqual([expect.stringContaining('matches every issuer')])
 })
