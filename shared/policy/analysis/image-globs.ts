@@ -12,9 +12,20 @@ export function explainDeadGlob(glob: string): string | undefined {
   return explainAlternatives(glob, explainDead)
 }
 
-/** Why a glob matches no image, or misses the tags of the repositories that it seems to name. */
-export function explainGlobMistake(glob: string): string | undefined {
-  return explainAlternatives(glob, (each) => explainDead(each) ?? explainMissingTag(each))
+/**
+ * Why a glob matches no image, or misses the tags of the repositories that it seems to name. It
+ * misses none if one of the globs `beside` it is the same name with every tag.
+ */
+export function explainGlobMistake(
+  glob: string,
+  beside: readonly string[] = [],
+): string | undefined {
+  const others = [glob, ...beside].flatMap(listAlternatives)
+  const hasTags = (name: string) => others.includes(`${name}:*`) || others.includes(`${name}*`)
+  return explainAlternatives(
+    glob,
+    (each) => explainDead(each) ?? (hasTags(each) ? undefined : explainMissingTag(each)),
+  )
 }
 
 function explainAlternatives(glob: string, explain: (alternative: string) => string | undefined) {

@@ -95,9 +95,12 @@ function addRequesterControlNotes(
   }
 }
 
+/** Sigstore's own log. Cosign always stores its entries with the signature, so no query is missed. */
+const PUBLIC_LOG = /^https:\/\/rekor\.sigstore\.dev\/?$/
+
 function* notesOf(cosign: CosignSpec): Generator<[Path, string]> {
   const { ctlog = {}, keyless, certificate, tuf, trustedRoot } = cosign
-  if (ctlog.url !== undefined && ctlog.insecureIgnoreTlog !== true) {
+  if (ctlog.url !== undefined && !PUBLIC_LOG.test(ctlog.url) && ctlog.insecureIgnoreTlog !== true) {
     yield [
       ['ctlog', 'url'],
       'the log is not queried: a signature must include its log entry; Kyverno would search this log for one',
@@ -113,7 +116,7 @@ function* notesOf(cosign: CosignSpec): Generator<[Path, string]> {
       ]
     }
   }
-  if (keyless?.roots !== undefined) {
+  if (keyless?.roots !== undefined && (tuf !== undefined || isGiven(trustedRoot))) {
     yield [
       ['keyless', 'roots'],
       'these replace the certificate authorities of the trusted root; Kyverno ignores them when a trusted root is set',

@@ -9,8 +9,9 @@ import { isReview, UNSENT_REVIEWS_MINOR } from '../unlabelled.ts'
 
 /** Warns of each glob and resource of a policy that does not match what it seems to name. */
 export function addMatchNotes(policy: CompiledPolicy, path: Path, notes: Diagnostics): void {
+  const globs = policy.matchImageReferences.flatMap((each) => ('glob' in each ? each.glob : []))
   for (const [index, reference] of policy.matchImageReferences.entries()) {
-    const reason = 'glob' in reference ? explainGlobMistake(reference.glob) : undefined
+    const reason = 'glob' in reference ? explainGlobMistake(reference.glob, globs) : undefined
     if (reason !== undefined)
       addNote(notes, [...path, 'matchImageReferences', index, 'glob'], reason)
   }

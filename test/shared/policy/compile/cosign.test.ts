@@ -418,7 +418,7 @@ describe('an operator is told', () => {
     })),
     {
       name: 'whose authorities count',
-      cosign: { keyless: { identities: [IDENTITY], roots: CA } },
+      cosign: { keyless: { identities: [IDENTITY], roots: CA }, tuf: {} },
       path: 'keyless.roots',
       says: 'these replace the certificate authorities of the trusted root; Kyverno ignores them when a trusted root is set',
     },
