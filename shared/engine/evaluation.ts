@@ -9,12 +9,13 @@ import type { RequestView } from '../policy/request-view.ts'
 import { type EvaluationError, isImagePolicy } from '../policy/types.ts'
 import { errorFinding, type Finding, finding, type Reason, withExceptions } from './finding.ts'
 import { type CallCache, createPass } from './host-calls/call-cache.ts'
-import { describeUncovered } from './host-calls/call-parts.ts'
+import { describeUncovered, isGood } from './host-calls/call-parts.ts'
 import { toHostError } from './host-calls/inconclusive.ts'
 import type { Resolver } from './host-calls/resolver.ts'
 import { type Learned, type Settled, unreadOf } from './host-calls/settled.ts'
 import type { Pass } from './host-calls/types.ts'
 import { describeCause, prependCauses } from './messages/outage.ts'
+import { nameFailingPayloads } from './messages/payload-errors.ts'
 
 /** Exceptions for single images, by policy. */
 export type Exemptions = ReadonlyMap<PreparedPolicy, PartialExemption>
@@ -68,7 +69,16 @@ function evaluateOnce(
   const [without, withThem] = [createPass('low'), createPass('high')]
   const low = evaluate(prepared, view, hostOf(prepared, callCache, without), exemption)
   if (low.status === 'pending') return undefined
-  const certain = () => withExceptions(toFinding(prepared, low, view, callCache), exemption)
+  const certain = () => {
+    const found = withExceptions(toFinding(prepared, low, view, callCache), exemption)
+    if (found.status !== 'error' || found.causes?.length) return found
+    const verified = found.learned?.filter(
+      ({ query, settled }) => query.attestation && isGood(settled),
+    )
+    const attested = [...new Set(verified?.map(({ query }) => query.image))]
+    const evaluation = { prepared, view, callCache, exemption, attested }
+    return { ...found, message: nameFailingPayloads(found.message, evaluation) }
+  }
   if (without.seen.length === 0 || low.status === 'pass') return certain()
   const high = evaluate(prepared, view, hostOf(prepared, callCache, withThem), exemption)
   if (high.status === 'pending') return undefined

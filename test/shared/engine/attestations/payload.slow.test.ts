@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { type Attested, createAttestationLayer } from '#cli/emulators/publish/formats.ts'
 import { attest, pushAttestationTag } from '#cli/emulators/publish/sign.ts'
-import { said } from '#test/fakes/world.ts'
+import { admit, podWith, said } from '#test/fakes/world.ts'
 import {
   attested,
   byKey,
@@ -206,5 +206,33 @@ describe('extractPayload', () => {
     expect(await verdict(policy({ attestors, ...only(`${count} > 1`) }), one)).toMatch(
       /^Policy built error: .*attestor unknown: no KMS here/,
     )
+  })
+})
+
+describe("an error in an attestation's payload", () => {
+  const READS = 'extractPayload(i, attestations.slsa).predicate.builder.id != ""'
+  const COUNTS = 'verifyAttestationSignatures(i, attestations.slsa, [attestors.release]) > 0'
+
+  async function deny(expression: string) {
+    const [good, bad] = [await attested(), await attested({ predicate: { runs: 1 } })]
+    const engine = await world.engine([policy(only(expression))])
+    const { validated } = await admit(engine, podWith([good.tagged, bad.tagged]))
+    return { bad, message: validated.status?.message }
+  }
+
+  test.each([
+    ['images', 'images.containers'],
+    ["the object's containers", 'object.spec.containers.map(c, c.image)'],
+  ])('names that image and attestation, in a policy that reads %s', async (_, list) => {
+    const { bad, message } = await deny(`${list}.all(i, ${COUNTS} && ${READS})`)
+    expect(message).toBe(
+      `Policy built error: failed to evaluate policy: no such key: builder, in the payload of attestation slsa of image ${bad.pinned}`,
+    )
+  })
+
+  test('names none if the error is about something else', async () => {
+    const test = `${COUNTS} && has(extractPayload(i, attestations.slsa).predicate)`
+    const { message } = await deny(`object.spec.none == '' && images.containers.all(i, ${test})`)
+    expect(message).toBe('Policy built error: failed to evaluate policy: no such key: none')
   })
 })

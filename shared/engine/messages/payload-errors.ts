@@ -1,0 +1,51 @@
+import type { Host } from '../../cel/types.ts'
+import { evaluate } from '../../policy/evaluate.ts'
+import type { PartialExemption } from '../../policy/exemption.ts'
+import type { PreparedPolicy } from '../../policy/prepare.ts'
+import type { RequestView } from '../../policy/request-view.ts'
+import { type CallCache, createPass } from '../host-calls/call-cache.ts'
+import { exemptOthers, MAX_REEVALUATED_IMAGES } from './reevaluate.ts'
+
+const ATTESTATION_CALLS = ['verifyAttestationSignatures', 'extractPayload']
+
+interface FailedEvaluation {
+  prepared: PreparedPolicy
+  view: RequestView
+  callCache: CallCache
+  exemption: PartialExemption | undefined
+  /** The images with a verified attestation. */
+  attested: readonly string[]
+}
+
+/**
+ * Names the attestations whose payloads have caused an error of CEL, such as a missing field. The
+ * policy is evaluated again for each image alone: the error is the payload's if it comes back with
+ * the payload, and not without it.
+ */
+export function nameFailingPayloads(
+  message: string,
+  { prepared, view, callCache, exemption, attested }: FailedEvaluation,
+): string {
+  const failsAlone = (image: string, withheld?: string) => {
+    const [pass, read] = [createPass('low'), new Set<string>()]
+    const host: Host = (call) => {
+      const [, attestation, ...rest] = call.args
+      if (!ATTESTATION_CALLS.includes(call.name) || attestation === undefined)
+        return callCache.peek(prepared.policy, call, pass)
+      const isPayload = call.name === 'extractPayload'
+      if (isPayload && attestation === withheld) return { kind: 'error', message: 'withheld' }
+      // A policy may take its images from the object, so each of them gets this image's answers.
+      const own = { ...call, args: [image, attestation, ...rest] }
+      const answer = callCache.peek(prepared.policy, own, pass)
+      if (isPayload && answer.kind === 'value') read.add(String(attestation))
+      return answer
+    }
+    const result = evaluate(prepared, view, host, exemptOthers([image], exemption))
+    return result.status === 'error' && result.message === message ? [...read] : undefined
+  }
+  const places = attested.slice(0, MAX_REEVALUATED_IMAGES).flatMap((image) => {
+    const names = failsAlone(image)?.filter((name) => failsAlone(image, name) === undefined) ?? []
+    return names.map((name) => `attestation ${name} of image ${image}`)
+  })
+  return places.length === 0 ? message : `${message}, in the payload of ${places.join(', and of ')}`
+}
