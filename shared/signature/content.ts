@@ -71,6 +71,8 @@ export interface FoundSignature<Content = SignedContent> {
   location: string
   /** Overrides the `source` of its layout. */
   source?: Candidate['source']
+  /** The size of its manifest, if the listing of referrers does not say what type of statement it has. */
+  unlabelledSize?: number | undefined
   /** The signatures inside, if this is a manifest of several. Throws as `read` does. */
   nested?(): Promise<FoundSignatures<Content> | undefined>
   /**
@@ -92,6 +94,8 @@ export interface FoundSignature<Content = SignedContent> {
 
 /** The signatures that one layout holds for an image. */
 export interface FoundSignatures<Content = SignedContent> {
+  /** How many of the first `signatures` are worth trying before any other is fetched. */
+  likely?: number
   signatures: readonly FoundSignature<Content>[]
   omitted: readonly Omission[]
   /** Set if there may be more, because their list was served wrongly. */

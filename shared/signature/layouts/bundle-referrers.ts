@@ -69,6 +69,7 @@ export async function findBundles(
     const layer = once(async () => screenedLayer(await manifest(), subject, registry, expected))
     signatures.push({
       location: digest,
+      unlabelledSize: predicateType === undefined ? descriptor.size : undefined,
       // The fallback index that cosign writes has no annotations.
       created: async () =>
         (predicateType && parseInstant(annotations[CREATED_ANNOTATION])) ||

@@ -1,5 +1,6 @@
+import { SIGNATURE_BATCH } from '../../limits/signature.ts'
 import type { SignatureCheck } from '../check.ts'
-import type { Subject } from '../content.ts'
+import type { FoundSignature, FoundSignatures, Subject } from '../content.ts'
 import { SIGN_PREDICATE } from '../statement.ts'
 import { signatureTag } from './cosign.ts'
 import type { Finder } from './discover.ts'
@@ -42,10 +43,28 @@ export function createCosignLayouts(
         {
           source: 'bundle',
           where: `referrers of ${digest}`,
-          find: () => finder.amongReferrers(subject, expected),
+          find: async () => sortLikelyFirst(await finder.amongReferrers(subject, expected)),
           ...common,
         },
         thorough,
       ),
   }
+}
+
+/**
+ * The fallback tag does not say which of its entries are signatures, and may list a year of daily
+ * attestations. Those have manifests of the same few sizes, so the rarest sizes are read first. The
+ * order decides only how soon a good signature is found: no entry is left out.
+ */
+function sortLikelyFirst(found: FoundSignatures): FoundSignatures {
+  const { signatures } = found
+  if (signatures.length <= SIGNATURE_BATCH) return found
+  const counts = new Map<number | undefined, number>()
+  for (const { unlabelledSize: size } of signatures)
+    if (size !== undefined) counts.set(size, (counts.get(size) ?? 0) + 1)
+  const count = ({ unlabelledSize }: FoundSignature) => counts.get(unlabelledSize) ?? 0
+  const sorted = signatures.toSorted((a, b) => count(a) - count(b))
+  const [rarest = 0] = sorted.map(count)
+  const likely = sorted.filter((each) => count(each) === rarest).length
+  return { ...found, signatures: sorted, likely }
 }

@@ -88,12 +88,12 @@ export async function examineLayout<Content>(
   const result: LayoutResult = { source, candidates: [], omitted: [], others: [] }
   const recording: Recording = { result, thorough }
   try {
-    const { signatures, omitted, others = [], error } = await layout.find()
+    const { signatures, likely, omitted, others = [], error } = await layout.find()
     if (error !== undefined) result.error = error
     result.omitted.push(...omitted)
     result.others = [...others]
     if (signatures.length > 0) layout.prepare?.()
-    await examineAll(signatures, layout, recording)
+    await examineAll(signatures, layout, recording, likely)
   } catch (thrown) {
     const error = toAdmissionError(thrown, `looking for signatures at ${where}`)
     recordError({ source, location: where }, error, recording)
@@ -115,6 +115,7 @@ async function examineAll<Content>(
   signatures: readonly FoundSignature<Content>[],
   { check, fitsAttestor, maxAttempts = MAX_SIGNATURE_ATTEMPTS, batchAt }: Layout<Content>,
   recording: Recording,
+  likely = SIGNATURE_BATCH,
 ): Promise<void> {
   const { result, thorough } = recording
   const omit = (count: number, bound: number) => {
@@ -150,7 +151,8 @@ async function examineAll<Content>(
       .catch((thrown: unknown) => toAdmissionError(thrown, found.location))
   const queue = signatures.slice()
   for (let at = 0; at < queue.length; ) {
-    const size = batchAt?.(at) ?? (result.signer === undefined || thorough ? SIGNATURE_BATCH : 0)
+    const usual = at === 0 ? Math.min(likely, SIGNATURE_BATCH) : SIGNATURE_BATCH
+    const size = batchAt?.(at) ?? (result.signer === undefined || thorough ? usual : 0)
     if (size === 0) return
     if (attempts > maxAttempts) return omit(queue.length - at, maxAttempts)
     if (at === MAX_SIGNATURE_READS) return omit(queue.length - at, MAX_SIGNATURE_READS)
