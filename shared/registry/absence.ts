@@ -1,20 +1,17 @@
-import { AdmissionError } from '../errors.ts'
+import type { AdmissionError } from '../errors.ts'
 import type { GuardedResponse } from '../http/fetch.ts'
 import { getOwn, type JsonObject } from '../json.ts'
 import { MAX_ERROR_BYTES } from '../limits/registry.ts'
 import type { Connection } from './connection.ts'
-import { describeErrorCode, readError } from './errors.ts'
+import { describeErrorCode, readError, UnprovenAbsence } from './errors.ts'
 import { brokenResponse, describeBody } from './intact.ts'
 import { isRefusal } from './login.ts'
 import { getMediaType } from './manifest.ts'
 import { formatRepository, type Repository } from './types.ts'
 
 // A list of blocked images admits what has no signature, so "nothing is there" needs evidence: the
-// registry itself has said so, to a login that is meant for the repository. This file alone decides
-// that. Whatever does not pass it is an error, and so inconclusive.
-
-/** An answer that showed nothing, and is no evidence either. Another login may be shown more. */
-export class UnprovenAbsence extends AdmissionError {}
+// registry itself has said so, to a login that is meant for the repository. This file decides that,
+// and `redirected.ts` for a registry behind a redirect. Whatever does not pass it is an error, and so inconclusive.
 
 /** What one look at a repository gave. */
 export interface Look<T> {

@@ -151,8 +151,10 @@ export class RegistryApi {
     const response = await this.#connection.get(repository, request)
     const { status, isAnonymous } = response
     if (status === 200) return { value: response }
-    if (status === 404)
-      return { value: undefined, nothing: { isAnonymous, error: checkNotFound(response, what) } }
+    if (status === 404) {
+      const error = checkNotFound(response, what) ?? (await response.doubtAbsence?.())
+      return { value: undefined, nothing: { isAnonymous, error } }
+    }
     // Any other status is a registry failure, and says nothing about the published content.
     const said = `${status}${describeErrorCode(response)}`
     throw new AdmissionError('REGISTRY_UNREACHABLE', `${what}: answered ${said}`, {

@@ -8,8 +8,9 @@ import type { SessionAuth } from './auth.ts'
 import { listScopes, parseChallenges } from './challenge.ts'
 import { describeErrorCode } from './errors.ts'
 import { isWebPage } from './intact.ts'
-import { isRefusal } from './login.ts'
+import { adviseLogin, isRefusal } from './login.ts'
 import { ACCEPT_MANIFESTS } from './manifest.ts'
+import { isManifest, type RedirectedRegistries, type RedirectedResponse } from './redirected.ts'
 import { isDeliberate, toRefusal } from './refusal.ts'
 import { formatRepository, type Repository } from './types.ts'
 
@@ -18,10 +19,12 @@ export interface ConnectionOptions {
   addresses: AddressPolicy
   /** The value of `registries.noReferrersApi`. */
   noReferrersApi?: readonly string[] | undefined
+  /** Without it, a registry behind a redirect gets no token. */
+  redirected?: RedirectedRegistries | undefined
 }
 
 /** A response, and whether it came without an `Authorization` header, which a redirect drops. */
-export interface RegistryResponse extends GuardedResponse {
+export interface RegistryResponse extends RedirectedResponse {
   isAnonymous: boolean
 }
 
@@ -76,6 +79,23 @@ export class Connection {
     return this.#options.fetch({ ...request, target, registry: repository.host }, this.context)
   }
 
+  /** As `fetch`, and repeats the request with an anonymous token if a registry on another origin asks for one. */
+  async fetchFollowing(
+    repository: Repository,
+    request: GuardedRequest,
+  ): Promise<RedirectedResponse> {
+    const response = await this.fetch(repository, request)
+    const { redirected } = this.#options
+    if (response.status !== 401 || !redirected || !this.#isElsewhere(repository, response))
+      return response
+    const hasLogin = (await this.auth.credential(repository)) !== undefined
+    return redirected.repeat(request, response, { fetch: this.fetch.bind(this), hasLogin })
+  }
+
+  #isElsewhere({ host }: Repository, { url }: GuardedResponse): boolean {
+    return url.origin !== this.#options.addresses.baseUrl(host).origin
+  }
+
   /**
    * Throws `REGISTRY_REFUSED` if the registry withholds the content on purpose, and otherwise
    * `REGISTRY_UNAUTHORIZED` for a final 401 or 403.
@@ -92,7 +112,10 @@ export class Connection {
       throw toRefusal(repository, request, response, { credential, authorization })
     }
     if (!isRefused(response)) return response
-    const message = `${formatRepository(repository)}: answered ${response.status}${describeErrorCode(response)}`
+    const who = this.#isElsewhere(repository, response)
+      ? `no login follows its redirect to ${response.url.host}, which `
+      : ''
+    const message = `${formatRepository(repository)}: ${who}answered ${response.status}${describeErrorCode(response)}`
     throw new AdmissionError(
       'REGISTRY_UNAUTHORIZED',
       message + (isWebPage(response) ? pageAdvice : ''),
@@ -105,7 +128,10 @@ export class Connection {
 
   /** Sends a request, and logs in if it is refused. */
   send(repository: Repository, request: GuardedRequest): Promise<RegistryResponse> {
-    const send = () => this.#sendOrDropGuess(repository, request)
+    const send = () =>
+      this.#sendOrDropGuess(repository, request).catch(async (thrown: unknown) => {
+        throw await adviseLogin(thrown, repository, this.auth)
+      })
     return this.#followRotation(repository, send, isRefused)
   }
 
@@ -217,7 +243,7 @@ export class Connection {
     if (authorization !== undefined || this.auth.known.needsNoLogin(repository.host))
       for (const resolve of this.#waiting.get(formatRepository(repository))?.splice(0) ?? [])
         resolve()
-    const answer = await this.fetch(repository, { ...request, authorization })
+    const answer = await this.fetchFollowing(repository, { ...request, authorization })
     if (authorization === undefined && request.accept === ACCEPT_MANIFESTS && isManifest(answer))
       this.auth.known.note(repository.host, 'no-login')
     const isElsewhere = answer.url.origin !== request.url.origin
@@ -252,10 +278,6 @@ export class Connection {
     this.#pings.set(key, ping)
     return ping
   }
-}
-
-function isManifest(response: GuardedResponse): boolean {
-  return response.status === 200 && !isWebPage(response)
 }
 
 function isRefused({ status }: GuardedResponse): boolean {

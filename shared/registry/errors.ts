@@ -1,8 +1,12 @@
 import { fromUtf8 } from '../bytes.ts'
+import { AdmissionError } from '../errors.ts'
 import type { CallCodes } from '../http/errors.ts'
 import type { GuardedResponse } from '../http/fetch.ts'
 import { getOwn, isJsonObject, type JsonObject } from '../json.ts'
 import { tryParseObject } from './intact.ts'
+
+/** An answer that showed nothing, and is no evidence either. Another login may be shown more. */
+export class UnprovenAbsence extends AdmissionError {}
 
 export const REGISTRY_CODES: CallCodes = {
   unreachable: 'REGISTRY_UNREACHABLE',

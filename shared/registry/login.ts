@@ -8,7 +8,7 @@ import type { RegistryCredential } from '../ports.ts'
 import type { Challenge, Demand } from './challenge.ts'
 import { mayLogInAt } from './realm.ts'
 import { fetchToken, type TokenRequest } from './token.ts'
-import type { Repository } from './types.ts'
+import { type Repository, toApiHost } from './types.ts'
 
 export interface AuthOptions {
   fetch: GuardedFetch
@@ -92,6 +92,20 @@ async function askTokenService(
 
 export function isRefusal(thrown: unknown): thrown is AdmissionError {
   return thrown instanceof AdmissionError && thrown.code === 'REGISTRY_UNAUTHORIZED'
+}
+
+/** Adds advice to Docker Hub's 429 for a client without a login, whose limit is far lower. */
+export async function adviseLogin(
+  thrown: unknown,
+  where: Repository,
+  auth: { credential(where: Repository): Promise<RegistryCredential | undefined> },
+): Promise<unknown> {
+  const isLimited = thrown instanceof AdmissionError && thrown.status === 429
+  if (!isLimited || where.host !== toApiHost('docker.io') || (await auth.credential(where)))
+    return thrown
+  const advice =
+    'Docker Hub limits anonymous clients by their address, so add a login for docker.io to registries.credentials'
+  return new AdmissionError(thrown.code, `${thrown.message}; ${advice}`, { cause: thrown })
 }
 
 export function basicHeader(credential: { username: string; password: string }): string {

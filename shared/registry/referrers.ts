@@ -14,6 +14,7 @@ import {
   UnconfirmedManifest,
 } from './intact.ts'
 import { getMediaType, OCI_INDEX, readDescriptors } from './manifest.ts'
+import type { RedirectedResponse } from './redirected.ts'
 import { type Descriptor, type Referrers, type Repository, toApiHost } from './types.ts'
 
 /** The front end of registry.k8s.io answers requests to the referrers API with an HTML page. */
@@ -55,7 +56,7 @@ interface Listing {
 
 const NO_API: Listing = { referrers: { descriptors: [], omitted: 0 }, needsTag: true }
 
-type Get = (request: GuardedRequest) => Promise<GuardedResponse>
+type Get = (request: GuardedRequest) => Promise<RedirectedResponse>
 
 /**
  * Lists the referrers of a digest. The list is only a hint: each manifest states its own type and
@@ -79,7 +80,7 @@ export async function askReferrersApi(
     connection.get(repository, request, { pageAdvice: advice, expected: UNSUPPORTED_STATUSES })
   const read = (page: GuardedResponse | undefined) => readPages(page, url, get, advice)
   const first = await unlessTooLarge(get({ ...toRequest(url), staysOnOrigin: true }))
-  const fetch: Get = (request) => connection.fetch(repository, request)
+  const fetch: Get = (request) => connection.fetchFollowing(repository, request)
   const listing = await (first?.leavesTo === undefined
     ? read(first)
     : followRedirect(first.leavesTo, fetch, read))
@@ -129,7 +130,11 @@ async function followRedirect(
   const request = { ...toRequest(url), ...(isPackagePage && { onceWithinMs: REDIRECT_TIMEOUT_MS }) }
   let listing: Listing
   try {
-    listing = await read(await unlessTooLarge(fetch(request)))
+    const response = await unlessTooLarge(fetch(request))
+    listing = await read(response)
+    const isEmpty = listing.referrers.descriptors.length === 0
+    if (isEmpty)
+      listing = { ...listing, error: listing.error ?? (await response?.doubtAbsence?.()) }
   } catch (error) {
     if (!(error instanceof AdmissionError) || !NO_ANSWER.includes(error.code)) throw error
     listing = { ...NO_API, error }

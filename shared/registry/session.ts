@@ -9,6 +9,7 @@ import type { SessionAuth } from './auth.ts'
 import { SessionBudget } from './budget.ts'
 import { Connection, type ConnectionOptions } from './connection.ts'
 import type { SharedDownloads } from './downloads.ts'
+import { RedirectedRegistries } from './redirected.ts'
 import { toRepository } from './resolve.ts'
 import type { Share } from './sharing.ts'
 import { listTags } from './tag-list.ts'
@@ -69,8 +70,11 @@ class Session implements DirectSession {
     this.#budget = budget
     this.#named = named
     this.#scope = JSON.stringify([options.cluster, names?.secrets, names?.providers])
+    const redirected = new RedirectedRegistries(
+      options.authWith(budget.context, async () => undefined),
+    )
     const connection = new Connection(
-      options,
+      { ...options, redirected },
       options.authFor(budget.context, names),
       budget.context,
     )

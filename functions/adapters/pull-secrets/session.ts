@@ -1,6 +1,6 @@
 import { AdmissionError } from '#shared/errors.ts'
 import type { CredentialsPort } from '#shared/ports.ts'
-import { UnprovenAbsence } from '#shared/registry/absence.ts'
+import { UnprovenAbsence } from '#shared/registry/errors.ts'
 import { toRepository } from '#shared/registry/resolve.ts'
 import type { DirectSession, RegistrySession, Repository } from '#shared/registry/types.ts'
 import { matchLogins, type PullLogin } from './keyring.ts'
