@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
+import { renderDefaultDeny } from '#cli/common/sample-policies/default-deny.ts'
 import { renderPolicy } from '#cli/common/sample-policies/init.ts'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { pem, type Workload } from '#test/cli/commands/migrate/world.ts'
@@ -19,6 +20,7 @@ const ROWS = (['Pod', 'Deployment', 'CronJob'] as const).flatMap((kind) => [
 describe.skipIf(LACKS_SIGNERS || isMissing('kyverno'))("init's policy in Kyverno", () => {
   let workspace: Workspace
   let verdicts: KyvernoVerdict[]
+  let ofDefaultDeny: KyvernoVerdict[]
 
   beforeAll(async () => {
     workspace = new Workspace()
@@ -43,7 +45,13 @@ describe.skipIf(LACKS_SIGNERS || isMissing('kyverno'))("init's policy in Kyverno
       text.replace(/verifyImageSignatures.* == 0/, 'image.contains("/unsigned")'),
     )
     policy.spec.validationConfigurations = { required: false }
-    verdicts = (await applyKyverno(workspace, signers, [policy], workloads))[0]!
+    const policies = [policy, parse(renderDefaultDeny())]
+    ;[verdicts = [], ofDefaultDeny = []] = await applyKyverno(
+      workspace,
+      signers,
+      policies,
+      workloads,
+    )
   })
   afterAll(() => workspace.close())
 
@@ -56,4 +64,9 @@ describe.skipIf(LACKS_SIGNERS || isMissing('kyverno'))("init's policy in Kyverno
       expect(verdicts[index]).toEqual({ isAdmitted, said })
     },
   )
+
+  // This CLI does not enforce `required`, so it says nothing of the verdicts.
+  test('the default-deny policy is valid, and is evaluated on each workload', () => {
+    expect(ofDefaultDeny.map(({ said }) => said)).toEqual(ROWS.map(() => 'success'))
+  })
 })

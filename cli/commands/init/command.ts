@@ -7,11 +7,13 @@ import { hashToken, newToken } from '#cli/common/logins/token.ts'
 import { getTokenLink, linkToken, saveToken } from '#cli/common/logins/token-files.ts'
 import { formatOption, print, warnOnStderr } from '#cli/common/output/print.ts'
 import { RenamedOption } from '#cli/common/renamed-option.ts'
+import { renderDefaultDeny } from '#cli/common/sample-policies/default-deny.ts'
 import { renderPolicy, SIGNING_KEY } from '#cli/common/sample-policies/init.ts'
 import { isThere } from '#cli/files/write.ts'
 import { copyExample, EXAMPLES } from './example.ts'
 import {
   CONFIG_FILE,
+  DEFAULT_DENY_FILE,
   IGNORE_FILE,
   type NextStep,
   PLACEHOLDER_CLUSTER,
@@ -53,6 +55,7 @@ export function initCommand(cli: Cli): InitCommand {
       ),
     )
     .option('--images <glob...>', 'the images that must be signed (default: all)')
+    .option('--default-deny', 'also write a policy against images without a known signer')
     .addSignerOptions()
     .option('--registry-login <host...>', 'registries that need a user name and a password')
     .option('--cluster <name>', 'name of the first cluster', PLACEHOLDER_CLUSTER)
@@ -77,6 +80,7 @@ export function initCommand(cli: Cli): InitCommand {
         .conflicts([
           'target',
           'images',
+          'defaultDeny',
           'cluster',
           'endpoint',
           'region',
@@ -103,7 +107,7 @@ const OLDEST_MAINTAINED_NODE = 22
 
 async function run(io: Io, folder: string, options: InitOptions): Promise<ExitCode> {
   checkOptions(options)
-  const { target } = options
+  const { target, defaultDeny: hasDefaultDeny = false } = options
   const signer = await readSigner(options)
   const token = newToken()
   const isLocal = options.key || (target !== undefined && !isOnAws(target))
@@ -120,6 +124,7 @@ async function run(io: Io, folder: string, options: InitOptions): Promise<ExitCo
     ...(keys && { publicKey: keys.publicKey }),
     ...(signer && { signer }),
     ...(target === 'server' && { caFile: CERTIFICATE }),
+    hasDefaultDeny,
   }
   const plan = target && (await planDeployment(target, project, options))
   const guide = (await hasReadme(folder)) ? STEPS_FILE : README_FILE
@@ -131,9 +136,11 @@ async function run(io: Io, folder: string, options: InitOptions): Promise<ExitCo
         publicKey: keys?.publicKey,
         kmsKey: project.kms.signing,
         images: options.images,
+        hasDefaultDeny,
         ...signer,
       }),
     },
+    ...(hasDefaultDeny ? [{ name: DEFAULT_DENY_FILE, text: renderDefaultDeny() }] : []),
     ...(plan?.files ?? [{ name: guide, text: renderGuide(project) }]),
   ]
   if (keys) {
@@ -166,7 +173,7 @@ async function run(io: Io, folder: string, options: InitOptions): Promise<ExitCo
       ...formatFiles(io, folder, files),
       ...next,
       ...(options.images || options.registryLogin || target ? project.registries.notes : []),
-      AUDIT_NOTE,
+      hasDefaultDeny ? DEFAULT_DENY_NOTE : AUDIT_NOTE,
     ].join('\n'),
   )
   const risk = explainRegionRisk(options)
@@ -235,6 +242,11 @@ const AUDIT_NOTE = `The policy starts with the action Audit. Set its validationA
 Until then it only warns, and Pods are admitted even while the functions are down.
 `
 
+const DEFAULT_DENY_NOTE = `Both policies start with the action Audit: they only warn, and Pods are admitted even while the functions are down.
+Set validationActions to [Deny] in ${POLICY_FILE} to deny your own images if they are unsigned,
+and then in ${DEFAULT_DENY_FILE} to deny every image that has no known signer and no exception.
+`
+
 function formatFiles(io: Io, folder: string, files: readonly NewFile[]): string[] {
   return files.map(({ name, mode }) => {
     const note = mode === SECRET_MODE ? `  ${io.colors.dim('secret; do not commit')}` : ''
@@ -260,6 +272,9 @@ registries, ACR and GHCR it adds the provider to the config, and a step for any 
 registry that is not a public host is added to registries.allow. For any other private registry,
 --registry-login adds a login to the config, and a step that saves its user name and password.
 
+--default-deny needs --images. It adds ${DEFAULT_DENY_FILE}, which fails every image that no
+other policy verifies and no exception exempts. Like the first policy, it starts with Audit.
+
 If your images are signed already, name the signer, and no signing key is created. A signature by
 --public-key passes with or without an entry in a transparency log. A keyless signature needs an
 entry in Sigstore's public log. For GitHub Actions, the identity is
@@ -280,6 +295,7 @@ Examples:
   $ countersign init admission --target terraform --images 'registry.example.com/shop/*'
   $ countersign init admission --target terraform --images 'registry.example.com/shop/*' \\
       --public-key cosign.pub --registry-login registry.example.com
+  $ countersign init admission --images 'registry.example.com/shop/*' --default-deny
   $ countersign init --target aws --cluster prod-eu --region eu-west-1
   $ countersign init admission --target cloudflare --endpoint https://admission.example.com
   $ countersign init quick-start --example key

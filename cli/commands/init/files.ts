@@ -1,3 +1,4 @@
+import { DEFAULT_DENY_NAME } from '#cli/common/sample-policies/default-deny.ts'
 import { SIGNING_KEY, type Signer } from '#cli/common/sample-policies/init.ts'
 import { NEWEST_DEFAULTS } from '#shared/deployment/defaults.ts'
 
@@ -17,6 +18,8 @@ export interface Project {
   publicKey?: string
   /** The key or identity that already signs the team's images. With it, no signing key is created. */
   signer?: Signer
+  /** Whether the project has a default-deny policy beside its first one. */
+  hasDefaultDeny?: boolean
 }
 
 /** Whether the project's signing key is a new one in AWS KMS. */
@@ -44,6 +47,7 @@ export interface RegistrySetup {
 export const PLACEHOLDER_CLUSTER = 'my-cluster'
 export const CONFIG_FILE = 'countersign.yaml'
 export const POLICY_FILE = 'policies/signed-images.yaml'
+export const DEFAULT_DENY_FILE = 'policies/default-deny.yaml'
 export const README_FILE = 'README.md'
 /** The next steps go here if the project has a target or already has a README. */
 export const STEPS_FILE = 'COUNTERSIGN.md'
@@ -145,6 +149,14 @@ export function describeTrust({ signer }: Project, program: string): NextStep[] 
   return [{ text, commands: [`${program} trust`] }]
 }
 
+/** What takes the default-deny policy from its trial to Deny, if the project has one. */
+export function describeDefaultDeny({ hasDefaultDeny }: Project): string[] {
+  if (!hasDefaultDeny) return []
+  return [
+    `\`${DEFAULT_DENY_FILE}\` reports every image that no other policy verifies, and the audit lists those too. Give each vendor that signs a policy of its own: \`countersign audit --print-policies\` prints one for each signer that it can identify. Exempt the other images with a PolicyException that names \`${DEFAULT_DENY_NAME}\`. Set \`validationActions: [Deny]\` in that file last, because it then accepts only what a policy with Deny has verified.`,
+  ]
+}
+
 /** Renders the next steps of a project without a target. */
 export function renderGuide(project: Project): string {
   const { cluster, registries } = project
@@ -162,6 +174,7 @@ export function renderGuide(project: Project): string {
     `Register the webhooks: \`countersign sync ${config}\``,
     `See that the clusters are protected: \`countersign status ${config}\``,
     `To deny unsigned images, set \`validationActions: [Deny]\` in \`${POLICY_FILE}\`. Then list the workloads that would be denied, and sign or exempt their images until the command exits with 0: \`countersign audit ${config} --policies policies\`. After that, build, deploy and sync again.`,
+    ...describeDefaultDeny(project),
   ]
   return `${GUIDE_INTRO}
 

@@ -19,6 +19,7 @@ export interface InitOptions {
   target?: (typeof TARGET_NAMES)[number]
   cluster: string
   images?: string[]
+  defaultDeny?: true
   endpoint?: string
   region?: string
   certificateArn?: string
@@ -93,6 +94,7 @@ export function checkOptions(options: InitOptions): void {
     ...checkLogins(options),
   ])
   throwIfAny('missing or conflicting option', [
+    ...checkDefaultDeny(options),
     ...checkTarget(options),
     ...checkCertificate(options),
   ])
@@ -152,6 +154,13 @@ function checkLogins({ registryLogin = [], images = ['*'] }: InitOptions): Diagn
           },
         ]
   })
+}
+
+function checkDefaultDeny({ defaultDeny, images = ['*'] }: InitOptions): Diagnostic[] {
+  if (!defaultDeny || !images.some((glob) => /^\*+$/.test(glob))) return []
+  const message =
+    "requires --images with the globs of your own images, such as 'ghcr.io/your-org/*'. Otherwise the first policy asks for your signature on every image, and no vendor's image can pass"
+  return [{ path: '--default-deny', message }]
 }
 
 function checkTarget({ target, endpoint, region, package: spec }: InitOptions): Diagnostic[] {

@@ -1,5 +1,6 @@
 import {
   describeAddingClusters,
+  describeDefaultDeny,
   describeTrust,
   GUIDE_INTRO,
   type NextStep,
@@ -83,7 +84,7 @@ export async function planDeployment(
 }
 
 function renderSteps(
-  { publicKey, signer, kms, region, registries }: Project,
+  project: Project,
   parts: {
     steps: readonly NextStep[]
     redeploy: readonly string[]
@@ -92,6 +93,7 @@ function renderSteps(
     secrets: readonly string[]
   },
 ): string {
+  const { publicKey, signer, kms, region, registries } = project
   const block = (commands: readonly string[], indent = '') =>
     ['```sh', ...commands, '```'].map((line) => `${indent}${line}`).join('\n')
   const steps = parts.steps.map(
@@ -123,7 +125,7 @@ The policy starts with the action Audit. ${signing}
 
 To deny unsigned images, set \`validationActions: [Deny]\` in that file. Before you deploy that change, list the workloads that it would deny. Sign or exempt their images, and repeat the command until it exits with 0:
 
-${block([`${COUNTERSIGN} audit --policies policies`])}
+${[block([`${COUNTERSIGN} audit --policies policies`]), ...describeDefaultDeny(project)].join('\n\n')}
 
 After this and every other change, deploy and sync:
 

@@ -30,6 +30,13 @@ export const WORKLOAD_MATCH = `  matchConstraints:
         object.spec.?template.or(object.spec.?jobTemplate).orValue(object.spec)
         != oldObject.spec.?template.or(oldObject.spec.?jobTemplate).orValue(oldObject.spec)`
 
+/** The lines of a `spec` that add the images of volumes to those of the containers. */
+export const VOLUME_IMAGES = `  # Containers of every kind are found automatically. Image volumes must be listed.
+  images:
+    - name: volumes
+      expression: >-
+${indent(IMAGE_VOLUMES, 8)}`
+
 export const GITHUB_ISSUER = 'https://token.actions.githubusercontent.com'
 
 type KeylessIdentity = { issuer: string } & ({ subject: string } | { subjectRegExp: string })
@@ -49,6 +56,8 @@ interface PolicyOptions {
   attestor?: string
   /** How denial messages refer to the key. */
   keyName?: string
+  /** Whether a default-deny policy stands beside this one. */
+  hasDefaultDeny?: boolean
 }
 
 /** Renders the policy that requires a signature on every image. The defaults are those of `init`. */
@@ -60,13 +69,15 @@ export function renderPolicy({
   action = 'Audit',
   attestor = identity ? 'release' : 'project',
   keyName = identity ? nameIdentity(identity) : 'the key of this project',
+  hasDefaultDeny = false,
 }: PolicyOptions): string {
   const cosign = identity ? renderKeyless(identity) : renderKey(publicKey, kmsKey)
   const globs = (images ?? ['*']).map((glob) => `    - glob: ${JSON.stringify(glob)}`)
+  const others = hasDefaultDeny
+    ? 'Every other image is left to the default-deny policy.'
+    : 'Every other image is admitted without a check.'
   const hint =
-    images === undefined
-      ? 'To limit the policy to your registry, use ghcr.io/your-org/*.'
-      : 'Every other image is admitted without a check.'
+    images === undefined ? 'To limit the policy to your registry, use ghcr.io/your-org/*.' : others
   return `# Every ${images === undefined ? '' : 'matching '}image of a Pod or workload, in a container or a volume, must be signed ${identity ? 'by' : 'with'} ${keyName}.
 apiVersion: policies.kyverno.io/v1
 kind: ImageValidatingPolicy
@@ -80,11 +91,7 @@ ${WORKLOAD_MATCH}
   # Only matching images are checked. ${hint}
   matchImageReferences:
 ${globs.join('\n')}
-  # Containers of every kind are found automatically. Image volumes must be listed.
-  images:
-    - name: volumes
-      expression: >-
-${indent(IMAGE_VOLUMES, 8)}
+${VOLUME_IMAGES}
   attestors:
     - name: ${attestor}
       cosign:

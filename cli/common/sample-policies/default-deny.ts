@@ -1,0 +1,35 @@
+import { VOLUME_IMAGES, WORKLOAD_MATCH } from './init.ts'
+
+export const DEFAULT_DENY_NAME = 'default-deny'
+
+/**
+ * Renders the default-deny policy of `init` and `audit --print-policies`. It has the rules and the
+ * match condition of the signers' policies that they write, so that it can share their webhook.
+ */
+export function renderDefaultDeny(name = DEFAULT_DENY_NAME): string {
+  return `# Only known signers run: every image must be verified by another policy, which names its signer.
+# To allow more images, add a policy for their signer, or a PolicyException that names this policy.
+apiVersion: policies.kyverno.io/v1
+kind: ImageValidatingPolicy
+metadata:
+  name: ${name}
+spec:
+  # Audit admits other images and reports them. Deny denies them, also if their signer's policy still has Audit.
+  validationActions: [Audit]
+  failurePolicy: Fail
+  # Keep these rules and conditions the same as in the signers' policies, so that they share a webhook.
+${WORKLOAD_MATCH}
+  matchImageReferences:
+    - glob: "*"
+${VOLUME_IMAGES}
+  attestors: []
+  validationConfigurations:
+    # This is the whole check: an image fails unless another policy has verified it.
+    required: true
+    # The signers' policies pin their own images to digests. An exempt image stays as it is written.
+    mutateDigest: false
+    verifyDigest: false
+  validations:
+    - expression: "true"
+`
+}
