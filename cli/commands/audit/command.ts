@@ -32,7 +32,12 @@ import { kubernetesYaml } from '#shared/tools/kubernetes-yaml.ts'
 import { renderPage } from './html/page.ts'
 import { type InputOptions, loadInputs } from './inputs.ts'
 import { renderReports, saveReports, writeReportsOption } from './reports.ts'
-import { auditSigners, printPoliciesOption, signersOption } from './signers/run.ts'
+import {
+  auditSigners,
+  defaultDenyOption,
+  printPoliciesOption,
+  signersOption,
+} from './signers/run.ts'
 import { renderText } from './text.ts'
 
 /** How often a busy audit redraws its progress and lets signals be handled, milliseconds. */
@@ -59,6 +64,8 @@ interface AuditFlags extends InputOptions {
   outputFile?: string
   html?: string
   verbose?: boolean
+  printPolicies?: boolean
+  defaultDeny?: boolean
   writeReports?: ReportApi | true
 }
 
@@ -78,6 +85,7 @@ export function auditCommand(cli: Cli): Command {
     .option('-p, --policies <path>', 'list what would newly fail under these policies')
     .addOption(signersOption())
     .addOption(printPoliciesOption())
+    .addOption(defaultDenyOption())
     .addOption(formatOption(Object.keys(WRITERS)))
     .addOption(outputFileOption())
     .option('--html <file>', 'also write the findings as one self-contained page')
@@ -90,6 +98,8 @@ export function auditCommand(cli: Cli): Command {
 async function audit(io: Io, options: AuditFlags): Promise<ExitCode> {
   const { output, outputFile = '-', html, config, filename = [] } = options
   if (html === '-') throw badInput('--html needs a file: use -o html for standard output')
+  if (options.defaultDeny && !options.printPolicies)
+    throw badInput('--default-deny adds a policy to those that are printed: add --print-policies')
   const outputs = [outputFile, html ?? '-'].filter((file) => file !== '-')
   const inputs = [config, ...filename.map((file) => (file === '-' ? '/dev/stdin' : file))]
   await refuseOverwrite(outputs, inputs)

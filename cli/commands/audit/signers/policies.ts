@@ -1,6 +1,9 @@
+import { DEFAULT_DENY_NAME, renderDefaultDeny } from '#cli/common/sample-policies/default-deny.ts'
 import { WORKLOAD_MATCH } from '#cli/common/sample-policies/init.ts'
 import { counted } from '#shared/numbers.ts'
 import { IMAGE_VOLUMES } from '#shared/policy/analysis/image-volumes.ts'
+import { isDefaultDeny } from '#shared/policy/default-deny.ts'
+import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { printable } from '#shared/text.ts'
 import { takeName } from '#shared/tools/fleet/signers/names.ts'
 import { type DraftPolicy, isTrusted } from '#shared/tools/fleet/signers/policies.ts'
@@ -9,14 +12,31 @@ import { oneLineYaml } from '#shared/tools/kubernetes-yaml.ts'
 import { describeStatus, renderAttestor } from './text.ts'
 
 /**
- * Renders the policies as one YAML file. Text from clusters, registries and certificates is
- * escaped, so that it cannot inject YAML.
+ * Renders the policies, and then the documents in `last`, as one YAML file. Text from clusters,
+ * registries and certificates is escaped, so that it cannot inject YAML.
  */
 export function renderPolicies(
   policies: readonly DraftPolicy[],
   { caution }: SignersReport,
+  last: readonly string[],
 ): string {
-  return `# ${caution}\n${policies.map(renderPolicy).join('---\n')}`
+  return `# ${caution}\n${[...policies.map(renderPolicy), ...last].join('---\n')}`
+}
+
+/**
+ * Returns the default-deny policy as a document, unless the project has it already: a second one
+ * would fail the images that the exceptions to the first exempt.
+ */
+export function draftDefaultDeny(
+  own: readonly CompiledPolicy[],
+  say: (line: string) => void,
+): string[] {
+  if (own.some((policy) => policy.name === DEFAULT_DENY_NAME && isDefaultDeny(policy))) {
+    say(`the policy ${DEFAULT_DENY_NAME} is not printed, because the project has it already`)
+    return []
+  }
+  const taken = new Set(own.map(({ name }) => name))
+  return [renderDefaultDeny(takeName(DEFAULT_DENY_NAME, '-', taken))]
 }
 
 function renderPolicy(policy: DraftPolicy): string {

@@ -15,7 +15,7 @@ import type { SignersReport } from '#shared/tools/fleet/signers/report.ts'
 import type { NamedRoot } from '#shared/tools/fleet/signers/trust.ts'
 import { kubernetesYaml } from '#shared/tools/kubernetes-yaml.ts'
 import { type InputOptions, loadInputs } from '../inputs.ts'
-import { describeCoverage, renderPolicies } from './policies.ts'
+import { describeCoverage, draftDefaultDeny, renderPolicies } from './policies.ts'
 import { describeGaps, renderSigners } from './text.ts'
 
 interface SignersFlags extends InputOptions {
@@ -23,6 +23,7 @@ interface SignersFlags extends InputOptions {
   outputFile?: string
   verbose?: boolean
   printPolicies?: boolean
+  defaultDeny?: boolean
 }
 
 type Writer = (report: SignersReport, io: Io, isVerbose: boolean) => string
@@ -47,6 +48,13 @@ export function printPoliciesOption(): Option {
   )
     .implies({ signers: true })
     .conflicts(['policies', 'html', 'writeReports'])
+}
+
+export function defaultDenyOption(): Option {
+  return new Option(
+    '--default-deny',
+    'with --print-policies, also print a policy against images without a known signer',
+  )
 }
 
 /** `countersign audit --signers`. */
@@ -85,8 +93,9 @@ export async function auditSigners(io: Io, options: SignersFlags): Promise<ExitC
   io.presetExitCode(report.exitCode)
   if (printPolicies) {
     const policies = await draftPolicies(report, deployment.policies, roots)
-    if (policies.length > 0)
-      await writeOutput(io, outputFile, () => [renderPolicies(policies, report)])
+    const last = options.defaultDeny ? draftDefaultDeny(deployment.policies, say) : []
+    if (policies.length + last.length > 0)
+      await writeOutput(io, outputFile, () => [renderPolicies(policies, report, last)])
     for (const line of [...describeCoverage(policies, report), ...describeGaps(report)]) say(line)
     return report.exitCode
   }

@@ -1,9 +1,11 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { parseAllDocuments } from 'yaml'
+import { renderDefaultDeny } from '#cli/common/sample-policies/default-deny.ts'
 import { keylessSigner, toPemChain, witnessed } from '#cli/emulators/publish/evidence.ts'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { attest, signImage } from '#cli/emulators/publish/sign.ts'
 import { startRegistry } from '#cli/emulators/registry/server.ts'
+import { NEWEST_DEFAULTS } from '#shared/deployment/defaults.ts'
 import type { JsonObject } from '#shared/json.ts'
 import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
 import { countersign } from '#test/cli/harness.ts'
@@ -299,6 +301,63 @@ test('nothing is printed for an image that cannot be read, and the exit code say
 test.each(['-o json', '--policies next'])('--print-policies %s is refused', async (flags) => {
   const { code, out } = await audit([], { args: ['--print-policies', ...flags.split(' ')] })
   expect([code, out]).toEqual([2, ''])
+})
+
+const DEFAULT_DENY = ['--print-policies', '--default-deny']
+
+test('--default-deny adds a last policy, which can share the webhook of the others', async () => {
+  const pods = toPods([await push([byRun()]), await push([])])
+  const without = await audit(pods, { args: ['--print-policies'] })
+  const { code, out } = await audit(pods, { args: DEFAULT_DENY })
+  expect([code, out]).toEqual([0, `${without.out}---\n${renderDefaultDeny()}`])
+  const [signer, last] = parseAllDocuments(out).map((each) => each.toJS().spec)
+  const { validationActions, failurePolicy, matchConstraints, matchConditions, images } = signer
+  expect(last).toMatchObject({
+    validationActions,
+    failurePolicy,
+    matchConstraints,
+    matchConditions,
+    images,
+  })
+})
+
+test('with --default-deny, exactly the images without a printed signer fail', async () => {
+  const pods = toPods([await push([byRun()]), await push([]), await push([world.signers.other])])
+  const { out } = await audit(pods, { args: DEFAULT_DENY })
+  const denying = out.replaceAll('[Audit]', '[Deny]')
+  for (const printed of [out, denying])
+    expect(await judge(pods, printed, { config: { defaults: NEWEST_DEFAULTS } })).toEqual([
+      'pass',
+      'fail',
+      'fail',
+    ])
+})
+
+test.each<[string, () => string, string[], string]>([
+  ['prints it without any signer', () => policyText(world.keys), ['default-deny'], '0 policies'],
+  ['leaves out the one that the project has', renderDefaultDeny, [], 'has it already'],
+  [
+    'takes a name that is free',
+    () =>
+      JSON.stringify(
+        policyDocument({ validationConfigurations: { required: false } }, 'default-deny'),
+      ),
+    ['default-deny-2'],
+    '0 policies',
+  ],
+])('--default-deny %s', async (_, own, names, said) => {
+  const setup = { policies: [own()], args: DEFAULT_DENY }
+  const { code, out, err } = await audit([podOf(await push([]))], setup)
+  expect([code, err]).toEqual([0, expect.stringContaining(said)])
+  expect(parseAllDocuments(out).map((each) => each.toJS().metadata.name)).toEqual(names)
+})
+
+test.each(['--default-deny', '--default-deny --signers'])('%s is refused', async (flags) => {
+  expect(await audit([], { args: flags.split(' ') })).toEqual({
+    code: 2,
+    out: '',
+    err: expect.stringContaining('add --print-policies'),
+  })
 })
 
 test('the guide shows the real output', async () => {
