@@ -13,6 +13,7 @@ const FIRST = [
   'quiet',
   'story-outages',
   'story',
+  'story-default-deny',
   'saved-steps',
   'changes',
   'terraform-api',

@@ -16,7 +16,7 @@ const EXPORT = 'Export the rules'
 const START = 'apiVersion: apiextensions.k8s.io/v1\nkind: CustomResourceDefinition\n'
 
 /** Kyverno's CLI embeds the files of its CRDs. Each ends where a line is no longer YAML of it. */
-function readDefinitions(): Map<string, string> {
+export function readDefinitions(): Map<string, string> {
   const program = readFileSync(findProgram('kyverno') ?? '')
   const found = new Map<string, string>()
   for (let at = program.indexOf(START); at >= 0; at = program.indexOf(START, at + 1)) {

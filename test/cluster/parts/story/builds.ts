@@ -6,8 +6,8 @@ import { AWS_ENV, succeeded } from '../workspace.ts'
 /** The project's key is in KMS, under the name that `init` writes into the policy. */
 export const SIGNING_ALIAS = 'alias/countersign-release-prod'
 
-/** The project's key, and the company's older one, which is a file. */
-export type Key = 'image-signing' | 'older'
+/** The project's key, the company's older one, and those of vendors. All but the first are files. */
+export type Key = 'image-signing' | 'older' | 'mesh' | 'monitoring' | 'streams'
 
 export interface Build {
   tag: string
@@ -46,7 +46,9 @@ export class Builds {
 
   async sign({ pinned, digest }: Build, key: Key): Promise<void> {
     const name =
-      key === 'older' ? path.join(this.#keyFolder, 'older.key') : `awskms:///${SIGNING_ALIAS}`
+      key === 'image-signing'
+        ? `awskms:///${SIGNING_ALIAS}`
+        : path.join(this.#keyFolder, `${key}.key`)
     const line = ['sign', pinned, '--key', name, '--plain-http']
     const env = { ...AWS_ENV, AWS_ENDPOINT_URL: this.#awsUrl }
     const { code, out, err } = await countersign(line, { env })

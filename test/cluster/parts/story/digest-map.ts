@@ -42,18 +42,20 @@ export async function expectAllForetold(story: Story, audit: AuditReport): Promi
 
 /** The Pods of `tagged` have the digests of their tags, and say so if those came from the map. */
 export function expectMapped(
-  { builds }: Story,
+  story: Story,
   pods: readonly KubeObject[],
   tagged: readonly Workload[],
   { canPin }: { canPin: boolean },
 ): void {
-  for (const { name, image } of tagged) {
+  for (const { name, image, injected } of tagged) {
+    const sidecar = injected === undefined ? [] : [story.injected[injected]]
+    const used = [image, ...sidecar.filter((each) => story.mustBeSigned(each))]
     for (const each of pods.filter(({ metadata }) => metadata.labels?.app === name)) {
-      expect.soft(imagesOf(each)[0], `the image of ${name}`).toBe(builds.find(image).pinned)
+      expect.soft(imagesOf(each)[0], `the image of ${name}`).toBe(story.builds.find(image).pinned)
       // The map also steps in for a mutate that could pin, but has not answered in time.
       expect
         .soft(each.metadata.annotations?.[MARK], `the mark of ${name}`)
-        .toBeOneOf([`used ${image}`, ...(canPin ? ['not-needed'] : [])])
+        .toBeOneOf([`used ${used.join(' ')}`, ...(canPin ? ['not-needed'] : [])])
     }
   }
 }

@@ -43,6 +43,11 @@ export async function checkInvariants(
   const audit = hasOwnForecast ? undefined : await checkForecasts(story)
   if (audit !== undefined && story.intent?.hasList) await checkOutageForecast(story, audit)
   // The tools may have restarted something just now.
+  await checkStarts(story)
+}
+
+/** Checks what the kubelet has started in a step, and ends that step. */
+export async function checkStarts(story: Story): Promise<void> {
   await story.settle()
   checkStartedImages(story)
   checkRestarts(story)

@@ -47,8 +47,15 @@ export async function listTagged(story: Story): Promise<Workload[]> {
   return tagged
 }
 
-/** Removes every Pod during an outage. With the map all workloads have to come back, and without it those with digests. */
-export async function surviveOutage(story: Story, name: OutageName): Promise<void> {
+/**
+ * Removes every Pod during an outage. With the map all workloads have to come back, and without it
+ * those with digests. `checkMore` runs before the outage ends.
+ */
+export async function surviveOutage(
+  story: Story,
+  name: OutageName,
+  checkMore?: () => Promise<void>,
+): Promise<void> {
   const { project } = story
   const tagged = await listTagged(story)
   const blocked = usesMap(story) ? [] : tagged
@@ -65,6 +72,7 @@ export async function surviveOutage(story: Story, name: OutageName): Promise<voi
     const pods = await expectComingBack(story, tagged, canPin ? [] : blocked)
     if (usesMap(story)) expectMapped(story, pods, tagged, { canPin })
     await expectNoIntruder(story)
+    await checkMore?.()
   })
   await project.recycle()
   await project.refresh()
@@ -157,9 +165,7 @@ async function expectComingBack(
       interval: 500,
     })
     .toEqual(back.flatMap(({ name, replicas }) => Array(replicas).fill(name)).sort())
-  const exempt = story.intent?.exempt
-  const isExemptTag = (image: string) =>
-    exempt !== undefined && image.startsWith(exempt) && !image.includes('@')
+  const isExemptTag = (image: string) => story.isExempt(image) && !image.includes('@')
   const called = functions.calls
     .slice(earlierCalls)
     .filter(({ request }) => request?.kind.kind === 'Pod')
@@ -222,7 +228,7 @@ async function expectNoIntruder(story: Story): Promise<void> {
     'an extra container': renderGoodPod(story, { containers: [app, extra] }),
     'an extra init container': renderGoodPod(story, { initContainers: [extra] }),
     'a late injector': renderGoodPod(story, {}, { labels: { app: 'intruder', inject: 'agent' } }),
-    ...renderViolators(story),
+    ...(story.intent?.hasRules && renderViolators(story)),
   }
   const { agent } = injected
   injected.agent = unsigned!

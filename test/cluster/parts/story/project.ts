@@ -13,8 +13,9 @@ import { CLI } from '../programs.ts'
 import { waitForRbac } from '../rbac.ts'
 import type { Stage } from '../stage.ts'
 import { type Result, succeeded } from '../workspace.ts'
-import { SIGNING_ALIAS } from './builds.ts'
+import { type Key, SIGNING_ALIAS } from './builds.ts'
 import { openPlatform, PHASES } from './platform.ts'
+import type { Variant } from './story.ts'
 import { locateKind, OWN } from './workloads.ts'
 
 export const POLICY = 'policies/signed-images.yaml'
@@ -31,7 +32,11 @@ type Version = ReadonlyMap<string, Deployed>
 export type StoryProject = Awaited<ReturnType<typeof initProject>>
 
 /** Runs the built `init --target terraform` in the workspace, and tells it only of the registry and of the company's key. */
-export async function initProject(stage: Stage, cloud: Cloud, { uploads }: { uploads: boolean }) {
+export async function initProject(
+  stage: Stage,
+  cloud: Cloud,
+  { uploads, hasDefaultDeny }: Pick<Variant, 'uploads' | 'hasDefaultDeny'>,
+) {
   const { workspace, registry, plane } = stage
   const { functions } = cloud
   const platform = openPlatform(workspace, cloud)
@@ -108,7 +113,19 @@ export async function initProject(stage: Stage, cloud: Cloud, { uploads }: { upl
     await waitForRbac(plane.api)
   }
 
-  succeeded(await run(`init --target terraform --cluster prod-eu --package ${PIN}`))
+  /** Writes a private key to `NAME.key`, and returns its public half. */
+  function createKey(name: Key): string {
+    const { publicKey, privateKey } = generateKeyPairSync('ec', {
+      namedCurve: 'P-256',
+      publicKeyEncoding: { type: 'spki', format: 'pem' },
+      privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
+    })
+    workspace.write(`${name}.key`, privateKey)
+    return publicKey
+  }
+
+  const more = hasDefaultDeny ? ` --default-deny --images ${registry.host}/${OWN}/*` : ''
+  succeeded(await run(`init --target terraform --cluster prod-eu --package ${PIN}${more}`))
   const program = `#!/bin/sh\nexec '${process.execPath}' '${CLI}' "$@"\n`
   chmodSync(workspace.write('node_modules/.bin/countersign', program), 0o700)
   symlinkSync(ROOT, inside('node_modules/countersign'))
@@ -122,16 +139,12 @@ export async function initProject(stage: Stage, cloud: Cloud, { uploads }: { upl
   // The functions are created while the workloads start. The first upload reports a failure.
   const created = uploads ? platform.create() : undefined
   created?.catch(() => undefined)
-  const { publicKey, privateKey } = generateKeyPairSync('ec', {
-    namedCurve: 'P-256',
-    publicKeyEncoding: { type: 'spki', format: 'pem' },
-    privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
-  })
-  workspace.write('older.key', privateKey)
 
   return {
     /** The public half of the key that signed the oldest images. */
-    olderKey: publicKey,
+    olderKey: createKey('older'),
+    createKey,
+    read,
     /** Runs the built command. */
     run,
     edit,

@@ -39,6 +39,8 @@ export interface Variant {
    * builds directly.
    */
   uploads: boolean
+  /** `init` gets `--default-deny`, and `--images` for the company's own. */
+  hasDefaultDeny?: true
 }
 
 /** What the team means its policy to do. A step states it, and the invariants hold the cluster to it. */
@@ -46,8 +48,8 @@ export interface Intent {
   denies: boolean
   /** The start of the names of the images that must be signed. It is empty for all images. */
   covered: string
-  /** The start of the names of the images that an exception lets in. */
-  exempt?: string | undefined
+  /** The start of the names of the images that an exception lets in, or several such starts. */
+  exempt?: string | readonly string[] | undefined
   keys: readonly Key[]
   /** The ten migrated ValidatingPolicies deny. */
   hasRules?: boolean
@@ -156,8 +158,11 @@ export class Story {
   /** Whether the policy is meant to require a signature of an image. */
   mustBeSigned(image: string): boolean {
     if (this.intent === undefined) return false
-    const { covered, exempt } = this.intent
-    return image.startsWith(covered) && (exempt === undefined || !image.startsWith(exempt))
+    return image.startsWith(this.intent.covered) && !this.isExempt(image)
+  }
+
+  isExempt(image: string): boolean {
+    return [this.intent?.exempt ?? []].flat().some((start) => image.startsWith(start))
   }
 
   /** Whether an image is meant to fail the policy now. */

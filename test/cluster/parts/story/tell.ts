@@ -17,6 +17,13 @@ export interface StepOptions extends Checks {
 
 export type Step = [name: string, take: (story: Story) => Promise<void>, options?: StepOptions]
 
+/** For a story with another project than the usual one. */
+interface Telling {
+  variants?: readonly Variant[]
+  /** It runs after every step. */
+  check?: typeof checkInvariants
+}
+
 const VARIANTS: Variant[] = [
   { pin: 'pods', uploads: true },
   { pin: 'workloads', uploads: false },
@@ -25,13 +32,21 @@ const VARIANTS: Variant[] = [
 const LACKS_PROGRAMS = LACKS_TERRAFORM || ['helm', 'helm3'].some(isMissing)
 
 /** Defines a test for each step. Each variant takes the steps in order, in a cluster of its own. */
-export function tellStory(title: string, steps: readonly Step[]): void {
+export function tellStory(
+  title: string,
+  steps: readonly Step[],
+  { variants = VARIANTS, check = checkInvariants }: Telling = {},
+): void {
   describe.skipIf(LACKS_PROGRAMS)(title, () => {
-    describeVariants(VARIANTS)('with pin: $pin', (variant) => tellVariant(variant, steps))
+    describeVariants(variants)('with pin: $pin', (variant) => tellVariant(variant, steps, check))
   })
 }
 
-function tellVariant(variant: Variant, steps: readonly Step[]): void {
+function tellVariant(
+  variant: Variant,
+  steps: readonly Step[],
+  check: typeof checkInvariants,
+): void {
   const { pin } = variant
   let cloud: Cloud
   let story: Story
@@ -56,7 +71,7 @@ function tellVariant(variant: Variant, steps: readonly Step[]): void {
         if (unfinished !== undefined) throw new Error(`the story has ended at "${unfinished}"`)
         unfinished = name
         await take(story)
-        await checkInvariants(story, IS_FULL ? {} : checks)
+        await check(story, IS_FULL ? {} : checks)
         unfinished = undefined
       })
     }
