@@ -40,6 +40,7 @@ const spoiled = await pushMoved('spoiled', false)
 /** The same registry under another name. */
 const ALIAS = host.replace('127.0.0.1', 'localhost')
 const aliased = moved.tagged.replace(host, ALIAS)
+const twin = signed.tagged.replace(host, ALIAS)
 const gone = { tagged: `${signed.reference}:gone`, digest: signed.digest }
 
 const KEY = { pin: 'pods', kubernetes: '1.37', replacements: { validHours: 24, tags: true } }
@@ -160,6 +161,7 @@ const ELSEWHERE = { namespaceSelector: { matchLabels: { team: 'other' } } }
 const OPERATED = [ownedPod('db', [signed.pinned], USED(signed.tagged))]
 const OF_BOTH = policy({ matchImageReferences: [{ glob: `${host}/*` }, { glob: `${ALIAS}/*` }] })
 const TWO_TAGS = [storedWorkload('ReplicaSet', 'web-1', [moved.tagged, aliased])]
+const SIGNED_SIDECAR = deployed(signed.tagged, [signed.pinned, `${twin}@${signed.digest}`], PINNED)
 const SIDECAR = deployed('other.test/app:1', ['other.test/app:1', signed.pinned], PINNED)
 
 // biome-ignore format: one row for each case
@@ -167,6 +169,7 @@ test.each<[string, Row, string]>([
   ['is mapped and listed', {}, '1 of 1'],
   ["is in an operator's Pod", { objects: OPERATED, owner: 'uid-db' }, '1 of 1'],
   ['is injected', { objects: SIDECAR }, '1 of 1, risk injected-image'],
+  ['has an injected tag beside it', { documents: [OF_BOTH], second: twin, objects: SIGNED_SIDECAR }, '1 of 1, risk injected-image'],
   ['is mapped for another owner', { owner: 'other' }, '0 of 1, not-mapped'],
   ['is neither mapped nor listed', { owner: 'other', listed: [] }, '0 of 1, not-mapped'],
   ['is mapped, and not listed', { listed: [] }, '0 of 1, not-listed'],

@@ -84,9 +84,7 @@ function listOutagePods(expected: ExpectedPod, sent: SentPod, run: MapRun): Outa
   ]
   const ofMap = lacking.length === 0 ? [unanswered.pod] : []
   if (unresolved.length > 0) return { pods: ofMap, mixed: [], blocks, sent: sent.pod }
-  // A digest in an injected image or in an operator's Pod may also have been sent like that.
-  const isAmbiguous = expected.maybeTags.length > sent.pod.maybeTags.length
-  const asWritten = isAmbiguous ? [{ ...expected, maybeTags: sent.pod.maybeTags }] : []
+  const asWritten = listAsWritten(expected, sent, run, ofMap.length > 0)
   const whole = [...ofMap, admit(sent, run, []).pod, ...asWritten]
   const byRegistry = groupsOf(tags, ({ tag }) => apiHost(parseReference(tag)))
   const partly =
@@ -97,6 +95,23 @@ function listOutagePods(expected: ExpectedPod, sent: SentPod, run: MapRun): Outa
     ([first]) => first,
   )
   return { pods, mixed: pods.filter((each) => partly.includes(each)), blocks, sent: sent.pod }
+}
+
+/**
+ * A digest in an injected image or in an operator's Pod may also have been sent like that. The
+ * tags of the template then still get their digests, from mutate and, if it has them, from the map.
+ */
+function listAsWritten(
+  expected: ExpectedPod,
+  sent: SentPod,
+  run: MapRun,
+  isMapped: boolean,
+): ExpectedPod[] {
+  if (expected.maybeTags.length <= sent.pod.maybeTags.length) return []
+  const pod = { ...expected, maybeTags: sent.pod.maybeTags }
+  const tags = sent.tags.filter(({ tag }) => listImages(pod.object).includes(tag))
+  if (tags.length === 0) return [pod]
+  return [...(isMapped ? [admit({ pod, tags }, run).pod] : []), admit({ pod, tags }, run, []).pod]
 }
 
 /**
