@@ -4,6 +4,7 @@ import { AdmissionError, isOutage, toAdmissionError } from '../../../errors.ts'
 import { isPinned } from '../../../image/pin.ts'
 import { isReference } from '../../../image/reference.ts'
 import type { JsonObject } from '../../../json.ts'
+import { isDefaultDeny } from '../../../policy/default-deny.ts'
 import { getImages } from '../../../policy/images.ts'
 import { loadRuntime, type PreparedPolicy, preparePolicy } from '../../../policy/prepare.ts'
 import { createView } from '../../../policy/request-view.ts'
@@ -136,7 +137,9 @@ function rejectInvalidOrUnpinned(
   if (invalid !== undefined)
     return { status: 'rejected', message: `${JSON.stringify(invalid)} is not an image reference` }
   const view = createView(toCreateRequest(pod, listContainerImages(pod)))
-  for (const prepared of policies) {
+  // A signer's policy is the one that pins a tag, so it is named before a default-deny policy.
+  const rank = ({ policy }: PreparedPolicy) => Number(isDefaultDeny(policy))
+  for (const prepared of [...policies].sort((a, b) => rank(a) - rank(b))) {
     const policy = policyKey(prepared.policy)
     const covered = getImages(prepared, view)
     if (covered.status === 'error') return { status: 'rejected', policy, message: covered.message }

@@ -23,6 +23,15 @@ const readsLabels = { validations: [{ expression: `${SIGNED} && has(object.metad
 const readsTime = {
   validations: [{ expression: "time.now() > timestamp('2020-01-01T00:00:00Z')" }],
 }
+const DEFAULT_DENY = policy(
+  {
+    matchImageReferences: [{ glob: '*' }],
+    attestors: [],
+    validationConfigurations: { mutateDigest: false, verifyDigest: false },
+    validations: [{ expression: 'true' }],
+  },
+  'default-deny',
+)
 const readsTier = {
   matchConditions: [{ name: 'a', expression: "object.metadata.labels.tier == 'strict'" }],
 }
@@ -62,6 +71,18 @@ test.each<[string, JsonObject[], string, Setup?]>([
     "a sidecar counts that only a CronJob's finished Pod shows",
     storedRun('a', [signed.pinned], [signed.pinned, signed.tagged]),
     '0 of 1, foreign-tag signed',
+  ],
+  [
+    "beside default deny, a tag is a matter for its signer's policy",
+    [web(signed.tagged)],
+    '0 of 1, pin-pods signed',
+    { policies: [DEFAULT_DENY, policy()], cluster: { pin: 'pods' } },
+  ],
+  [
+    'a digest is not advised for a tag without a signer',
+    [web('other.test/app:1')],
+    '0 of 1, rejected default-deny',
+    { policies: [DEFAULT_DENY, policy()] },
   ],
   ['an unsigned image does not come back', [web(unsigned.pinned)], '0 of 1, rejected signed'],
   [

@@ -2,6 +2,7 @@ import { withoutDigest } from '../../../../image/pin.ts'
 import { objectAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { deniesBareTags } from '../../../../policy/bare-tags.ts'
+import { isDefaultDeny } from '../../../../policy/default-deny.ts'
 import { policyKey } from '../../../../policy/types.ts'
 import { creatorsOf } from '../../../../policy/workload-pod.ts'
 import { getImage, listImageItems, listImages, mapImages } from '../../../pod-images.ts'
@@ -135,21 +136,27 @@ async function explainRejection(
   verdict: Rejection,
   each: PodForecastInput,
 ): Promise<Block[]> {
-  const { cluster, list, verify, workload } = each
+  const { cluster, verify, workload } = each
   const { policy, message, tag } = verdict
   if (verdict.isRewritten) return [toBlock('rewritten', cluster.name, { policy, detail: message })]
   const [exempt] = tag === undefined ? await findFailingExempt(name, each) : []
   const image = tag ?? exempt?.image
-  if (image === undefined) {
-    const mayExempt = list.rewriting.length === 0 && !list.policies.some(seesEveryImage)
-    return [toBlock('rejected', cluster.name, { policy, detail: message, mayExempt })]
-  }
+  if (image === undefined) return [toRejected(policy, message, each)]
   const block = exempt?.block ?? (await explainTag(image, verdict, each))
   const pinned = workload.running.flatMap(listImages).find((one) => one.startsWith(`${image}@`))
   const repaired = replaceImage(name, image, block.reason === 'exception' ? undefined : pinned)
   const rest = await verify(repaired)
   const hasMore = isRejection(rest) && !rest.isRewritten
   return [block, ...(hasMore ? await explainRejection(repaired, rest, each) : [])]
+}
+
+function toRejected(
+  policy: string | undefined,
+  detail: string,
+  { cluster, list }: PodForecastInput,
+): Block {
+  const mayExempt = list.rewriting.length === 0 && !list.policies.some(seesEveryImage)
+  return toBlock('rejected', cluster.name, { policy, detail, mayExempt })
 }
 
 /**
@@ -206,6 +213,9 @@ async function explainTag(
   if (ofException && (pinned === undefined || (await failsWithoutException(pinned, each))))
     return ofException
   const covering = list.policies.find((one) => policyKey(one) === policy)
+  // A verdict names this policy only if no signer's policy covers the tag, so a digest would not help.
+  if (covering && isDefaultDeny(covering))
+    return ofException ?? toRejected(policy, `no policy names a signer for image ${tag}`, each)
   // In audit mode mutate pins nothing, so there is no map.
   if (covering === undefined || cluster.mode === 'audit') return adviseOnDigest(tag, policy, each)
   const obstacle = findMapObstacle(covering, tag)
@@ -214,7 +224,7 @@ async function explainTag(
     // A policy with a twin leaves a tag out of the map only if the tag is exempt.
     if (!list.digestMap?.policies.includes(covering)) {
       // Policies that rely on each other's signers share a webhook, even if that costs its twin.
-      const sharing = list.policies.find((one) => !deniesBareTags(one))
+      const sharing = list.policies.find((one) => !deniesBareTags(one) && !isDefaultDeny(one))
       const shared = sharing && findMapObstacle(sharing, tag)
       return shared ?? toBlock('map-timeouts', cluster.name, { policy, detail: tag })
     }
