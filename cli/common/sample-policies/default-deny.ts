@@ -1,4 +1,4 @@
-import { VOLUME_IMAGES, WORKLOAD_MATCH } from './init.ts'
+import { VOLUME_IMAGES, WORKLOAD_MATCH } from './signer-policy.ts'
 
 export const DEFAULT_DENY_NAME = 'default-deny'
 

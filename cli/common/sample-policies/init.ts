@@ -1,41 +1,7 @@
-import { IMAGE_VOLUMES } from '#shared/policy/analysis/image-volumes.ts'
+import { indent, renderSignerPolicy } from './signer-policy.ts'
 
 /** The KMS key that a project without `--target` tells its user to create. */
 export const SIGNING_KEY = 'awskms:///alias/image-signing'
-
-/** The lines of a `spec` that match Pods and workloads whenever something new would run. */
-export const WORKLOAD_MATCH = `  matchConstraints:
-    # Workloads are listed because Kyverno's autogen skips a policy that names pods/ephemeralcontainers.
-    resourceRules:
-      - apiGroups: [""]
-        apiVersions: [v1]
-        operations: [CREATE, UPDATE]
-        # kubectl debug adds its container through pods/ephemeralcontainers.
-        resources: [pods, pods/ephemeralcontainers, replicationcontrollers]
-      - apiGroups: [apps]
-        apiVersions: [v1]
-        operations: [CREATE, UPDATE]
-        resources: [daemonsets, deployments, replicasets, statefulsets]
-      - apiGroups: [batch]
-        apiVersions: [v1]
-        operations: [CREATE, UPDATE]
-        resources: [cronjobs, jobs]
-  matchConditions:
-    # Skip updates that do not change the Pod spec or template. With Deny, the API server evaluates
-    # this condition itself, so scaling and removing finalizers work while the webhooks are down.
-    # On creation, Kyverno passes an empty oldObject instead of null.
-    - name: something-new-runs
-      expression: >-
-        oldObject == null || !has(oldObject.spec) ||
-        object.spec.?template.or(object.spec.?jobTemplate).orValue(object.spec)
-        != oldObject.spec.?template.or(oldObject.spec.?jobTemplate).orValue(oldObject.spec)`
-
-/** The lines of a `spec` that add the images of volumes to those of the containers. */
-export const VOLUME_IMAGES = `  # Containers of every kind are found automatically. Image volumes must be listed.
-  images:
-    - name: volumes
-      expression: >-
-${indent(IMAGE_VOLUMES, 8)}`
 
 export const GITHUB_ISSUER = 'https://token.actions.githubusercontent.com'
 
@@ -72,41 +38,23 @@ export function renderPolicy({
   hasDefaultDeny = false,
 }: PolicyOptions): string {
   const cosign = identity ? renderKeyless(identity) : renderKey(publicKey, kmsKey)
-  const globs = (images ?? ['*']).map((glob) => `    - glob: ${JSON.stringify(glob)}`)
   const others = hasDefaultDeny
     ? 'Every other image is left to the default-deny policy.'
     : 'Every other image is admitted without a check.'
   const hint =
     images === undefined ? 'To limit the policy to your registry, use ghcr.io/your-org/*.' : others
-  return `# Every ${images === undefined ? '' : 'matching '}image of a Pod or workload, in a container or a volume, must be signed ${identity ? 'by' : 'with'} ${keyName}.
-apiVersion: policies.kyverno.io/v1
-kind: ImageValidatingPolicy
-metadata:
-  name: signed-images
-spec:
-  # With Deny, unsigned images are denied. Audit admits them and reports them in audit annotations and logs.
-  validationActions: [${action}]
-  failurePolicy: Fail
-${WORKLOAD_MATCH}
-  # Only matching images are checked. ${hint}
-  matchImageReferences:
-${globs.join('\n')}
-${VOLUME_IMAGES}
-  attestors:
-    - name: ${attestor}
-      cosign:
-${indent(cosign, 8)}
-  variables:
-    # images has a list for each kind of container, and one for the volumes.
-    - name: unsigned
-      expression: >-
-        images.map(name, images[name]).flatten()
-          .filter(image, verifyImageSignatures(image, [attestors.${attestor}]) == 0)
-  validations:
-    - expression: variables.unsigned.size() == 0
-      message: an image is not signed by ${keyName}
-      messageExpression: '"not signed by ${keyName}: " + variables.unsigned.distinct().join(", ")'
-`
+  return renderSignerPolicy({
+    comments: [
+      `Every ${images === undefined ? '' : 'matching '}image of a Pod or workload, in a container or a volume, must be signed ${identity ? 'by' : 'with'} ${keyName}.`,
+    ],
+    name: 'signed-images',
+    action,
+    globs: images ?? ['*'],
+    attestors: [`    - name: ${attestor}`, '      cosign:', indent(cosign, 8)],
+    conditions: [`verifyImageSignatures(image, [attestors.${attestor}]) == 0`],
+    signer: keyName,
+    hint,
+  })
 }
 
 function renderKey(publicKey: string | undefined, kmsKey: string): string {
@@ -128,8 +76,4 @@ function renderKeyless(identity: KeylessIdentity): string {
 
 function nameIdentity({ issuer }: KeylessIdentity): string {
   return issuer === GITHUB_ISSUER ? 'a trusted workflow' : 'a trusted identity'
-}
-
-function indent(text: string, spaces: number): string {
-  return text.trimEnd().replaceAll(/^/gm, ' '.repeat(spaces))
 }

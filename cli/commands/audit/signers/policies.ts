@@ -1,15 +1,16 @@
 import { DEFAULT_DENY_NAME, renderDefaultDeny } from '#cli/common/sample-policies/default-deny.ts'
-import { WORKLOAD_MATCH } from '#cli/common/sample-policies/init.ts'
+import {
+  renderAttestor,
+  renderSignerPolicy,
+  toRepositoryGlob,
+} from '#cli/common/sample-policies/signer-policy.ts'
 import { counted } from '#shared/numbers.ts'
-import { IMAGE_VOLUMES } from '#shared/policy/analysis/image-volumes.ts'
 import { isDefaultDeny } from '#shared/policy/default-deny.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
-import { printable } from '#shared/text.ts'
 import { takeName } from '#shared/tools/fleet/signers/names.ts'
 import { type DraftPolicy, isTrusted } from '#shared/tools/fleet/signers/policies.ts'
 import type { SignersReport } from '#shared/tools/fleet/signers/report.ts'
-import { oneLineYaml } from '#shared/tools/kubernetes-yaml.ts'
-import { describeStatus, renderAttestor } from './text.ts'
+import { describeStatus } from './text.ts'
 
 /**
  * Renders the policies, and then the documents in `last`, as one YAML file. Text from clusters,
@@ -41,39 +42,17 @@ export function draftDefaultDeny(
 
 function renderPolicy(policy: DraftPolicy): string {
   const { name, annotations, repositories, credentials, attestors, others } = policy
-  const { attestations, conditions } = toConditions(policy)
-  const metadata = { name, ...(Object.keys(annotations).length > 0 && { annotations }) }
-  const matchImageReferences = repositories.map((each) => ({ glob: `${escapeGlob(each)}:*` }))
-  const lines = [
-    ...others.map(
-      (each) => `# Not known to pass: ${printable(`${each.image} (${describeStatus(each)})`)}`,
-    ),
-    'apiVersion: policies.kyverno.io/v1',
-    'kind: ImageValidatingPolicy',
-    toLines({ metadata }, 0),
-    'spec:',
-    '  validationActions: [Audit]',
-    '  failurePolicy: Fail',
-    WORKLOAD_MATCH.replaceAll(/^ *#.*\n/gm, ''),
-    toLines({ matchImageReferences, ...(credentials && { credentials }) }, 2),
-    '  images:',
-    '    - name: volumes',
-    '      expression: >-',
-    indent(IMAGE_VOLUMES, 8),
-    '  attestors:',
-    ...attestors.flatMap(renderAttestor),
-    ...(attestations.length > 0 ? [toLines({ attestations }, 2)] : []),
-    '  variables:',
-    '    - name: unsigned',
-    '      expression: >-',
-    '        images.map(name, images[name]).flatten().filter(image,',
-    `          ${conditions.join(' &&\n          ')})`,
-    '  validations:',
-    '    - expression: variables.unsigned.size() == 0',
-    '      message: an image is not signed by its publisher',
-    `      messageExpression: '"not signed by its publisher: " + variables.unsigned.distinct().join(", ")'`,
-  ]
-  return `${lines.join('\n')}\n`
+  return renderSignerPolicy({
+    comments: others.map((each) => `Not known to pass: ${each.image} (${describeStatus(each)})`),
+    name,
+    annotations,
+    action: 'Audit',
+    globs: repositories.map(toRepositoryGlob),
+    credentials,
+    attestors: attestors.flatMap(renderAttestor),
+    ...toConditions(policy),
+    signer: 'its publisher',
+  })
 }
 
 /**
@@ -93,13 +72,6 @@ function toConditions({ accepted }: DraftPolicy) {
   })
   return { attestations, conditions }
 }
-
-/** Escapes the brackets of a registry's IPv6 address, which a glob would read as a class. */
-const escapeGlob = (name: string) => name.replaceAll(/[[\]]/g, '\\$&')
-
-const toLines = (value: object, spaces: number) => indent(oneLineYaml(value), spaces)
-const indent = (text: string, spaces: number) =>
-  text.trimEnd().replaceAll(/^/gm, ' '.repeat(spaces))
 
 /** Says how many images the policies cover, and names those that they do not. */
 export function describeCoverage(

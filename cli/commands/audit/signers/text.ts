@@ -1,7 +1,8 @@
 import type { Io } from '#cli/common/io.ts'
+import { renderAttestor } from '#cli/common/sample-policies/signer-policy.ts'
 import { counted, numberText } from '#shared/numbers.ts'
 import { printable } from '#shared/text.ts'
-import { type DraftAttestor, toDraftAttestor } from '#shared/tools/fleet/signers/policies.ts'
+import { toDraftAttestor } from '#shared/tools/fleet/signers/policies.ts'
 import {
   type ListedImage,
   type RepositoryOwner,
@@ -10,7 +11,6 @@ import {
   type SignersReport,
 } from '#shared/tools/fleet/signers/report.ts'
 import { groupsOf } from '#shared/tools/grouped.ts'
-import { oneLineYaml } from '#shared/tools/kubernetes-yaml.ts'
 
 /** The words for each status, and their colour. */
 const LABELS = {
@@ -84,14 +84,6 @@ function describeSigners({ identities, attestors, attestation, blocking }: Liste
     attestors.length > 0 ? ` (verified by ${attestors.join(', ')})` : '',
     blocking ? `; ${describeBlocking(blocking)}` : '',
   ].join('')
-}
-
-/** Valid YAML at the usual depth of `spec.attestors`, so that it can be pasted as it is. */
-export function renderAttestor({ attestor, comments }: DraftAttestor): string[] {
-  return [
-    ...comments.map((comment) => `# ${printable(comment)}`),
-    ...oneLineYaml([attestor]).trimEnd().split('\n'),
-  ].map((line) => `    ${line}`)
 }
 
 function summarize({ clusters, owners }: SignersReport): string {
