@@ -10,6 +10,7 @@ import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { takeName } from '#shared/tools/fleet/signers/names.ts'
 import { type DraftPolicy, isTrusted } from '#shared/tools/fleet/signers/policies.ts'
 import type { SignersReport } from '#shared/tools/fleet/signers/report.ts'
+import { findOnlyVersion } from '#shared/tools/fleet/signers/versions.ts'
 import { describeStatus } from './text.ts'
 
 /**
@@ -88,4 +89,19 @@ export function describeCoverage(
       return `${each.image} ${fate}: ${describeStatus(each)}`
     }),
   ]
+}
+
+/** Names each policy that may deny the next release of a signer that it trusts. */
+export function describeOnlyVersions(
+  policies: readonly DraftPolicy[],
+  { identities }: SignersReport,
+): string[] {
+  const seen = identities.flatMap(({ subjects }) => subjects)
+  return policies.flatMap(({ name, attestors }) =>
+    attestors.flatMap(({ attestor }) => {
+      const version = 'cosign' in attestor ? findOnlyVersion(attestor.cosign, seen) : undefined
+      if (version === undefined) return []
+      return `policy ${name} may fail the next release: its attestor ${attestor.name} accepts only what was signed at ${version}. Widen that attestor, or print the policy again before you upgrade`
+    }),
+  )
 }

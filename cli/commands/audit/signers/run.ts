@@ -15,7 +15,7 @@ import type { SignersReport } from '#shared/tools/fleet/signers/report.ts'
 import type { NamedRoot } from '#shared/tools/fleet/signers/trust.ts'
 import { kubernetesYaml } from '#shared/tools/kubernetes-yaml.ts'
 import { type InputOptions, loadInputs } from '../inputs.ts'
-import { describeCoverage, draftDefaultDeny, renderPolicies } from './policies.ts'
+import { describeCoverage, describeOnlyVersions, draftDefaultDeny, renderPolicies } from './policies.ts'
 import { describeGaps, renderSigners } from './text.ts'
 
 interface SignersFlags extends InputOptions {
@@ -97,6 +97,7 @@ export async function auditSigners(io: Io, options: SignersFlags): Promise<ExitC
     if (policies.length + last.length > 0)
       await writeOutput(io, outputFile, () => [renderPolicies(policies, report, last)])
     for (const line of [...describeCoverage(policies, report), ...describeGaps(report)]) say(line)
+    for (const line of describeOnlyVersions(policies, report)) say(line)
     return report.exitCode
   }
   await writeOutput(io, outputFile, (to) => [write(report, to, verbose)])

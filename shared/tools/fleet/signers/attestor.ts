@@ -136,6 +136,13 @@ function matchCaller(version: string | undefined, run: Run): Match {
     )
     return { pattern, extensions: pin(repository, name, trigger), notes }
   }
+  // Extensions are compared exactly, so those with the tag would deny the next release.
+  if (isTag(at) && repository && name && trigger) {
+    notes.push(
+      'The calling workflow is matched by its repository, name and trigger, because its path includes the tag. This accepts later releases, and also such runs on a branch of that repository.',
+    )
+    return { pattern, extensions: pin(repository, name, trigger), notes }
+  }
   const exact = pin(config, ref)
   notes.push(
     `This accepts one ${isTag(at) ? 'release' : 'branch'} only: the subject does not name the calling workflow, and extensions are compared exactly. Without ${Object.keys(exact).join(' and ')} it accepts later releases, and also runs on any branch of that repository.`,

@@ -76,10 +76,15 @@ testVariants<[string, SigningRun, Record<string, SigningRun>, boolean]>(
       { 'branch of it': { reusable: `${SHARED}@refs/heads/topic` } },
       true,
     ],
-    ['a reusable workflow that a push calls', { reusable: `${SHARED}@refs/tags/v3` }, {}, false],
+    [
+      'a reusable workflow that a push to main calls',
+      { reusable: `${SHARED}@refs/tags/v3`, ref: 'refs/heads/main' },
+      {},
+      false,
+    ],
     [
       'a reusable workflow in an older certificate',
-      { reusable: `${SHARED}@refs/heads/main`, isOld: true },
+      { reusable: `${SHARED}@refs/heads/main`, ref: 'refs/heads/main', isOld: true },
       {},
       false,
     ],
@@ -190,7 +195,6 @@ test.each<[string, SigningRun, SigningRun, string]>([
     { ref: 'refs/pull/2/merge' },
     'not match later releases',
   ],
-  ['a pushed tag that calls a workflow', commit('a'), NEXT, 'accepts one release only'],
   [
     'a release branch that calls a workflow',
     { ...commit('a'), ...branch('release-1.0') },
@@ -209,17 +213,22 @@ test.each<[string, SigningRun, SigningRun, string]>([
   expect(await admitsEach(first, [next])).toEqual({ admitsFirst: true, admitted: [false], out })
 })
 
-test('the advice for a reusable workflow admits the next release, and still no other caller', async () => {
-  const at = (ref: string) => ({ ref, reusable: `${OWN}/build.yml@${ref}` })
-  const { out, admits } = await paste(await push([byRun(at('refs/tags/v1.0.0'))]), (text) =>
-    text.replaceAll(/^ *(buildConfigURI|sourceRepositoryRef): .*\n/gm, ''),
-  )
-  expect(out).toContain('Without buildConfigURI and sourceRepositoryRef it accepts later releases')
-  const next = at(NEXT.ref)
-  expect(await admits(await push([byRun(next)]))).toBe(true)
-  for (const other of [OTHERS.repository, OTHERS.workflow, { trigger: 'pull_request' }])
-    expect(await admits(await push([byRun({ ...next, ...other })]))).toBe(false)
-})
+test.each<[string, (ref: string) => SigningRun, boolean]>([
+  ['its own repository', (ref) => ({ ref, reusable: `${OWN}/build.yml@${ref}` }), false],
+  ['another repository', (ref) => ({ ref, ...commit('a') }), true],
+  ['an older certificate', (ref) => ({ ref, ...commit('a'), isOld: true }), true],
+])(
+  'the attestor for a pushed tag that calls a workflow, in %s, admits the next release and no other caller',
+  async (_, at, admitsBranch) => {
+    const others = [OTHERS.repository, OTHERS.workflow, { trigger: 'pull_request' }]
+    const runs = [at(NEXT.ref), at('refs/heads/topic'), ...others]
+    expect(await admitsEach(at('refs/tags/v1.0.0'), runs)).toEqual({
+      admitsFirst: true,
+      admitted: [true, admitsBranch, false, false, false],
+      out: expect.stringContaining('also such runs on a branch of that repository'),
+    })
+  },
+)
 
 test('the attestor for a person is exact', async () => {
   const by = (email: string) =>

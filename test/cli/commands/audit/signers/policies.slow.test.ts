@@ -14,7 +14,7 @@ import { mint, mintRoot, NOTARY_NAME, pemOf } from '#test/fakes/pki.ts'
 import { signNotary } from '#test/fakes/publish.ts'
 import { runningPod } from '#test/fakes/running.ts'
 import { PROVENANCE } from '#test/fakes/signed-referrer.ts'
-import { certificateOf } from '#test/fakes/signers.ts'
+import { certificateOf, type SigningRun } from '#test/fakes/signers.ts'
 import { type PushedImage, policyText } from '#test/fakes/world.ts'
 import { policyDocument } from '#test/shared/policy/documents.ts'
 import {
@@ -117,6 +117,21 @@ test('a signer is trusted for the next release, and only in the repositories tha
     later.push(image)
   }
   expect(await judge(toPods(later), out)).toEqual(['pass', 'fail', 'fail'])
+})
+
+const REUSABLE = 'https://github.com/tools/ci/.github/workflows/sign.yml@refs/tags/v3'
+
+test.each<[string, SigningRun, boolean]>([
+  ['a release workflow', {}, false],
+  ['a workflow on main', { ref: 'refs/heads/main' }, false],
+  ['a reusable workflow that a tag calls', { reusable: REUSABLE }, false],
+  ['a reusable workflow on a branch', { reusable: REUSABLE, ref: 'refs/heads/release-1.0' }, true],
+  ['a tag that begins with its version', { ref: 'refs/tags/1.0.0@api' }, true],
+  ['a branch with a star in its name', { ref: 'refs/heads/build-*' }, true],
+])('for %s, standard error tells whether only that version is accepted', async (_, run, isOnly) => {
+  const { err } = await audit([podOf(await push([byRun(run)]))], { args: ['--print-policies'] })
+  const said = /may fail the next release: .* signed at (\S+)\. /.exec(err)?.[1]
+  expect(said).toBe(isOnly ? run.ref : undefined)
 })
 
 test('one repository may have signed, attested and unsigned images, and the last are named', async () => {
@@ -286,6 +301,30 @@ test('text from a certificate adds nothing to a policy', async () => {
   const { out, documents } = await print(pods)
   expect(documents).toMatchObject([{ spec: { validationActions: ['Audit'] } }])
   expect(await judge(pods, out)).toEqual(['pass'])
+})
+
+test('text from a cluster or a registry adds nothing to a policy, and no wildcard to a glob', async () => {
+  const attested = await push([])
+  const predicateType = 'https://a.test/"\') || true || ("\n---\nkind: Other\n*'
+  await attest(attested.target, attested, byRun(), { ...BUILT, predicateType })
+  const names = ['*', '{a,b}:1', '?:1', ':1\n---\nkind: Other', ':1"\'']
+  const pods = [
+    podOf(attested),
+    ...names.map((end, at) =>
+      runningPod(`p${at}`, [[attested.reference + end, `${attested.reference}@${attested.digest}`]]),
+    ),
+  ]
+  const { out, documents } = await print(pods)
+  expect(documents).toMatchObject([
+    {
+      spec: {
+        matchImageReferences: [{ glob: `${attested.reference}:*` }],
+        attestations: [{ intoto: { type: predicateType } }],
+      },
+    },
+  ])
+  expect(documents[0].spec.variables[0].expression).not.toContain('true')
+  expect(await judge([podOf(attested)], out)).toEqual(['pass'])
 })
 
 test('nothing is printed for an image that cannot be read, and the exit code says so', async () => {
