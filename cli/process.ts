@@ -33,6 +33,7 @@ export async function runProcess(): Promise<void> {
     signal: stop.signal,
     isInputRedirected: () => !fstatSync(0).isCharacterDevice(),
     isInputTerminal: isatty(0),
+    isOutputPiped: () => fstatSync(1).isFIFO(),
     isInputSent: () => isInputSent(process.ppid, Boolean(process.env.CI || process.env.TF_BUILD)),
     status: process.stderr.isTTY && process.env.TERM !== 'dumb' ? showStatus : undefined,
     ask: process.stderr.isTTY && isatty(0) ? askUntil(stop.signal) : undefined,

@@ -20,6 +20,8 @@ export interface Io {
   isInputRedirected: () => boolean
   /** True if reading standard input would wait for keyboard input. */
   isInputTerminal?: boolean | undefined
+  /** True if standard output is a pipe, such as the shell makes for `| jq`. */
+  isOutputPiped?: (() => boolean) | undefined
   /** True if standard input appears to hold data for this command. It reads nothing. */
   isInputSent?: (() => boolean) | undefined
   /** Replaces the last line on `err`; an empty text clears it. Absent unless that is a terminal. */

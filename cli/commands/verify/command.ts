@@ -1,38 +1,36 @@
-import type { Command, ParseOptionsResult } from 'commander'
+import type { Command } from 'commander'
 import { configOption } from '#cli/common/config-option.ts'
 import { CommandError } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
 import { formatOption, listErrors, print } from '#cli/common/output/print.ts'
-import { PlainHttpCommand, plainHttpOption } from '#cli/common/plain-http.ts'
+import { plainHttpOption } from '#cli/common/plain-http.ts'
 import { loadPolicyFolder } from '#cli/common/policy-folder/load.ts'
 import { RenamedOption } from '#cli/common/renamed-option.ts'
 import type { ReportNote } from '#cli/config/policy-files.ts'
-import { apiHost, parseReference } from '#shared/image/reference.ts'
+import { parseReference } from '#shared/image/reference.ts'
 import { advisePattern } from '#shared/policy/analysis/identity-wildcards.ts'
+import { cosignAttestor } from '#shared/policy/compile/cosign.ts'
+import type { CosignFields } from '#shared/policy/document/attestors.ts'
 import { expiryNote } from '#shared/signature/sigstore/attestor.ts'
 import type { Attestor } from '#shared/signature/types.ts'
-import { openClients } from './clients.ts'
+import { VerifyCommand } from './arguments.ts'
 import { type Demands, findDemands } from './demands.ts'
-import { examineImage } from './examine.ts'
+import { type RunOptions, runChecks } from './run.ts'
 import { defined, loadSettings, type SettingOptions, type Settings } from './settings.ts'
-import { namesSigner, toAttestor, withSignerOptions } from './signer-options.ts'
-import { formatReport } from './text.ts'
+import { readSigner } from './signer.ts'
+import { namesSigner, withSignerOptions } from './signer-options.ts'
+import { formatReport, printOnStderr } from './text.ts'
 
-interface VerifyOptions extends SettingOptions {
+interface VerifyOptions extends SettingOptions, RunOptions {
   attestor?: string
-  any?: true
-  plainHttp?: string[]
   output: Format
 }
-
-/** The text that each extra value of a variadic option must contain. */
-const LISTS = { '-a': '=', '--annotation': '=', '--annotations': '=', '--kms-endpoint': '://' }
 
 /**
  * `countersign verify IMAGE`: verifies an image against a policy's attestors or a single signer.
  */
 export function verifyCommand(cli: Cli): Command {
-  const command = new ListsEndCommand('verify', LISTS)
+  const command = new VerifyCommand('verify')
     .description(
       "Verify an image against a policy's attestors and explain the result of each signature and attestation.",
     )
@@ -64,47 +62,44 @@ export function verifyCommand(cli: Cli): Command {
     .addHelpText('after', HELP)
     .action(
       cli.action('verify', (image: string, options: VerifyOptions) =>
-        verify(cli.io, image, options),
+        verify(cli.io, image, options, command.getOptionValueSource('output') === 'cli'),
       ),
     )
 }
 
-async function verify(io: Io, image: string, options: VerifyOptions): Promise<ExitCode> {
+async function verify(
+  io: Io,
+  image: string,
+  options: VerifyOptions,
+  hasFormat: boolean,
+): Promise<ExitCode> {
   const reference = parseReference(image)
   const settings = await loadSettings(options, io.env)
   const warn = (note: string) => io.err(`countersign verify: ${note}\n`)
-  const demands = await chosenDemands(image, options, settings, { env: io.env, warn })
+  const signer = await readSigner(options, settings.kms, io.env)
+  const demands = await chosenDemands(image, signer, options, settings, { env: io.env, warn })
   io.err(listErrors(settings.notes()))
-  const attestors = demands.checks.map(({ attestor }) => attestor)
-  for (const note of new Set(attestors.flatMap(notesOn))) warn(note)
-  const missing = new Map<string, string>()
-  const live = await openClients(reference, attestors, {
-    settings,
-    plainHttp: options.plainHttp,
-    env: io.env,
-    signal: io.signal,
-    warn,
-    onMissingLogin: (host, why) => missing.set(host, why),
-  })
-  const { error, ...report } = await examineImage(reference, demands, {
-    live,
-    any: options.any === true,
-    signal: io.signal,
-    warn,
-  })
-  const why = error?.code === 'REGISTRY_UNAUTHORIZED' && missing.get(apiHost(reference))
-  if (why) report.reason = `${error.message} (${why})`
-  print(io, options.output, report, () => formatReport(io, report, error))
-  return report.verdict === 'verified' ? 0 : 1
+  for (const note of new Set(demands.checks.flatMap(({ attestor }) => notesOn(attestor)))) warn(note)
+  const { error, ...report } = await runChecks(reference, demands, { io, settings, options, warn })
+  const isVerified = report.verdict === 'verified'
+  if (signer !== undefined && !hasFormat && io.isOutputPiped?.()) {
+    // Vendors end their lines with `| jq`. Like cosign, print JSON only for a verified image.
+    printOnStderr(io, report, error)
+    if (isVerified) print(io, 'json', report, () => '')
+  } else {
+    print(io, options.output, report, () => formatReport(io, report, error))
+  }
+  return isVerified ? 0 : 1
 }
 
 async function chosenDemands(
   image: string,
+  signer: CosignFields | undefined,
   options: VerifyOptions,
   { kms, policies: loading, folder }: Settings,
   { env, warn }: { env: Io['env']; warn(note: string): void },
 ): Promise<Demands> {
-  const attestor = await toAttestor(options, kms, loading, env)
+  const attestor = signer && (await cosignAttestor(signer, [], loading))
   if (options.policy === undefined && attestor !== undefined) {
     return { checks: [{ attestor }], validations: [] }
   }
@@ -155,6 +150,9 @@ Policies that name no trusted root use Sigstore's public-good instance, from the
 or else the built-in copy. A key or a certificate alone proves who signed; with --trusted-root the
 signature must also be in a transparency log.
 
+A vendor's \`cosign verify\` line works with countersign in place of cosign. With a signer and
+without --output, a pipe gets the JSON of a verified image, and the text goes to standard error.
+
 Exit codes: 0 verified, 1 rejected or inconclusive, 2 bad input.
 
 Examples:
@@ -168,31 +166,3 @@ Examples:
   $ VAULT_TOKEN=… countersign verify registry.example.com/shop/api:1.4.2 --key hashivault://release --vault-address https://vault.example.com:8200
   $ countersign verify localhost:5000/api:dev --plain-http --policies p.yaml --attestor release --output json
 `
-
-/**
- * A command whose options with several values end at the first word that cannot be one, so that
- * `-a stage=prod IMAGE` leaves the image alone. `marks` has what such a value contains, by flag.
- */
-class ListsEndCommand extends PlainHttpCommand {
-  readonly #marks: ReadonlyMap<string, string>
-
-  constructor(name: string, marks: Readonly<Record<string, string>>) {
-    super(name)
-    this.#marks = new Map(Object.entries(marks))
-  }
-
-  override parseOptions(args: string[]): ParseOptionsResult {
-    const operands: string[] = []
-    const rest: string[] = []
-    let mark: string | undefined
-    for (const [index, word] of args.entries()) {
-      // The first value is the option's whatever it is, so that a wrong one is reported as such.
-      const isFirst = this.#marks.has(args[index - 1] ?? '')
-      if (word.startsWith('-')) mark = this.#marks.get(word)
-      const isOperand =
-        mark !== undefined && !isFirst && !word.startsWith('-') && !word.includes(mark)
-      ;(isOperand ? operands : rest).push(word)
-    }
-    return super.parseOptions([...operands, ...rest])
-  }
-}

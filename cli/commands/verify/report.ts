@@ -60,6 +60,8 @@ export interface ImageReport extends Partial<SignerIdentity> {
   digest?: string
   verdict: Status
   reason?: string
+  /** Present if a signer of the command line has verified without a transparency log. */
+  logChecked?: false
   attestors: readonly AttestorReport[]
   attestations?: readonly AttestorReport[]
   validations?: readonly ValidationReport[]

@@ -1,5 +1,7 @@
+import picocolors from 'picocolors'
 import { plainHttpHint } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
+import { escapePlain } from '#cli/common/output/terminal.ts'
 import type { AdmissionError } from '#shared/errors.ts'
 import { counted } from '#shared/numbers.ts'
 import type { AttestorReport, ImageReport, IndexReport, Status } from './report.ts'
@@ -29,7 +31,14 @@ export function formatReport(io: Io, report: ImageReport, error?: AdmissionError
     `${formatStatus(io, verdict)}: ${bold(image)}`,
     ...(digest === undefined ? [] : [dim(digest)]),
   ]
-  return `${[head, ...parts, [`${formatStatus(io, verdict)}${because}`]].map((lines) => lines.join('\n')).join('\n\n')}\n`
+  const caveats = report.logChecked === false ? [['No transparency log was checked.']] : []
+  return `${[head, ...parts, ...caveats, [`${formatStatus(io, verdict)}${because}`]].map((lines) => lines.join('\n')).join('\n\n')}\n`
+}
+
+/** Prints the report where standard output is for something else. */
+export function printOnStderr(io: Io, report: ImageReport, error?: AdmissionError): void {
+  const plain = { ...io, colors: picocolors.createColors(false) }
+  io.err(escapePlain(formatReport(plain, report, error)))
 }
 
 function advise(error: AdmissionError): string {

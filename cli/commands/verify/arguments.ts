@@ -1,0 +1,65 @@
+import type { ParseOptionsResult } from 'commander'
+import { PlainHttpCommand } from '#cli/common/plain-http.ts'
+import { explainCosignFlag } from './cosign-flags.ts'
+
+/** The text that each extra value of a variadic option must contain. */
+const LISTS: ReadonlyMap<string, string> = new Map([
+  ['-a', '='],
+  ['--annotation', '='],
+  ['--annotations', '='],
+  ['--kms-endpoint', '://'],
+  ['--images', '*'],
+])
+
+/** The flags that may have a value after `=`, as in cosign, and the options that they set. */
+const SWITCHES: ReadonlyMap<string, string> = new Map([
+  ['--insecure-ignore-tlog', 'insecureIgnoreTlog'],
+  ['--insecure-ignore-sct', 'insecureIgnoreSct'],
+])
+
+/** The spellings of Go's `strconv.ParseBool`. */
+const TRUE = /^(1|t|T|true|True|TRUE)$/
+const FALSE = /^(0|f|F|false|False|FALSE)$/
+
+/** A command that reads its arguments as `cosign verify` does, and refuses cosign's other flags by name. */
+export class VerifyCommand extends PlainHttpCommand {
+  override parseOptions(args: string[]): ParseOptionsResult {
+    const words = args.flatMap((word) => /^(-[ao])=(.*)$/s.exec(word)?.slice(1) ?? word)
+    const parsed = super.parseOptions(moveOperandsFirst(words).filter((word) => !this.#set(word)))
+    // The value is not repeated, because it may be a password.
+    for (const flag of parsed.unknown.map((word) => word.replace(/=.*/s, ''))) {
+      const advice = explainCosignFlag(flag)
+      if (advice) this.error(`error: cosign's option '${flag}' is not supported: ${advice}`)
+    }
+    return parsed
+  }
+
+  /** Sets the option of one of `SWITCHES`. Returns false for any other word. */
+  #set(word: string): boolean {
+    const [, flag = '', value = 'true'] = /^([^=]*)(?:=(.*))?$/s.exec(word) ?? []
+    const option = SWITCHES.get(flag)
+    if (option === undefined) return false
+    if (!TRUE.test(value) && !FALSE.test(value))
+      this.error(`error: option '${flag}' takes true or false after =`)
+    this.setOptionValueWithSource(option, TRUE.test(value), 'cli')
+    return true
+  }
+}
+
+/**
+ * Ends each option with several values at the first word that cannot be one, so that
+ * `-a stage=prod IMAGE` leaves the image alone.
+ */
+function moveOperandsFirst(args: readonly string[]): string[] {
+  const operands: string[] = []
+  const rest: string[] = []
+  let mark: string | undefined
+  for (const [index, word] of args.entries()) {
+    // The first value is the option's whatever it is, so that a wrong one is reported as such.
+    const isFirst = LISTS.has(args[index - 1] ?? '')
+    if (word.startsWith('-')) mark = LISTS.get(word)
+    const isOperand = mark !== undefined && !isFirst && !word.startsWith('-') && !word.includes(mark)
+    ;(isOperand ? operands : rest).push(word)
+  }
+  return [...operands, ...rest]
+}

@@ -1,0 +1,67 @@
+import type { Io } from '#cli/common/io.ts'
+import type { AdmissionError } from '#shared/errors.ts'
+import { apiHost } from '#shared/image/reference.ts'
+import type { ImageReference } from '#shared/image/types.ts'
+import type { Attestor } from '#shared/signature/types.ts'
+import { createTrust } from '#shared/signature/sigstore/trust.ts'
+import { openClients } from './clients.ts'
+import type { Demands } from './demands.ts'
+import { examineImage } from './examine.ts'
+import type { ImageReport } from './report.ts'
+import type { Settings } from './settings.ts'
+
+export interface RunOptions {
+  any?: true
+  plainHttp?: string[]
+}
+
+export interface Run {
+  io: Io
+  settings: Settings
+  options: RunOptions
+  warn(note: string): void
+}
+
+/** Opens the clients and makes the checks. `error` says why the image could not be resolved. */
+export async function runChecks(
+  reference: ImageReference,
+  demands: Demands,
+  { io: { env, signal }, settings, options: { any, plainHttp }, warn }: Run,
+): Promise<ImageReport & { error?: AdmissionError }> {
+  const attestors = demands.checks.map(({ attestor }) => attestor)
+  const missing = new Map<string, string>()
+  const live = await openClients(reference, attestors, {
+    settings,
+    plainHttp,
+    env,
+    signal,
+    warn,
+    onMissingLogin: (host, why) => missing.set(host, why),
+  })
+  const report = await examineImage(reference, demands, { live, any: any === true, signal, warn })
+  const { error } = report
+  const why = error?.code === 'REGISTRY_UNAUTHORIZED' && missing.get(apiHost(reference))
+  if (why) report.reason = `${error.message} (${why})`
+  // A policy states its own settings, and advice about flags would not apply to it.
+  const signer = demands.checks.find(({ policy }) => policy === undefined)?.attestor
+  if (signer === undefined) return report
+  if (report.verdict === 'verified' && !(await checksLog(signer))) report.logChecked = false
+  if (mayNeedHash(signer, report))
+    warn('if the key signs over another hash, name that hash with --signature-digest-algorithm')
+  return report
+}
+
+/** A trusted root may have a timestamp authority in place of a log. */
+async function checksLog(attestor: Attestor): Promise<boolean> {
+  if (attestor.kind === 'notary' || attestor.trust === undefined) return false
+  return (await createTrust(attestor.trust)).every(({ thresholds }) => thresholds.logs > 0)
+}
+
+/** True if a signature is by the key, but in a form that does not verify. */
+function mayNeedHash(attestor: Attestor, { verdict, attestors }: ImageReport): boolean {
+  if (verdict !== 'inconclusive' || attestor.kind !== 'cosign-key' || attestor.hashAlgorithm)
+    return false
+  return attestors
+    .flatMap(({ signatures }) => signatures.flatMap(({ checks = [] }) => checks))
+    .some(({ check, passed }) => check === 'signature' && !passed)
+}

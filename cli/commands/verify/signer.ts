@@ -1,0 +1,158 @@
+import type { Io } from '#cli/common/io.ts'
+import { quoteForShell } from '#cli/common/output/shell.ts'
+import { readText } from '#cli/files/read.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import { isReference } from '#shared/image/reference.ts'
+import type { CosignFields, CosignSpec } from '#shared/policy/document/attestors.ts'
+import { type KmsSettings, resolveKeyReference } from '#shared/signature/keys/kms-reference.ts'
+import { isIdentity, type SignerOptions } from './signer-options.ts'
+
+const WORKFLOW_CLAIMS = ['Name', 'Ref', 'Repository', 'Sha', 'Trigger'] as const
+const A_SIGNER = 'a signer: --key, --certificate-identity or --certificate'
+
+/**
+ * The entry of `spec.attestors` that the options describe, or undefined when they name no signer.
+ * Throws AdmissionError for what is wrong with them, also for an option that would have no effect.
+ */
+export async function readSigner(
+  options: SignerOptions,
+  kms: KmsSettings,
+  env: Io['env'],
+): Promise<CosignFields | undefined> {
+  const name = chooseKind(options)
+  refuseUnused(options, name)
+  if (name === undefined) return undefined
+  const repository = options.signatureRepository ?? env.COSIGN_REPOSITORY
+  if (repository && (!isReference(repository) || /@|:[^/]*$/.test(repository))) {
+    const from = options.signatureRepository ? '--signature-repository' : 'COSIGN_REPOSITORY'
+    throw invalid(`${from}: expected a repository without tag or digest`)
+  }
+  const isUnwitnessed = name !== 'identity' && options.trustedRoot === undefined
+  const annotations = annotationsOf([...(options.annotation ?? []), ...(options.annotations ?? [])])
+  const cosign: CosignSpec = {
+    ...(await signerOf(options, kms)),
+    annotations,
+    ...(repository && { source: { repository } }),
+    ctlog: {
+      insecureIgnoreTlog: options.insecureIgnoreTlog ?? isUnwitnessed,
+      insecureIgnoreSCT: options.insecureIgnoreSct ?? (isUnwitnessed && name === 'certificate'),
+    },
+  }
+  return { name, cosign }
+}
+
+function chooseKind(options: SignerOptions) {
+  const { key, certificate, certificateChain } = options
+  // Beside an identity, a chain only says who may issue its certificate.
+  const chain = isIdentity(options) ? undefined : certificateChain
+  const [kind, ...more] = [
+    ...(key === undefined ? [] : (['key'] as const)),
+    ...(isIdentity(options) ? (['identity'] as const) : []),
+    ...((certificate ?? chain) === undefined ? [] : (['certificate'] as const)),
+  ]
+  if (more.length > 0)
+    throw invalid('give only one of --key, --certificate-identity and --certificate')
+  return kind
+}
+
+function refuseUnused(options: SignerOptions, kind: ReturnType<typeof chooseKind>): void {
+  const { annotation, annotations, insecureIgnoreTlog, insecureIgnoreSct } = options
+  if (options.signatureDigestAlgorithm !== undefined && kind !== 'key')
+    throw invalid('--signature-digest-algorithm needs --key')
+  const [needsIdentity] = [
+    ...listWorkflowClaims(options).map(({ flag }) => flag),
+    ...(options.caRoots === undefined ? [] : ['--ca-roots']),
+  ]
+  if (needsIdentity !== undefined && kind !== 'identity')
+    throw invalid(`${needsIdentity} needs --certificate-identity or --certificate-identity-regexp`)
+  if (kind !== undefined) return
+  if ((annotation ?? annotations ?? insecureIgnoreTlog ?? insecureIgnoreSct) !== undefined)
+    throw invalid(`--annotation and --insecure-… need ${A_SIGNER}`)
+  if (options.signatureRepository !== undefined)
+    throw invalid('--signature-repository needs a signer; in a policy, set cosign.source')
+}
+
+function listWorkflowClaims(options: SignerOptions) {
+  return WORKFLOW_CLAIMS.flatMap((claim) => {
+    const value = options[`certificateGithubWorkflow${claim}`]
+    const flag = `--certificate-github-workflow-${claim.toLowerCase()}`
+    return value === undefined ? [] : [{ flag, extension: `githubWorkflow${claim}`, value }]
+  })
+}
+
+async function signerOf(
+  options: SignerOptions,
+  kms: KmsSettings,
+): Promise<Pick<CosignSpec, 'key' | 'keyless' | 'certificate'>> {
+  const { key, signatureDigestAlgorithm: hashAlgorithm, certificate, certificateChain } = options
+  if (key !== undefined)
+    return { key: { ...(await keyOf(key, kms)), ...(hashAlgorithm && { hashAlgorithm }) } }
+  if (isIdentity(options)) return { keyless: await readKeyless(options) }
+  return {
+    certificate: {
+      ...(certificate === undefined ? {} : { cert: { value: await pemOf(certificate) } }),
+      ...(certificateChain === undefined
+        ? {}
+        : { certChain: { value: await pemOf(certificateChain) } }),
+    },
+  }
+}
+
+async function readKeyless(options: SignerOptions): Promise<NonNullable<CosignSpec['keyless']>> {
+  const identity = {
+    ...field('issuer', options.certificateOidcIssuer),
+    ...field('issuerRegExp', options.certificateOidcIssuerRegexp),
+    ...field('subject', options.certificateIdentity),
+    ...field('subjectRegExp', options.certificateIdentityRegexp),
+  }
+  const claims = listWorkflowClaims(options)
+  // cosign skips such a check, which a shell variable that is not set would then switch off.
+  const empty = claims.find(({ value }) => value === '')
+  if (empty) throw invalid(`${empty.flag} is empty: give it a value, or leave it out`)
+  const roots = options.caRoots ?? options.certificateChain
+  return {
+    identities: [identity],
+    additionalExtensions: Object.fromEntries(claims.map((each) => [each.extension, each.value])),
+    ...(roots === undefined ? {} : { roots: await pemOf(roots) }),
+  }
+}
+
+async function keyOf(key: string, kms: KmsSettings): Promise<NonNullable<CosignSpec['key']>> {
+  if (/^https?:\/\//i.test(key)) {
+    throw invalid(
+      `--key takes no URL, because the key behind a URL can change. Download it with \`curl -fsSL -o vendor.pub ${quoteForShell(key)}\`, and use --key vendor.pub`,
+    )
+  }
+  if (!/^[a-z0-9]+:\/\//i.test(key)) {
+    const { text } = await readText(key, 'KEY_INVALID')
+    // Unlike one in a policy, it has not leaked.
+    if (!text.includes('PRIVATE KEY-----')) return { data: text }
+    throw invalid(`${key} is a private key; pass the public key`)
+  }
+  // Fail early if the reference lacks a region or a Vault address.
+  resolveKeyReference(key, kms)
+  return { kms: key }
+}
+
+async function pemOf(file: string): Promise<string> {
+  return (await readText(file, 'CONFIG_INVALID')).text
+}
+
+function field<K extends string>(name: K, value: string | undefined): { [key in K]?: string } {
+  // A computed key widens to string.
+  return (value === undefined ? {} : { [name]: value }) as { [key in K]?: string }
+}
+
+function annotationsOf(pairs: readonly string[]): Record<string, string> {
+  const annotations: Record<string, string> = Object.create(null)
+  for (const pair of pairs) {
+    const [, key = '', value = ''] = /^([^=]+)=([\s\S]*)$/.exec(pair) ?? []
+    if (key === '') throw invalid(`--annotation ${JSON.stringify(pair)}: expected key=value`)
+    annotations[key] = value
+  }
+  return annotations
+}
+
+function invalid(reason: string): AdmissionError {
+  return new AdmissionError('CONFIG_INVALID', reason)
+}
