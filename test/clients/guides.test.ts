@@ -26,9 +26,9 @@ import { serveVault } from './parts/vault.ts'
 
 const PROGRAMS = ['docker-registry', 'moto_server', 'aws', 'vault', 'cosign', ...SIGSTORE_PROGRAMS]
 const REGISTRY = 'registry.example.com'
-/** Blocks that set up a cloud account or a login to Vault, or that need a cluster or a pipeline. */
+/** Blocks that set up a cloud account or a login to Vault, or that need a cluster, a pipeline or a vendor's registry. */
 const NOT_RUN =
-  /^(az |gcloud |aws iam |vault (auth|write auth)|npm |image=|countersign (audit|clusters))/
+  /^(az |gcloud |aws iam |vault (auth|write auth)|npm |image=|countersign (audit|clusters|verify ghcr))/
 
 /** A guide, or its part under one heading of the second level. */
 function readGuide(name: string, section?: string): string {

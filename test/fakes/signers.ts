@@ -12,6 +12,7 @@ export interface SigningRun {
   /** The workflow's `name`, by default its file. */
   name?: string
   trigger?: string
+  commit?: string
   /** The subject of the reusable workflow that it called. */
   reusable?: string
   issuer?: string
@@ -29,6 +30,7 @@ export function certificateOf(run: SigningRun): LeafOptions {
   const newer = { 9: subject, 12: source, 14: ref, 18: config, 20: trigger }
   const extra = Object.entries({
     2: trigger,
+    ...(run.commit !== undefined && { 3: run.commit }),
     4: name,
     5: repository,
     6: ref,

@@ -1,24 +1,10 @@
 import { findEcrApi, isHostOf } from '#functions/adapters/registry-credentials/hosts.ts'
-import { AdmissionError } from '#shared/errors.ts'
 import { isPublicHostName } from '#shared/http/address.ts'
 import { plainHost } from '#shared/image/spelling.ts'
-import { explainGlobMistake } from '#shared/policy/analysis/image-globs.ts'
-import { compileGlob } from '#shared/policy/glob.ts'
 
 /** The characters with which a glob can match more than one text. */
 const WILDCARD = /[*?[{]/
 const HOST = /^[a-z0-9]([a-z0-9.-]*[a-z0-9])?(:\d{1,5})?$/
-
-/** Returns why a glob of `--images` would not match what its author means. */
-export function checkGlob(glob: string): string | undefined {
-  try {
-    compileGlob(glob)
-  } catch (thrown) {
-    if (thrown instanceof AdmissionError) return thrown.message
-    throw thrown
-  }
-  return explainGlobMistake(glob)
-}
 
 /** The registry that a glob names. It is undefined if the glob can match several. */
 export function findRegistry(glob: string): string | undefined {

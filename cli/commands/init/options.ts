@@ -1,11 +1,12 @@
 import { CommandError } from '#cli/common/errors.ts'
+import { checkGlob } from '#cli/common/image-glob.ts'
 import type { Format } from '#cli/common/io.ts'
 import { CLUSTER_NAME } from '#cli/config/schema/cluster.ts'
 import { ENDPOINT_URL } from '#cli/config/schema/endpoint.ts'
 import { AWS_REGION, getRejection } from '#cli/config/schema/values.ts'
 import { findEcrApi } from '#functions/adapters/registry-credentials/hosts.ts'
 import type { Diagnostic } from '#shared/errors.ts'
-import { checkGlob, findProvider, findRegistry, listRegistries } from './images.ts'
+import { findProvider, findRegistry, listRegistries } from './images.ts'
 
 export const TARGET_NAMES = ['aws', 'terraform', 'cloudflare', 'server'] as const
 

@@ -4,6 +4,7 @@ import {
   explainIssuer,
   explainSubject,
   explainWidePattern,
+  isAnchored,
   suggestPattern,
 } from '#cli/common/identities/mistakes.ts'
 import { GITHUB_ISSUER, type Signer } from '#cli/common/sample-policies/init.ts'
@@ -98,14 +99,6 @@ async function readIdentityPattern(pattern: string, options: InitOptions): Promi
     explainWidePattern([issuer], pattern, PATTERN_OPTION)
   if (mistake !== undefined) throw invalidValue(PATTERN_OPTION, mistake)
   return { identity }
-}
-
-/** Whether a regular expression starts with ^, ends with $, and has no | outside parentheses. */
-function isAnchored(pattern: string): boolean {
-  const group = /\([^()]*\)/
-  let outermost = pattern.replaceAll(/\\./g, 'x').replaceAll(/\[[^\]]*\]/g, 'x')
-  while (group.test(outermost)) outermost = outermost.replace(group, 'x')
-  return /^\^[^|]*\$$/.test(outermost)
 }
 
 function readIssuer({ certificateOidcIssuer: issuer = '' }: InitOptions): string {

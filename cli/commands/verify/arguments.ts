@@ -58,7 +58,8 @@ function moveOperandsFirst(args: readonly string[]): string[] {
     // The first value is the option's whatever it is, so that a wrong one is reported as such.
     const isFirst = LISTS.has(args[index - 1] ?? '')
     if (word.startsWith('-')) mark = LISTS.get(word)
-    const isOperand = mark !== undefined && !isFirst && !word.startsWith('-') && !word.includes(mark)
+    const isOperand =
+      mark !== undefined && !isFirst && !word.startsWith('-') && !word.includes(mark)
     ;(isOperand ? operands : rest).push(word)
   }
   return [...operands, ...rest]

@@ -3,6 +3,7 @@ import { configOption } from '#cli/common/config-option.ts'
 import { CommandError } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
 import { formatOption, listErrors, print } from '#cli/common/output/print.ts'
+import { escapePlain } from '#cli/common/output/terminal.ts'
 import { plainHttpOption } from '#cli/common/plain-http.ts'
 import { loadPolicyFolder } from '#cli/common/policy-folder/load.ts'
 import { RenamedOption } from '#cli/common/renamed-option.ts'
@@ -13,15 +14,17 @@ import { cosignAttestor } from '#shared/policy/compile/cosign.ts'
 import type { CosignFields } from '#shared/policy/document/attestors.ts'
 import { expiryNote } from '#shared/signature/sigstore/attestor.ts'
 import type { Attestor } from '#shared/signature/types.ts'
+import { printable } from '#shared/text.ts'
 import { VerifyCommand } from './arguments.ts'
 import { type Demands, findDemands } from './demands.ts'
+import { checkPrintOptions, type PrintOptions, withPrintOptions } from './policy/options.ts'
 import { type RunOptions, runChecks } from './run.ts'
 import { defined, loadSettings, type SettingOptions, type Settings } from './settings.ts'
 import { readSigner } from './signer.ts'
 import { namesSigner, withSignerOptions } from './signer-options.ts'
 import { formatReport, printOnStderr } from './text.ts'
 
-interface VerifyOptions extends SettingOptions, RunOptions {
+interface VerifyOptions extends SettingOptions, RunOptions, PrintOptions {
   attestor?: string
   output: Format
 }
@@ -42,12 +45,15 @@ export function verifyCommand(cli: Cli): Command {
         { from: '--policy' },
       ),
     )
-  return withSignerOptions(command)
+  return withPrintOptions(withSignerOptions(command))
     .addOption(
       configOption(
-        // A policy or signer that is named means the same in every folder.
-        (options) => (options.policy === undefined && !namesSigner(options) ? 'optional' : 'named'),
-        'the config with registries, credentials, trusted roots and key services; not searched for with --policies or a signer',
+        // A policy or signer that is named means the same in every folder. A printed policy has to fit the project.
+        (options) =>
+          options.printPolicy || (options.policy === undefined && !namesSigner(options))
+            ? 'optional'
+            : 'named',
+        'the config with registries, credentials, trusted roots and key services; not searched for with --policies, or a signer without --print-policy',
       ),
     )
     .option('--attestor <name>', 'verify against this attestor only')
@@ -74,14 +80,26 @@ async function verify(
   hasFormat: boolean,
 ): Promise<ExitCode> {
   const reference = parseReference(image)
+  checkPrintOptions(options, hasFormat ? options.output : undefined)
   const settings = await loadSettings(options, io.env)
-  const warn = (note: string) => io.err(`countersign verify: ${note}\n`)
+  const warn = (note: string) => io.err(escapePlain(`countersign verify: ${printable(note)}\n`))
   const signer = await readSigner(options, settings.kms, io.env)
   const demands = await chosenDemands(image, signer, options, settings, { env: io.env, warn })
   io.err(listErrors(settings.notes()))
-  for (const note of new Set(demands.checks.flatMap(({ attestor }) => notesOn(attestor)))) warn(note)
-  const { error, ...report } = await runChecks(reference, demands, { io, settings, options, warn })
+  for (const note of new Set(demands.checks.flatMap(({ attestor }) => notesOn(attestor))))
+    warn(note)
+  const run = { io, settings, options, warn }
+  const { error, ...report } = await runChecks(reference, demands, run)
   const isVerified = report.verdict === 'verified'
+  if (options.printPolicy && signer !== undefined) {
+    if (!isVerified) {
+      printOnStderr(io, report, error)
+      warn('no policy is printed, because the image is not verified')
+      return 1
+    }
+    const { printPolicy } = await import('./policy/print.ts')
+    return printPolicy({ reference, report, cosign: signer.cosign }, options, run)
+  }
   if (signer !== undefined && !hasFormat && io.isOutputPiped?.()) {
     // Vendors end their lines with `| jq`. Like cosign, print JSON only for a verified image.
     printOnStderr(io, report, error)
@@ -152,12 +170,14 @@ signature must also be in a transparency log.
 
 A vendor's \`cosign verify\` line works with countersign in place of cosign. With a signer and
 without --output, a pipe gets the JSON of a verified image, and the text goes to standard error.
+Add --print-policy to get the policy that trusts that signer, and fits the nearest project.
 
 Exit codes: 0 verified, 1 rejected or inconclusive, 2 bad input.
 
 Examples:
   $ countersign verify registry.example.com/shop/api:1.4.2 --config infra/countersign.yaml
   $ countersign verify registry.example.com/shop/api:1.4.2 --key cosign.pub
+  $ countersign verify quay.io/acme/operator:2.1 --key vendor.pub --print-policy --output-file policies/acme.yaml
   $ countersign verify registry.example.com/shop/api:1.4.2 \\
       --certificate-identity https://ci.example.com/shop/release.yml@refs/heads/main \\
       --certificate-oidc-issuer https://token.actions.githubusercontent.com

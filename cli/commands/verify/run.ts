@@ -2,8 +2,8 @@ import type { Io } from '#cli/common/io.ts'
 import type { AdmissionError } from '#shared/errors.ts'
 import { apiHost } from '#shared/image/reference.ts'
 import type { ImageReference } from '#shared/image/types.ts'
-import type { Attestor } from '#shared/signature/types.ts'
 import { createTrust } from '#shared/signature/sigstore/trust.ts'
+import type { Attestor } from '#shared/signature/types.ts'
 import { openClients } from './clients.ts'
 import type { Demands } from './demands.ts'
 import { examineImage } from './examine.ts'
@@ -59,8 +59,9 @@ async function checksLog(attestor: Attestor): Promise<boolean> {
 
 /** True if a signature is by the key, but in a form that does not verify. */
 function mayNeedHash(attestor: Attestor, { verdict, attestors }: ImageReport): boolean {
-  if (verdict !== 'inconclusive' || attestor.kind !== 'cosign-key' || attestor.hashAlgorithm)
-    return false
+  if (verdict !== 'inconclusive' || attestor.kind !== 'cosign-key') return false
+  // A key service fails the same check when it lacks the key.
+  if (attestor.hashAlgorithm !== undefined || 'kms' in attestor.key) return false
   return attestors
     .flatMap(({ signatures }) => signatures.flatMap(({ checks = [] }) => checks))
     .some(({ check, passed }) => check === 'signature' && !passed)

@@ -25,6 +25,8 @@ export interface Settings {
   kms: KmsSettings
   /** For the loader of policies. */
   policies: LoadOptions
+  /** The same as the project has them, whatever the options say. */
+  projectPolicies: LoadOptions
   notes: TrustStore['notes']
   config?: Config
   /** It is present with `config`. */
@@ -50,13 +52,20 @@ async function configured(options: SettingOptions, env: Io['env']): Promise<Sett
   const file = options.config
   if (file === undefined) {
     const trust = await loadTrust([], '', Date.now())
-    return { kms: kmsSettings(options, env), policies: trust.options, notes: trust.notes }
+    const policies = trust.options
+    return {
+      kms: kmsSettings(options, env),
+      policies,
+      projectPolicies: policies,
+      notes: trust.notes,
+    }
   }
   const { config, folder, trust, policyOptions } = await readConfig(file)
   const kms = { ...config.kms, ...kmsSettings(options, env, config.kms) }
   return {
     kms,
     policies: policyOptions,
+    projectPolicies: policyOptions,
     notes: trust.notes,
     config,
     logins: await readSavedLogins({ config, file }, env),

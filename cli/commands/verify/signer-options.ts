@@ -51,15 +51,24 @@ export function withSignerOptions(command: Command): Command {
       '--certificate-oidc-issuer-regexp <regexp>',
       'keyless: an RE2 pattern for the OIDC issuer',
     )
-    .option('--certificate-github-workflow-name <name>', 'keyless: the name of the workflow that ran')
+    .option(
+      '--certificate-github-workflow-name <name>',
+      'keyless: the name of the workflow that ran',
+    )
     .option('--certificate-github-workflow-ref <ref>', 'keyless: the Git ref that it ran on')
-    .option('--certificate-github-workflow-repository <owner/name>', 'keyless: the repository that it ran in')
+    .option(
+      '--certificate-github-workflow-repository <owner/name>',
+      'keyless: the repository that it ran in',
+    )
     .option('--certificate-github-workflow-sha <commit>', 'keyless: the commit that it ran on')
     .option('--certificate-github-workflow-trigger <event>', 'keyless: the event that started it')
     .option('--certificate <file>', "PEM of the signer's certificate, from your own CA")
     .option('--certificate-chain <file>', 'PEM of the intermediate and root certificates')
     .addOption(
-      new Option('--ca-roots <file>', 'PEM of your own root certificates, for an identity').conflicts('certificateChain'),
+      new Option(
+        '--ca-roots <file>',
+        'PEM of your own root certificates, for an identity',
+      ).conflicts('certificateChain'),
     )
     .option(
       '--trusted-root <file>',

@@ -132,6 +132,14 @@ export function explainMissingAnchor(pattern: string): string | undefined {
   return 'a pattern matches anywhere in the text, so this one also trusts longer names. Start it with ^, end it with $, put any | inside parentheses, and write .* where any text may follow'
 }
 
+/** Whether a regular expression starts with ^, ends with $, and has no | outside parentheses. */
+export function isAnchored(pattern: string): boolean {
+  const group = /\([^()]*\)/
+  let outermost = pattern.replaceAll(/\\./g, 'x').replaceAll(/\[[^\]]*\]/g, 'x')
+  while (group.test(outermost)) outermost = outermost.replace(group, 'x')
+  return /^\^[^|]*\$$/.test(outermost)
+}
+
 /** The public issuers that a pattern matches. */
 export function listPublicIssuers(pattern: string): string[] {
   const regex = compileRegex(pattern)

@@ -2,10 +2,10 @@ import { statSync } from 'node:fs'
 import { Option } from 'commander'
 import { badInput, refuseInterrupted } from '#cli/common/errors.ts'
 import type { ExitCode, Io } from '#cli/common/io.ts'
+import { listNamedRoots } from '#cli/common/named-roots.ts'
 import { writeOutput } from '#cli/common/output/file.ts'
 import { escapePlain } from '#cli/common/output/terminal.ts'
 import { readConfig } from '#cli/config/files.ts'
-import { normalizeMirror, PUBLIC_GOOD } from '#cli/config/trust/mirror.ts'
 import { counted, numberText } from '#shared/numbers.ts'
 import { printable } from '#shared/text.ts'
 import { openSource } from '#shared/tools/fleet/audit/fleet.ts'
@@ -15,7 +15,12 @@ import type { SignersReport } from '#shared/tools/fleet/signers/report.ts'
 import type { NamedRoot } from '#shared/tools/fleet/signers/trust.ts'
 import { kubernetesYaml } from '#shared/tools/kubernetes-yaml.ts'
 import { type InputOptions, loadInputs } from '../inputs.ts'
-import { describeCoverage, describeOnlyVersions, draftDefaultDeny, renderPolicies } from './policies.ts'
+import {
+  describeCoverage,
+  describeOnlyVersions,
+  draftDefaultDeny,
+  renderPolicies,
+} from './policies.ts'
 import { describeGaps, renderSigners } from './text.ts'
 
 interface SignersFlags extends InputOptions {
@@ -105,15 +110,8 @@ export async function auditSigners(io: Io, options: SignersFlags): Promise<ExitC
   return report.exitCode
 }
 
-/** The root of the public-good instance and those of the config, whether or not a policy uses them. */
 async function loadRoots(file: string): Promise<{ roots: NamedRoot[]; warnings: string[] }> {
   const { config, trust } = await readConfig(file)
-  const others = (config.trust ?? [])
-    .map(({ mirror }) => mirror)
-    .filter((mirror) => normalizeMirror(mirror) !== PUBLIC_GOOD)
-  const roots = [undefined, ...others].flatMap((mirror) => {
-    const root = trust.options.trustedRoot(mirror)
-    return root === undefined ? [] : [{ mirror, root }]
-  })
+  const roots = listNamedRoots(config, trust.options)
   return { roots, warnings: trust.notes().map(({ message }) => `warning: ${message}`) }
 }

@@ -1,5 +1,10 @@
 import { isReference, parseReference } from '../../../image/reference.ts'
 
+/**
+ * How many characters a suggested policy name may have. With a number added, it fits a label value.
+ */
+const MAX_NAME_CHARS = 58
+
 /** Returns the normalized registry and path of an image, or undefined for an invalid name. */
 export function getRepositoryName(image: string): string | undefined {
   if (!isReference(image)) return undefined
@@ -20,4 +25,12 @@ export function takeName(suggested: string, separator: string, taken: Set<string
   for (let count = 2; taken.has(name); count++) name = `${suggested}${separator}${count}`
   taken.add(name)
   return name
+}
+
+/**
+ * Suggests a policy name: `signed-fluxcd-source-controller` for `ghcr.io/fluxcd/source-controller`.
+ */
+export function suggestPolicyName(place: string): string {
+  const words = place.replace(/^[^/]*\//, '').match(/[a-z0-9]+/g) ?? []
+  return ['signed', ...words].join('-').slice(0, MAX_NAME_CHARS).replace(/-$/, '')
 }

@@ -3,14 +3,9 @@ import { type CompiledPolicy, compareTexts } from '../../../policy/types.ts'
 import type { CredentialNames } from '../../../registry/types.ts'
 import { groupsOf } from '../../grouped.ts'
 import { toAnnotations, toAttestorFields } from './known-fields.ts'
-import { getRepositoryName, takeName } from './names.ts'
+import { getRepositoryName, suggestPolicyName, takeName } from './names.ts'
 import type { AttestationType, ListedImage, SignersReport, SigningIdentity } from './report.ts'
 import { collectTrust, type KnownAttestor, type NamedRoot } from './trust.ts'
-
-/**
- * How many characters a suggested policy name may have. With a number added, it fits a label value.
- */
-const MAX_NAME_CHARS = 58
 
 /** A policy that the signed images of some repositories pass. */
 export interface DraftPolicy {
@@ -62,7 +57,7 @@ export async function draftPolicies(
       .filter(({ accepted }) => accepted.length > 0)
     const toKey = ({ accepted, credentials }: Repository) => JSON.stringify([accepted, credentials])
     return groupsOf(repositories, toKey).map((same) => {
-      const name = takeName(suggestName(same.length > 1 ? owner : same[0].name), '-', taken)
+      const name = takeName(suggestPolicyName(same.length > 1 ? owner : same[0].name), '-', taken)
       return {
         name,
         repositories: same.map((each) => each.name),
@@ -160,12 +155,4 @@ export function toDraftAttestor({ subjects, attestor, note }: SigningIdentity): 
     attestor,
     comments: [...subjects.map((each) => `Seen: ${each}`), ...(note ? [note] : [])],
   }
-}
-
-/**
- * Suggests a policy name: `signed-fluxcd-source-controller` for `ghcr.io/fluxcd/source-controller`.
- */
-function suggestName(place: string): string {
-  const words = place.replace(/^[^/]*\//, '').match(/[a-z0-9]+/g) ?? []
-  return ['signed', ...words].join('-').slice(0, MAX_NAME_CHARS).replace(/-$/, '')
 }

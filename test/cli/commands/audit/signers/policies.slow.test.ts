@@ -311,7 +311,9 @@ test('text from a cluster or a registry adds nothing to a policy, and no wildcar
   const pods = [
     podOf(attested),
     ...names.map((end, at) =>
-      runningPod(`p${at}`, [[attested.reference + end, `${attested.reference}@${attested.digest}`]]),
+      runningPod(`p${at}`, [
+        [attested.reference + end, `${attested.reference}@${attested.digest}`],
+      ]),
     ),
   ]
   const { out, documents } = await print(pods)

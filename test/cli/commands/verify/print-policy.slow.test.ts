@@ -1,0 +1,292 @@
+import { existsSync } from 'node:fs'
+import { readFile, writeFile } from 'node:fs/promises'
+import path from 'node:path'
+import { expect, test } from 'vitest'
+import { parse, parseAllDocuments } from 'yaml'
+import type { Io } from '#cli/common/io.ts'
+import { renderDefaultDeny } from '#cli/common/sample-policies/default-deny.ts'
+import { renderPolicy } from '#cli/common/sample-policies/init.ts'
+import { keylessSigner } from '#cli/emulators/publish/evidence.ts'
+import { countersign } from '#test/cli/harness.ts'
+import { blockUnder, readPage } from '#test/docs/pages.ts'
+import { certificateOf } from '#test/fakes/signers.ts'
+import {
+  byAddress,
+  byRun,
+  GOOGLE,
+  LOGGED,
+  ON_GITHUB,
+  pushSigned,
+  type Signing,
+  sigstore,
+  UNLOGGED,
+  VENDOR_FILES,
+  VENDOR_LINES,
+  WORKFLOWS,
+} from '#test/fakes/vendors.ts'
+import { folder, MIRROR, registry, TRUSTED, useVendors, verify, writeProject } from './vendors.ts'
+
+useVendors()
+
+const KEY = ['--key', 'ec.pub']
+const PATTERN = '--certificate-identity-regexp'
+const OWN = renderPolicy({ publicKey: VENDOR_FILES['rsa.pub'], images: ['own.example.com/*'] })
+const DENYING = [OWN, renderDefaultDeny()].map((text) => text.replace('[Audit]', '[Deny]'))
+
+/** Prints a policy into a new project, which then has to pass `lint --strict`. */
+async function print(image: string, flags: readonly string[], own = DENYING, io: Partial<Io> = {}) {
+  const { config, policies } = await writeProject(own)
+  const file = path.join(policies, 'vendor.yaml')
+  const more = ['--config', config, '--print-policy', '--output-file', file]
+  const { code, out, err } = await verify(image, [...flags, ...more], io)
+  expect({ code, out }, err).toEqual({ code: 0, out: '' })
+  const lint = await countersign(['lint', '--strict', '--config', config])
+  expect(lint.code, lint.out + lint.err).toBe(0)
+  const text = await readFile(file, 'utf8')
+  const passes = async (other: string) =>
+    (await verify(other, ['--config', config, '--policies', file])).code === 0
+  return { err, text, policy: parse(text), config, passes }
+}
+
+test.each(VENDOR_LINES)(
+  'the policy for the line of $name keeps every constraint of that line',
+  async ({ flags, store, hasOwnTrust, good, bad }) => {
+    const image = await pushSigned(registry, good)
+    const env = store ? { COSIGN_REPOSITORY: `${registry.host}/${store}` } : {}
+    const { passes } = await print(image, [...flags, ...(hasOwnTrust ? [] : TRUSTED)], DENYING, {
+      env,
+    })
+    expect(await passes(image)).toBe(true)
+    for (const [name, signing] of Object.entries(bad))
+      expect(await passes(await pushSigned(registry, signing)), name).toBe(false)
+  },
+)
+
+test('without a project, the policy is on trial, and has the key and the match of init', async () => {
+  const { code, out, err } = await verify(
+    await pushSigned(registry, UNLOGGED),
+    [...KEY, '--print-policy'],
+    {
+      env: { HOME: process.cwd() },
+    },
+  )
+  const { failurePolicy, matchConstraints, matchConditions, images } = parse(OWN).spec
+  expect(code, err).toBe(0)
+  expect(parse(out)).toMatchObject({
+    metadata: { name: 'signed-acme-shop' },
+    spec: {
+      ...{ failurePolicy, matchConstraints, matchConditions, images },
+      validationActions: ['Audit'],
+      matchImageReferences: [{ glob: `${registry.host}/acme/shop:*` }],
+      attestors: [{ cosign: { key: { data: VENDOR_FILES['ec.pub'] } } }],
+    },
+  })
+  expect(err).toMatch(/is on trial.*\n.*countersign audit --policies/)
+})
+
+test.each([
+  ['denies', DENYING, 'Deny'],
+  ['audits', [DENYING[0]!, renderDefaultDeny()], 'Audit'],
+  ['is absent', [DENYING[0]!], 'Audit'],
+])("if the project's default-deny policy %s, so does the new one", async (_, own, action) => {
+  const { policy } = await print(await pushSigned(registry, LOGGED), KEY, own)
+  expect(policy.spec.validationActions).toEqual([action])
+})
+
+test("the policy has the rules, selectors, conditions and failurePolicy of the project's default deny", async () => {
+  const { spec, ...rest } = parse(DENYING[1]!)
+  const scope = {
+    failurePolicy: 'Ignore',
+    matchConstraints: {
+      resourceRules: spec.matchConstraints.resourceRules.slice(0, 2),
+      namespaceSelector: { matchLabels: { enforce: 'yes' } },
+      objectSelector: { matchExpressions: [{ key: 'skip', operator: 'DoesNotExist' }] },
+    },
+    matchConditions: [{ name: 'not-test', expression: 'request.namespace !=\n"test"' }],
+  }
+  const own = [JSON.stringify({ ...rest, spec: { ...spec, ...scope } })]
+  const { policy } = await print(await pushSigned(registry, LOGGED), KEY, own)
+  expect(policy.spec).toMatchObject(scope)
+})
+
+test("with the policy, default deny admits the vendor's image by tag and by digest, and no other", async () => {
+  const image = await pushSigned(registry, LOGGED)
+  const { config } = await print(image, KEY)
+  const { digest } = JSON.parse((await verify(image, [...KEY, '-o', 'json'])).out)
+  const scan = async (each: string) => {
+    const file = path.join(folder, 'pod.json')
+    const spec = { containers: [{ name: 'a', image: each }] }
+    const metadata = { name: 'a', namespace: 'shop' }
+    await writeFile(file, JSON.stringify({ apiVersion: 'v1', kind: 'Pod', metadata, spec }))
+    return (await countersign(['scan', file, '--config', config, '--verify-images'])).code
+  }
+  expect(await scan(image)).toBe(0)
+  expect(await scan(`${registry.host}/acme/shop@${digest}`)).toBe(0)
+  expect(await scan(await pushSigned(registry, byRun()))).toBe(1)
+})
+
+test('a second policy for a repository gets another name, and the first is named', async () => {
+  const image = await pushSigned(registry, LOGGED)
+  const { text } = await print(image, KEY)
+  const { policy, err } = await print(image, KEY, [...DENYING, text])
+  expect(policy.metadata.name).toBe('signed-acme-shop-2')
+  expect(err).toContain('policy signed-acme-shop also matches this image')
+})
+
+test.each<[string, Signing, object]>([
+  ['is in the log requires the log', LOGGED, { tuf: { mirror: MIRROR } }],
+  ['is in no log does not, and says so', UNLOGGED, { ctlog: { insecureIgnoreTlog: true } }],
+])('the policy for a key whose signature %s', async (_, signing, fields) => {
+  const env = { COUNTERSIGN_TRUSTED_ROOT: path.join(folder, 'root.json') }
+  const { policy, err } = await print(await pushSigned(registry, signing), KEY, DENYING, { env })
+  expect(policy.spec.attestors[0].cosign).toEqual({ key: expect.anything(), ...fields })
+  expect(err.includes('requires no transparency log')).toBe(signing === UNLOGGED)
+})
+
+test('--images sets the globs, and one that misses the image is pointed out', async () => {
+  const globs = ['mirror.example.com/acme/*', 'quay.io/acme/shop:*']
+  const { policy, err } = await print(await pushSigned(registry, LOGGED), [
+    '--images',
+    ...globs,
+    ...KEY,
+  ])
+  expect(policy.spec.matchImageReferences).toEqual(globs.map((glob) => ({ glob })))
+  expect(err).toContain('no glob of --images matches')
+})
+
+const NEXT = byRun({ ref: 'refs/tags/v2.0.0' })
+const FORK = byRun({ repository: 'acme/shop-fork' })
+
+test.each<[string, string[], Signing, Signing, Signing]>([
+  ['.*', ON_GITHUB, byRun(), NEXT, FORK],
+  ['^https://github.com/.*$', ON_GITHUB, byRun(), NEXT, FORK],
+  ['https://github.com/acme/shop', ON_GITHUB, byRun(), NEXT, FORK],
+  [`${WORKFLOWS}/release.yml@refs/tags/v`, ON_GITHUB, byRun(), NEXT, FORK],
+  [`${WORKFLOWS}/release.yml@refs/tags/*`, ON_GITHUB, byRun(), NEXT, FORK],
+  [
+    String.raw`@acme\.example`,
+    ['--certificate-oidc-issuer', GOOGLE],
+    byAddress('a@acme.example'),
+    byAddress('b@acme.example'),
+    byAddress('a@acme.example.evil.test'),
+  ],
+])(
+  'the pattern %s is refused, and the advised one trusts the vendor alone',
+  async (pattern, issuer, first, next, stranger) => {
+    const image = await pushSigned(registry, first)
+    const flags = [...issuer, ...TRUSTED, PATTERN]
+    const { code, out, err } = await verify(image, [...flags, pattern, '--print-policy'])
+    expect([code, out]).toEqual([2, ''])
+    const [, advised = ''] = /use --certificate-identity-regexp '(.*)'\n$/.exec(err) ?? []
+    const { passes } = await print(image, [...flags, advised])
+    expect(await passes(await pushSigned(registry, next))).toBe(true)
+    expect(await passes(await pushSigned(registry, stranger))).toBe(false)
+  },
+)
+
+const RELEASE = ['--certificate-identity', `${WORKFLOWS}/release.yml@refs/tags/v1.0.0`]
+const OWNER = [PATTERN, String.raw`^https://github\.com/acme/.*$`]
+const CALLED = byRun({
+  reusable: 'https://github.com/acme/ci/.github/workflows/a.yml@refs/tags/v1',
+})
+const CALLER = ['--certificate-github-workflow-repository', 'acme/shop']
+
+test.each<[string, Signing, string[], RegExp | undefined]>([
+  [
+    'one release',
+    byRun(),
+    RELEASE,
+    /only what was signed at refs\/tags\/v1\.0\.0.*tags\/\[\^@\]\+\$'/,
+  ],
+  [
+    'one ref',
+    byRun(),
+    [...OWNER, '--certificate-github-workflow-ref=refs/tags/v1.0.0'],
+    /leave out --certificate-github-workflow-ref/,
+  ],
+  ['a reusable workflow', CALLED, OWNER, /may be a reusable workflow/],
+  ['a reusable workflow and its caller', CALLED, [...OWNER, ...CALLER], undefined],
+  ['every release', byRun(), OWNER, undefined],
+])(
+  'for a line that names %s, standard error tells what else to know',
+  async (_, signing, flags, said) => {
+    const { err } = await print(await pushSigned(registry, signing), [
+      ...flags,
+      ...ON_GITHUB,
+      ...TRUSTED,
+    ])
+    if (said) expect(err).toMatch(said)
+    else expect(err).not.toMatch(/only what|reusable/)
+  },
+)
+
+test.each<[string, string[], number, string]>([
+  ['an image of another signer', ['--key', 'rsa.pub'], 1, 'rejected: '],
+  ['a registry that fails', KEY, 1, 'could not tell: '],
+  [
+    'any issuer',
+    [...RELEASE, '--certificate-oidc-issuer-regexp=.*', ...TRUSTED],
+    2,
+    `use ${ON_GITHUB[0]} '${ON_GITHUB[1]}'`,
+  ],
+  ['no signer', [], 2, '--print-policy needs a signer'],
+  ['a policy', ['--policies', 'root.json'], 2, 'cannot be used with'],
+  ['a key in a key service', ['--key', 'awskms:///alias/a'], 2, 'cosign public-key'],
+  ['a glob without a tag', [...KEY, '--images', 'quay.io/acme'], 2, "'quay.io/acme/*'"],
+  ['JSON', [...KEY, '-o', 'json'], 2, 'prints YAML'],
+])('for %s, nothing is printed or written', async (name, flags, code, said) => {
+  const image = await pushSigned(registry, byRun())
+  if (name.includes('registry')) registry.failures.add({ kind: 'status', status: 400 })
+  const file = path.join(folder, 'never.yaml')
+  for (const target of [[], ['--output-file', file]]) {
+    const ran = await verify(image, [...flags, '--print-policy', ...target])
+    expect(ran).toEqual({ code, out: '', err: expect.stringContaining(said) })
+  }
+  expect(existsSync(file)).toBe(false)
+})
+
+test('a file that exists is not replaced', async () => {
+  const flags = [...KEY, '--print-policy', '--output-file', 'root.json']
+  const { code, err } = await verify(await pushSigned(registry, LOGGED), flags)
+  expect([code, err]).toEqual([2, expect.stringContaining('root.json exists')])
+})
+
+test('an empty file in the policy folder, as the shell makes for the output, does no harm', async () => {
+  const { config } = await writeProject([...DENYING, ''])
+  const flags = [...KEY, '--config', config, '--print-policy']
+  const { code, out, err } = await verify(await pushSigned(registry, LOGGED), flags)
+  expect([code, parse(out)?.kind], err).toEqual([0, 'ImageValidatingPolicy'])
+})
+
+test('text from a certificate or the command line stays in its comment or its string', async () => {
+  const text = `a'"*{b,c}\n---\nkind: Other\r\u0085\u2028  validationActions: [Warn]\n::error::\n`
+  const leaf = {
+    ...certificateOf({ name: text }),
+    names: { other: [`ci/${text}`] },
+    issuer: 'https://id.test',
+  }
+  const signer = keylessSigner(sigstore, { leaf })
+  const image = await pushSigned(registry, { signer, annotations: { [text]: text } })
+  const flags = [
+    ...[PATTERN, '^ci/(?s:.*)$', '--certificate-oidc-issuer', leaf.issuer, ...TRUSTED],
+    ...['--certificate-github-workflow-name', text, '-a', `${text}=${text}`],
+  ]
+  const { text: printed, passes } = await print(image, flags)
+  const [usual] = parseAllDocuments((await print(await pushSigned(registry, LOGGED), KEY)).text)
+  const { spec, ...rest } = usual!.toJS()
+  expect(parseAllDocuments(printed).map((each) => each.toJS())).toEqual([
+    { ...rest, spec: { ...spec, attestors: [expect.anything()] } },
+  ])
+  expect(await passes(image)).toBe(true)
+})
+
+test('the guide shows the real output', async () => {
+  const { err } = await print(await pushSigned(registry, byRun()), [
+    ...OWNER,
+    ...ON_GITHUB,
+    ...TRUSTED,
+  ])
+  const shown = blockUnder(readPage('docs/guides/verifying.md'), 'Print a policy for a vendor')
+    .output!
+  expect(err.replace(/'?\/\S*policies'?/, 'policies')).toMatch(shown)
+})
