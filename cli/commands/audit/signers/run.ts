@@ -1,4 +1,3 @@
-import { statSync } from 'node:fs'
 import { Option } from 'commander'
 import { badInput, refuseInterrupted } from '#cli/common/errors.ts'
 import type { ExitCode, Io } from '#cli/common/io.ts'
@@ -15,6 +14,7 @@ import type { SignersReport } from '#shared/tools/fleet/signers/report.ts'
 import type { NamedRoot } from '#shared/tools/fleet/signers/trust.ts'
 import { kubernetesYaml } from '#shared/tools/kubernetes-yaml.ts'
 import { type InputOptions, loadInputs } from '../inputs.ts'
+import { checkPrintFlags } from '../print-flags.ts'
 import {
   describeCoverage,
   describeOnlyVersions,
@@ -66,14 +66,7 @@ export function defaultDenyOption(): Option {
 export async function auditSigners(io: Io, options: SignersFlags): Promise<ExitCode> {
   const { output, outputFile = '-', verbose = false, printPolicies } = options
   const write = WRITERS[output]
-  if (printPolicies && output !== 'text' && output !== 'yaml')
-    throw badInput(`--print-policies prints YAML: leave out -o ${output}`)
-  if (
-    printPolicies &&
-    outputFile !== '-' &&
-    statSync(outputFile, { throwIfNoEntry: false })?.isFile()
-  )
-    throw badInput(`${outputFile} exists, and may have policies that you enforce: name a new file`)
+  if (printPolicies) checkPrintFlags('--print-policies', options)
   if (write === undefined)
     throw badInput(`--signers cannot be written as ${output}: use -o text, json or yaml`)
   const { deployment, targets, notes, live } = await loadInputs(io, options)
