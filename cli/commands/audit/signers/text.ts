@@ -61,7 +61,7 @@ function renderOwner({ owner, images }: RepositoryOwner, { colors }: Io, isVerbo
     const name = shown === undefined ? image : `${image.replace(/@.*/s, '')}@${shown}`
     const places = isVerbose ? ` in ${namespaces.join(', ')}` : ''
     return [
-      `    ${printable(name)}  ${colors.dim(printable(counted(pods, 'Pod') + places))}`,
+      `    ${printable(name)}  ${colors.dim(printable((pods > 0 ? counted(pods, 'Pod') : 'no Pod now') + places))}`,
       ...notes.map((note) => `      ${printable(note)}`),
       ...errors.map((error) => `      ${colors.red('error:')} ${printable(error)}`),
     ]
@@ -104,6 +104,11 @@ export function describeGaps({ clusters, owners, untriedAttestors }: SignersRepo
   return [
     ...clusters.flatMap(({ name, error }) =>
       error === undefined ? [] : [`Cluster ${name} was not read: ${error}`],
+    ),
+    ...clusters.flatMap(({ name, unlisted }) =>
+      unlisted
+        ? `The login may not list ${unlisted.join(', ')} in cluster ${name}, so those without Pods are left out.`
+        : [],
     ),
     ...(length > 0 ? [`Errors may hide signers of ${counted(length, 'image')}.`] : []),
     ...untriedAttestors.map(

@@ -56,7 +56,11 @@ export async function auditCluster(
     ...(objects && { objects: objects.length }),
     ...((objects || unlisted.length > 0) && { unlisted }),
     ...(notInDump.length > 0 && { notInDump }),
-    ...(shared.plan.policies.size > 0 && getCoverage(pods, run)),
+    ...(shared.plan.policies.size > 0 &&
+      getCoverage(
+        pods.filter(({ group }) => !group.first.isTemplate),
+        run,
+      )),
     ...(unusedPolicies.length > 0 && { unusedPolicies }),
   }
 }

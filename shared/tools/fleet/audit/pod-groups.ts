@@ -6,6 +6,7 @@ import { listOwnerKeys, REVISION_LABEL } from '../../webhook/digest-map/format.t
 import { toEntryName } from '../../webhook/verified-list/names.ts'
 import { needsPods } from '../needs.ts'
 import { listMappedImages, mayHaveAddedDigests } from './added-digests.ts'
+import { isPodManifest } from './manifests.ts'
 import { PODS, readObject, type StoredObject } from './objects/stored.ts'
 import { getOwnerKey, type Owned, readOwned } from './owners.ts'
 import type { SharedPlan } from './plans.ts'
@@ -65,13 +66,17 @@ export async function listPods(
   const groups = new Map<string, PodGroup>()
   const keepOwned = needsNextPods ? createOwnedKeeper() : undefined
   const listed = await source.list('Pod', (stored): ListedPod | undefined => {
-    const pod = readPod(stored)
-    if (pod === undefined) {
+    const read = readPod(stored)
+    if (read === undefined) {
       onFinished(stored)
       return undefined
     }
+    // No node has pulled the tags of a manifest, so it is evaluated as a new Pod.
+    const isTemplate =
+      source.isDump && isPodManifest(stored) && read.containers.some(({ digest }) => !digest)
+    const pod = isTemplate ? { ...read, isTemplate } : read
     const isCustom = hasCustomController(pod.object)
-    const key = `${isCustom}${getKey(pod)}`
+    const key = `${isTemplate ? 'manifest' : ''}${isCustom}${getKey(pod)}`
     const group = groups.get(key) ?? {
       key,
       first: pod,

@@ -8,13 +8,16 @@ import { type Examined, examineImage } from './examine.ts'
 import type { ExaminePorts } from './ports.ts'
 import { SIGNER_STATUSES } from './report.ts'
 
+/** `isNew` marks a container of a Pod that does not exist yet, and so would run what its tag points to now. */
+export type ListedContainer = Container & { isNew?: boolean }
+
 /** Finds who signed what a container runs, with the first login that can read it. Never throws. */
 export async function examineContainer(
-  container: Container,
+  container: ListedContainer,
   given: ExaminePorts,
 ): Promise<Examined> {
   const { digest, configDigest, unreadableId } = container
-  if (digest === undefined && configDigest === undefined) {
+  if (digest === undefined && configDigest === undefined && !container.isNew) {
     return toUnknown(
       unreadableId === undefined
         ? "the Pod's status has no digest for the image, for example because its container has not started or it is an image volume"
@@ -36,20 +39,24 @@ export async function examineContainer(
  */
 async function examineWith(
   login: Login,
-  container: Container,
+  container: ListedContainer,
   ports: ExaminePorts,
 ): Promise<Examined> {
   const tags = new TagLookup(ports.live, ports.signal)
   const registry = tags.open(login)
-  const examine = async (digest: string) => {
+  const examine = async (digest: string | undefined) => {
     try {
-      const image = await registry.resolve({ ...parseReference(container.image), digest })
+      const image = await registry.resolve({
+        ...parseReference(container.image),
+        ...(digest && { digest }),
+      })
       return { found: await examineImage(image, registry, ports), isAbsent: false }
     } catch (thrown) {
       const { code, message } = toAdmissionError(thrown, `reading ${container.image}`)
       return { found: { ...toUnknown(message), digest }, isAbsent: code === 'REGISTRY_NOT_FOUND' }
     }
   }
+  if (container.isNew) return (await examine(container.digest)).found
   const { found, isAbsent } =
     container.digest === undefined
       ? {

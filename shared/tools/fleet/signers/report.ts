@@ -31,7 +31,8 @@ export interface SignersReport {
   /** The start, RFC 3339. */
   time: string
   caution: string
-  clusters: readonly { name: string; pods: number; error?: string }[]
+  /** `unlisted` has the kinds of workload that the login may not list. */
+  clusters: readonly { name: string; pods: number; error?: string; unlisted?: readonly string[] }[]
   owners: readonly RepositoryOwner[]
   identities: readonly SigningIdentity[]
   /** The attestors, as `policy/name`, that take a value from an expression and were not tried. */
@@ -71,6 +72,7 @@ export interface ListedImage extends RunningPlaces {
 
 /** Where an image runs. */
 export interface RunningPlaces {
+  /** 0 if only workloads without Pods have the image. */
   pods: number
   /** Each is written as `cluster/namespace`. */
   namespaces: readonly string[]

@@ -1,9 +1,13 @@
 import { toAdmissionError } from '../../../errors.ts'
 import { pinnedDigest } from '../../../image/pin.ts'
 import { objectsAt, stringAt } from '../../../json/fields.ts'
+import type { JsonObject } from '../../../json.ts'
 import { compareTexts } from '../../../policy/types.ts'
+import { isPodManifest } from '../audit/manifests.ts'
 import { type Container, type RunningPod, readPod } from '../audit/pod.ts'
 import type { ObjectSource } from '../audit/resources.ts'
+import type { ListedContainer } from './container.ts'
+import { listIdleTemplates } from './idle.ts'
 import type { RunningPlaces, SignersReport } from './report.ts'
 
 /** A cluster, and how to read its Pods. */
@@ -12,20 +16,29 @@ export interface PodSource {
   open(): Promise<ObjectSource>
 }
 
-/** Collects the distinct images of all Pods, whatever the policies and the webhooks' selectors. */
+/**
+ * Collects the distinct images of all Pods, and of the workloads that have none, whatever the
+ * policies and the webhooks' selectors.
+ */
 export class RunningImages {
-  readonly #images = new Map<string, { container: Container; pods: number; in: Set<string> }>()
+  readonly #images = new Map<
+    string,
+    { container: ListedContainer; pods: number; in: Set<string> }
+  >()
 
   /** Never throws: a cluster that cannot be read gets an `error`. */
   async addCluster({ name, open }: PodSource): Promise<SignersReport['clusters'][number]> {
     try {
-      const listed = await (await open()).list('Pod', (stored) => {
-        const pod = readPod(stored)
-        return pod && { namespace: pod.namespace, images: [...pod.containers, ...listVolumes(pod)] }
-      })
+      const source = await open()
+      const listed = await source.list('Pod', (stored) =>
+        readImages(stored, source.isDump && isPodManifest(stored)),
+      )
       const pods = listed.filter((pod) => pod !== undefined)
-      for (const { namespace, images } of pods) this.#add(images, `${name}/${namespace}`)
-      return { name, pods: pods.length }
+      const { templates, unlisted } = await listIdleTemplates(source)
+      for (const each of [...pods, ...templates.flatMap((pod) => readImages(pod, true) ?? [])])
+        this.#add(each, `${name}/${each.namespace}`)
+      const running = pods.filter(({ isNew }) => !isNew).length
+      return { name, pods: running, ...(unlisted.length > 0 && { unlisted }) }
     } catch (thrown) {
       const { message } = toAdmissionError(thrown, `listing the Pods of cluster ${name}`)
       return { name, pods: 0, error: message }
@@ -33,7 +46,7 @@ export class RunningImages {
   }
 
   /** Lists the images in the order of their names. */
-  list(): (RunningPlaces & { container: Container })[] {
+  list(): (RunningPlaces & { container: ListedContainer })[] {
     return [...this.#images]
       .sort(([a], [b]) => compareTexts(a, b))
       .map(([, each]) => ({
@@ -43,16 +56,35 @@ export class RunningImages {
       }))
   }
 
-  #add(containers: readonly Container[], namespace: string): void {
-    for (const [key, container] of new Map(containers.map((each) => [toKey(each), each]))) {
+  #add({ images, isNew }: PodImages, namespace: string): void {
+    for (const [key, container] of new Map(images.map((each) => [toKey(each), each]))) {
       const known = this.#images.get(key) ?? { container, pods: 0, in: new Set<string>() }
-      this.#images.set(key, { ...known, pods: known.pods + 1, in: known.in.add(namespace) })
+      const pods = known.pods + (isNew ? 0 : 1)
+      this.#images.set(key, { ...known, pods, in: known.in.add(namespace) })
     }
   }
 }
 
-function toKey({ image, reported }: Container): string {
-  return JSON.stringify([image, reported])
+interface PodImages {
+  namespace: string
+  images: readonly ListedContainer[]
+  /** The Pod does not exist yet. */
+  isNew: boolean
+}
+
+function readImages(stored: JsonObject, isNew: boolean): PodImages | undefined {
+  const pod = readPod(stored)
+  if (pod === undefined) return undefined
+  const images = [...pod.containers, ...listVolumes(pod)]
+  return {
+    namespace: pod.namespace,
+    isNew,
+    images: isNew ? images.map((each) => ({ ...each, isNew })) : images,
+  }
+}
+
+function toKey({ image, reported, digest, isNew }: ListedContainer): string {
+  return JSON.stringify([image, reported, isNew === true && digest === undefined])
 }
 
 /** Image volumes, in the form of containers. */
