@@ -29,6 +29,8 @@ import { DUMP_COMMAND } from '#shared/tools/fleet/audit/resources.ts'
 import type { StatusReport } from '#shared/tools/fleet/status/report.ts'
 import { forecastOutage } from '#shared/tools/fleet/verified-list/forecast/count.ts'
 import { kubernetesYaml } from '#shared/tools/kubernetes-yaml.ts'
+import { expiresOption, printExceptionsOption } from './exceptions/flags.ts'
+import { printExceptions } from './exceptions/run.ts'
 import { renderPage } from './html/page.ts'
 import { type InputOptions, loadInputs } from './inputs.ts'
 import { renderReports, saveReports, writeReportsOption } from './reports.ts'
@@ -66,6 +68,7 @@ interface AuditFlags extends InputOptions {
   verbose?: boolean
   printPolicies?: boolean
   defaultDeny?: boolean
+  expires?: string
   writeReports?: ReportApi | true
 }
 
@@ -79,13 +82,15 @@ export function auditCommand(cli: Cli): Command {
     .addOption(
       repeatable(
         '-f, --filename <file>',
-        'audit a dump from kubectl get -o json or yaml instead of a cluster; - is standard input',
+        'audit a dump from kubectl get, or rendered manifests, instead of a cluster; - is standard input',
       ).conflicts('kubeconfig'),
     )
     .option('-p, --policies <path>', 'list what would newly fail under these policies')
     .addOption(signersOption())
     .addOption(printPoliciesOption())
     .addOption(defaultDenyOption())
+    .addOption(printExceptionsOption())
+    .addOption(expiresOption())
     .addOption(formatOption(Object.keys(WRITERS)))
     .addOption(outputFileOption())
     .option('--html <file>', 'also write the findings as one self-contained page')
@@ -100,11 +105,14 @@ async function audit(io: Io, options: AuditFlags): Promise<ExitCode> {
   if (html === '-') throw badInput('--html needs a file: use -o html for standard output')
   if (options.defaultDeny && !options.printPolicies)
     throw badInput('--default-deny adds a policy to those that are printed: add --print-policies')
+  if (options.expires !== undefined && !options.printExceptions)
+    throw badInput('--expires dates the exceptions that are printed: add --print-exceptions')
   const outputs = [outputFile, html ?? '-'].filter((file) => file !== '-')
   const inputs = [config, ...filename.map((file) => (file === '-' ? '/dev/stdin' : file))]
   await refuseOverwrite(outputs, inputs)
   await limitInlining()
   if (options.signers) return auditSigners(io, options)
+  if (options.printExceptions) return printExceptions(io, options)
   const { deployment, skipped, targets, notes, ...ports } = await loadInputs(io, options)
   for (const note of notes) io.err(escapePlain(`countersign audit: ${note}\n`))
   const onProgress = createProgress(io, targets.length)
@@ -194,7 +202,7 @@ of an operator whose tags would be pinned to digests. A warning does not change 
 Exit codes: 0 clean, 1 findings, 2 bad input, or a cluster or result is unknown. A not-covered
 finding gives 1 only in a namespace under break-glass. With --policies, only new findings give 1.
 With --write-reports, a report that could not be written gives 2. --signers gives 0, or 2 if an
-error may hide a signer.
+error may hide a signer. --print-exceptions gives 1 if an image fails and gets no exception.
 
 Examples:
   $ countersign audit --html audit.html
@@ -202,6 +210,7 @@ Examples:
   $ countersign audit --write-reports
   $ countersign audit --signers
   $ countersign audit --signers --print-policies --output-file policies/publishers.yaml
+  $ countersign audit --print-exceptions --expires 2027-03-31 --output-file policies/exceptions.yaml
   $ countersign audit --policies policies        # all that the edited policies would deny
   $ countersign audit --policies policies-next   # only what today's policies do not deny
   $ ${DUMP_COMMAND} | countersign audit -f - --cluster prod-eu

@@ -12,7 +12,7 @@ import { isWithin, resolveRealPath } from '#cli/files/paths.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { createDeployment } from '#shared/deployment/create.ts'
-import { stringAt } from '#shared/json/fields.ts'
+import { getName, stringAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { MAX_SCAN_BYTES } from '#shared/limits/scan.ts'
 import { matchesPodCreation } from '#shared/policy/match.ts'
@@ -23,10 +23,12 @@ import {
   policyKey,
   policyKeys,
 } from '#shared/policy/types.ts'
+import { printable } from '#shared/text.ts'
 import { eachObject } from '#shared/tools/apiserver/input/stream.ts'
 import type { InputError } from '#shared/tools/apiserver/source.ts'
 import { discoverInDump } from '#shared/tools/fleet/audit/discovery.ts'
 import type { AuditTarget } from '#shared/tools/fleet/audit/fleet.ts'
+import { isPodObject, isWorkloadObject, reportsPods } from '#shared/tools/fleet/audit/manifests.ts'
 import { matchesResource } from '#shared/tools/fleet/audit/objects/list.ts'
 import { Pauses } from '#shared/tools/fleet/audit/pauses.ts'
 import { DUMP_COMMAND } from '#shared/tools/fleet/audit/resources.ts'
@@ -36,6 +38,7 @@ import {
   checkWebhooks,
 } from '#shared/tools/fleet/inspect/cluster/other-cluster.ts'
 import { listNeeds, needsPods } from '#shared/tools/fleet/needs.ts'
+import { joinFirst } from '#shared/tools/listing.ts'
 
 export interface InputOptions {
   config: string
@@ -44,6 +47,7 @@ export interface InputOptions {
   filename?: string[]
   policies?: string
   signers?: boolean
+  printExceptions?: boolean
 }
 
 /** Reads everything that `auditClusters` needs. Throws for bad input, before any cluster is called. */
@@ -64,6 +68,7 @@ export async function loadInputs(io: Io, options: InputOptions) {
   const dump = options.filename && (await readDump(io, options.filename, clusters))
   const own = [...deployment.policies, ...(deployment.background ?? [])]
   if (dump) refuseIfNothingToAudit(dump, options, proposed ?? own, first)
+  if (dump && options.printExceptions) refuseWithoutNamespace(dump)
   const webhooks = new Map<string, AppliedWebhooks>()
   const connect = async (cluster: ClusterConfig) => {
     const client = await connectCluster(cluster, io, options)
@@ -129,6 +134,8 @@ async function loadProposed(
   return policies
 }
 
+const MAX_NAMED_WORKLOADS = 5
+
 const MAKE_DUMP = `make a dump with \`${DUMP_COMMAND}\``
 
 async function readDump(io: Io, names: readonly string[], clusters: readonly ClusterConfig[]) {
@@ -154,14 +161,30 @@ async function readDump(io: Io, names: readonly string[], clusters: readonly Clu
   return objects
 }
 
-/** Only a cluster whose policies are all about other objects can do without Pods. */
+/** An exception is for one namespace, and a manifest without one may be applied to any. */
+function refuseWithoutNamespace(dump: readonly JsonObject[]): void {
+  const lacking = dump
+    .filter((each) => isPodObject(each) || isWorkloadObject(each))
+    .filter((each) => stringAt(each, 'metadata', 'namespace') === '')
+    .map((each) => printable(`${stringAt(each, 'kind')}/${getName(each)}`))
+  if (lacking.length === 0) return
+  throw badInput(
+    `an exception needs a namespace, and these workloads have none: ${joinFirst(lacking, MAX_NAMED_WORKLOADS)}. Pipe the manifests through \`kubectl create --dry-run=client --namespace NAME -o yaml -f -\``,
+  )
+}
+
+/**
+ * A dump can do without Pods if its workloads have none, as in rendered manifests, or if the
+ * cluster's policies are all about other objects.
+ */
 function refuseIfNothingToAudit(
   dump: readonly JsonObject[],
   { filename = [], signers }: InputOptions,
   policies: readonly CompiledPolicy[],
   cluster: ClusterConfig,
 ): void {
-  if (dump.some(({ apiVersion, kind }) => apiVersion === 'v1' && kind === 'Pod')) return
+  const workloads = dump.filter(isWorkloadObject)
+  if (dump.some(isPodObject) || (workloads.length > 0 && !workloads.some(reportsPods))) return
   const own = policies.filter((each) => cluster.policies?.includes(policyKey(each)) ?? true)
   const needs = listNeeds(own)
   const isForPods = (policy: CompiledPolicy) =>

@@ -1,0 +1,45 @@
+import { compareTexts } from '#shared/policy/types.ts'
+import { printable } from '#shared/text.ts'
+import { oneLineYaml } from '#shared/tools/kubernetes-yaml.ts'
+import { joinFirst } from '#shared/tools/listing.ts'
+
+/** The workloads that one comment names. */
+const MAX_NAMED_WORKLOADS = 10
+
+/** The exception for the workloads of one namespace. */
+export interface DraftException {
+  metadata: { name: string; namespace: string }
+  /** Where it applies. It is a valid name, and so safe in a CEL string. */
+  namespace: string
+  policies: Set<string>
+  /** Each entry of `spec.images`, with the workloads that need it. */
+  images: Map<string, Set<string>>
+}
+
+/** Renders the exceptions as one YAML file. The names of workloads cannot leave their comment. */
+export function renderExceptions(drafts: readonly DraftException[], expiresAt: string): string {
+  return drafts.map((draft) => renderException(draft, expiresAt)).join('---\n')
+}
+
+function renderException(
+  { metadata, namespace, policies, images }: DraftException,
+  expiresAt: string,
+): string {
+  const policyRefs = [...policies].sort().map((name) => ({ kind: 'ImageValidatingPolicy', name }))
+  const matchConditions = [
+    { name: 'in-namespace', expression: `request.namespace == "${namespace}"` },
+  ]
+  const head = oneLineYaml({
+    apiVersion: 'policies.kyverno.io/v1',
+    kind: 'PolicyException',
+    metadata,
+    spec: { policyRefs, matchConditions },
+  })
+  const entries = [...images]
+    .sort(([a], [b]) => compareTexts(a, b))
+    .flatMap(([image, workloads]) => [
+      `    # ${printable(joinFirst([...workloads].sort(), MAX_NAMED_WORKLOADS))}`,
+      `    - ${JSON.stringify(image)}`,
+    ])
+  return [head.trimEnd(), '  images:', ...entries, `  expiresAt: "${expiresAt}"`, ''].join('\n')
+}

@@ -1,0 +1,204 @@
+import { badInput, refuseInterrupted } from '#cli/common/errors.ts'
+import type { ExitCode, Io } from '#cli/common/io.ts'
+import { writeOutput } from '#cli/common/output/file.ts'
+import { escapePlain } from '#cli/common/output/terminal.ts'
+import { renderDefaultDeny } from '#cli/common/sample-policies/default-deny.ts'
+import { readConfig } from '#cli/config/files.ts'
+import { auditClusters } from '#functions/fleet/audit.ts'
+import type { Deployment } from '#shared/deployment/deployment.ts'
+import { counted } from '#shared/numbers.ts'
+import { loadPolicies } from '#shared/policy/compile/load.ts'
+import { isDefaultDeny } from '#shared/policy/default-deny.ts'
+import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
+import { printable } from '#shared/text.ts'
+import { describeUnlisted } from '#shared/tools/fleet/audit/blind-spots.ts'
+import type { AuditTarget } from '#shared/tools/fleet/audit/fleet.ts'
+import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
+import { takeName } from '#shared/tools/fleet/signers/names.ts'
+import { type InputOptions, loadInputs } from '../inputs.ts'
+import { checkPrintFlags, type PrintFlags } from '../print-flags.ts'
+import { parseExpiry } from './flags.ts'
+import { type DraftException, renderExceptions } from './render.ts'
+import { chooseEntry, createSelector, type Stranger, type Withheld } from './select.ts'
+
+/**
+ * How often the clusters are audited at most. One finding can hide another, and a moved tag shows
+ * only once the tag itself is exempt. The last audit adds nothing, and shows what is left.
+ */
+const MAX_AUDITS = 5
+
+interface ExceptionFlags extends InputOptions, PrintFlags {
+  expires?: string
+}
+
+/** `countersign audit --print-exceptions`. */
+export async function printExceptions(io: Io, options: ExceptionFlags): Promise<ExitCode> {
+  checkPrintFlags('--print-exceptions', options)
+  const { exceptionLimit } = await readConfig(options.config)
+  const expiresAt = parseExpiry(options.expires, Date.now(), exceptionLimit.maxExceptionDays)
+  const { deployment, targets, notes, skipped: _, ...ports } = await loadInputs(io, options)
+  refuseWithoutDefaultDeny(deployment, targets)
+  const say = (line: string) => io.err(escapePlain(`countersign audit: ${printable(line)}\n`))
+  for (const note of notes) say(note)
+  const select = await createSelector([...deployment.policies, ...(deployment.background ?? [])])
+  const listGranted = (name: string) =>
+    targets.find(({ cluster }) => cluster.name === name)?.cluster.policies
+  const drafts = new Drafts(deployment)
+  for (let audits = 1; ; audits++) {
+    io.status?.(
+      `auditing: ${counted(targets.length, 'cluster')}, with ${counted(drafts.all.length, 'new exception')}`,
+    )
+    const policies = await withExceptions(deployment.policies, drafts.all, expiresAt)
+    const enabled = targets.map((each) => enable(each, drafts.all))
+    const report = await auditClusters({ ...deployment, policies }, enabled, ports).finally(() =>
+      io.status?.(''),
+    )
+    refuseInterrupted(io.signal)
+    const { strangers, withheld } = select(report, listGranted)
+    if (audits < MAX_AUDITS && drafts.add(strangers)) continue
+    const left = [...withheld, ...strangers.map(toStillFailing)]
+    const exitCode = getExitCode(report, left)
+    io.presetExitCode(exitCode)
+    if (drafts.all.length > 0)
+      await writeOutput(io, options.outputFile ?? '-', () => [
+        renderExceptions(drafts.all, expiresAt),
+      ])
+    for (const line of describeResult(drafts.all, left, report, deployment, targets)) say(line)
+    return exitCode
+  }
+}
+
+function refuseWithoutDefaultDeny({ policies }: Deployment, targets: readonly AuditTarget[]): void {
+  const keys = policies.filter(isDefaultDeny).map(policyKey)
+  if (targets.some(({ cluster }) => keys.some((key) => cluster.policies?.includes(key) ?? true)))
+    return
+  throw badInput(
+    'no audited cluster has a default-deny policy to make exceptions to: add one with `countersign audit --print-policies --default-deny`',
+  )
+}
+
+/** The exceptions so far, one for each namespace. */
+class Drafts {
+  readonly #byNamespace = new Map<string, DraftException>()
+  readonly #takenNames: Set<string>
+  readonly #allowed: readonly string[] | undefined
+
+  constructor({ config, policies }: Deployment) {
+    const keys = policies.flatMap(({ exceptions }) => exceptions.map(({ name }) => name))
+    this.#takenNames = new Set(keys.map((key) => key.slice(key.indexOf('/') + 1)))
+    this.#allowed = config.exceptions?.namespaces
+  }
+
+  get all(): DraftException[] {
+    return [...this.#byNamespace.keys()].sort().flatMap((each) => this.#byNamespace.get(each) ?? [])
+  }
+
+  /** Returns false if there was nothing to add. */
+  add(strangers: readonly Stranger[]): boolean {
+    const chosen = strangers.flatMap((stranger) => {
+      const draft = this.#byNamespace.get(stranger.namespace)
+      const taken = new Set(draft?.policies.has(stranger.policy) ? draft.images.keys() : [])
+      const entry = chooseEntry(stranger, taken)
+      return entry === undefined ? [] : [{ ...stranger, entry }]
+    })
+    for (const { namespace, policy, entry, workload } of chosen) {
+      const draft = this.#byNamespace.get(namespace) ?? this.#start(namespace, policy)
+      draft.policies.add(policy)
+      draft.images.set(entry, (draft.images.get(entry) ?? new Set()).add(workload))
+    }
+    return chosen.length > 0
+  }
+
+  #start(namespace: string, policy: string): DraftException {
+    // Its match condition says where an exception applies, so any namespace may hold it.
+    const allowed = this.#allowed ?? ['*']
+    const isAllowed = allowed.includes('*') || allowed.includes(namespace)
+    const name = takeName(`${policy}-${namespace}`, '-', this.#takenNames)
+    const metadata = { name, namespace: isAllowed ? namespace : (allowed[0] ?? namespace) }
+    const draft: DraftException = { metadata, namespace, policies: new Set(), images: new Map() }
+    this.#byNamespace.set(namespace, draft)
+    return draft
+  }
+}
+
+const getKey = ({ metadata }: DraftException) => `${metadata.namespace}/${metadata.name}`
+
+/** Loads the text that would be printed, so that the next audit tries exactly that. */
+async function withExceptions(
+  policies: readonly CompiledPolicy[],
+  drafts: readonly DraftException[],
+  expiresAt: string,
+): Promise<readonly CompiledPolicy[]> {
+  if (drafts.length === 0) return policies
+  const names = new Set(drafts.flatMap((each) => [...each.policies]))
+  const text = [
+    ...[...names].map((name) => renderDefaultDeny(name)),
+    renderExceptions(drafts, expiresAt),
+  ].join('---\n')
+  const loaded = await loadPolicies([{ name: 'the printed exceptions', text }])
+  const [error] = loaded.errors
+  if (error !== undefined)
+    throw badInput(`${error.file} would not load: ${error.path}: ${error.message}`)
+  return policies.map((policy) => {
+    const added = isDefaultDeny(policy) && loaded.policies.find(({ name }) => name === policy.name)
+    return added ? { ...policy, exceptions: [...policy.exceptions, ...added.exceptions] } : policy
+  })
+}
+
+function enable(target: AuditTarget, drafts: readonly DraftException[]): AuditTarget {
+  const { cluster } = target
+  if (cluster.exceptions === undefined) return target
+  return {
+    ...target,
+    cluster: { ...cluster, exceptions: [...cluster.exceptions, ...drafts.map(getKey)] },
+  }
+}
+
+function toStillFailing({ namespace, workload, image, policy }: Stranger): Withheld {
+  const reason = `policy ${policy} does not pass it even with an exception; run countersign audit to see why`
+  return { namespace, workload, images: [image], reason, isUnknown: true }
+}
+
+function getExitCode({ clusters }: AuditReport, left: readonly Withheld[]): ExitCode {
+  const isIncomplete = clusters.some(
+    ({ error, unlisted = [] }) =>
+      error !== undefined || unlisted.some(({ type }) => type === 'unknown'),
+  )
+  if (isIncomplete || left.some(({ isUnknown }) => isUnknown)) return 2
+  return left.length > 0 ? 1 : 0
+}
+
+function describeResult(
+  drafts: readonly DraftException[],
+  left: readonly Withheld[],
+  report: AuditReport,
+  { config }: Deployment,
+  targets: readonly AuditTarget[],
+): string[] {
+  const images = drafts.reduce((sum, each) => sum + each.images.size, 0)
+  const listing = drafts.length > 0 ? targets.filter(({ cluster }) => cluster.exceptions) : []
+  const holders = drafts.map(({ metadata }) => metadata.namespace).join(', ')
+  const withheld = left.map(
+    ({ namespace, workload, images, reason }) =>
+      `no exception for ${images.join(', ')} of ${workload} in namespace ${namespace}: ${reason}`,
+  )
+  return [
+    drafts.length > 0
+      ? `${counted(drafts.length, 'exception')} for ${counted(images, 'image')}`
+      : 'no exception is printed',
+    ...new Set(withheld),
+    ...report.clusters.flatMap(({ name, error }) =>
+      error ? `cluster ${name} was not audited: ${error}` : [],
+    ),
+    ...describeUnlisted(report),
+    ...listing.map(
+      ({ cluster }) =>
+        `cluster ${cluster.name} lists its exceptions: add ${drafts.map(getKey).join(', ')} to that list in the config`,
+    ),
+    ...(drafts.length > 0 && config.exceptions?.namespaces === undefined
+      ? [
+          `lint warns until the config says which namespaces may hold exceptions: add \`exceptions: { namespaces: [${holders}] }\`, and the namespaces of your other exceptions`,
+        ]
+      : []),
+  ]
+}

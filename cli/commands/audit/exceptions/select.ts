@@ -1,0 +1,127 @@
+import { isPinned } from '#shared/image/pin.ts'
+import { isReference } from '#shared/image/reference.ts'
+import { namesSigner } from '#shared/policy/analysis/signers.ts'
+import { isDefaultDeny } from '#shared/policy/default-deny.ts'
+import { isNamespace } from '#shared/policy/document/names.ts'
+import { matchesImage } from '#shared/policy/images.ts'
+import { loadRuntime, type PreparedPolicy, preparePolicy } from '#shared/policy/prepare.ts'
+import { createView } from '#shared/policy/request-view.ts'
+import { type CompiledPolicy, isImagePolicy, policyKey } from '#shared/policy/types.ts'
+import { getRunningReference, toPodCreation } from '#shared/tools/fleet/audit/pod.ts'
+import type {
+  AuditedWorkload,
+  AuditFinding,
+  AuditReport,
+  RunningImage,
+} from '#shared/tools/fleet/audit/report.ts'
+
+/** An image of a workload that does not pass a default-deny policy. */
+export interface Stranger {
+  namespace: string
+  /** As the workload names it. */
+  image: string
+  /** The same with the digest that runs, if that is known. */
+  running: string
+  policy: string
+  /** `Deployment/web`, after the cluster's name if there are several. */
+  workload: string
+}
+
+/** An image that keeps its workload from passing, and gets no exception. */
+export interface Withheld {
+  namespace: string
+  workload: string
+  images: readonly string[]
+  reason: string
+  isUnknown: boolean
+}
+
+/** Some characters of a valid reference, such as the brackets of an IPv6 address, mean more in a glob. */
+const GLOB_CHARACTERS = /[*?[\]{}\\]/
+
+/** Returns the function that sorts an audit's findings into what may be exempted, and what may not. */
+export async function createSelector(policies: readonly CompiledPolicy[]) {
+  const written = policies.filter((each) => isImagePolicy(each) && each.autogen === undefined)
+  const prepared = await Promise.all(
+    written.map(async (policy) => preparePolicy(policy, await loadRuntime(policy))),
+  )
+  const defaultDeny = new Set(written.filter(isDefaultDeny).map(policyKey))
+  const view = createView(toPodCreation({ name: '', namespace: '', object: {} }))
+  const mayMatch = (policy: PreparedPolicy, image: RunningImage) =>
+    [image.image, getRunningReference(image)].some((text) => {
+      const match = matchesImage(policy, view, text)
+      return match.status === 'error' || match.matched
+    })
+
+  function select(own: AuditedWorkload, workload: string, granted: readonly PreparedPolicy[]) {
+    const { namespace } = own
+    const findings = own.findings.filter(isAboutImages)
+    const others = findings.filter(({ policy = '' }) => !defaultDeny.has(policy))
+    const withhold = ({ type, policy, message }: AuditFinding, images: readonly string[]) => ({
+      namespace,
+      workload,
+      images,
+      reason: policy === undefined ? message : `policy ${policy}: ${message}`,
+      isUnknown: type === 'unknown',
+    })
+    // The findings of a block list do not tell which of a Pod's images is blocked.
+    const isAbout = ({ policy }: AuditFinding, image: RunningImage) =>
+      policy === undefined ||
+      granted.some((each) => policyKey(each.policy) === policy && mayMatch(each, image))
+    const strangers: Stranger[] = []
+    const withheld: Withheld[] = others.map((each) =>
+      withhold(each, [...new Set(each.images.map(({ image }) => image))]),
+    )
+    for (const finding of findings.filter((each) => !others.includes(each))) {
+      for (const each of finding.images) {
+        const { image } = each
+        const running = getRunningReference(each)
+        if (others.some((other) => isAbout(other, each))) continue
+        const refusal = explainUnprintable(namespace, [image, running])
+        if (refusal !== undefined)
+          withheld.push({ namespace, workload, images: [image], reason: refusal, isUnknown: false })
+        else if (granted.some((signer) => namesSigner(signer.policy) && mayMatch(signer, each)))
+          withheld.push(withhold(finding, [image]))
+        else strangers.push({ namespace, image, running, policy: finding.policy ?? '', workload })
+      }
+    }
+    return { strangers, withheld }
+  }
+
+  return (
+    { clusters }: AuditReport,
+    listGranted: (cluster: string) => readonly string[] | undefined,
+  ) => {
+    const all = clusters.flatMap(({ name, workloads }) => {
+      const granted = prepared.filter(
+        ({ policy }) => listGranted(name)?.includes(policyKey(policy)) ?? true,
+      )
+      const prefix = clusters.length > 1 ? `${name}: ` : ''
+      return workloads.map((each) => select(each, `${prefix}${each.kind}/${each.name}`, granted))
+    })
+    return {
+      strangers: all.flatMap(({ strangers }) => strangers),
+      withheld: all.flatMap(({ withheld }) => withheld),
+    }
+  }
+}
+
+/** True for a failure or an open result of an image policy, or of a whole Pod. */
+function isAboutImages({ type, policyKind }: AuditFinding): boolean {
+  return policyKind === undefined && type !== 'skip' && type !== 'not-covered'
+}
+
+/** Whoever can write a workload has written these texts, and an exception takes its images as globs. */
+function explainUnprintable(namespace: string, images: readonly string[]): string | undefined {
+  if (!isNamespace(namespace)) return 'its namespace has no valid name'
+  if (!images.every(isReference)) return 'it is not a valid image reference'
+  return images.some((image) => GLOB_CHARACTERS.test(image))
+    ? 'an exception would read its name as a glob, so write that exception by hand'
+    : undefined
+}
+
+/** The next entry that could exempt the image: its name, or else the digest that its moved tag still runs. */
+export function chooseEntry({ image, running }: Stranger, taken: ReadonlySet<string>) {
+  if (!taken.has(image)) return image
+  return isPinned(running) && !taken.has(running) ? running : undefined
+}
