@@ -3,17 +3,16 @@ import { isReference } from '#shared/image/reference.ts'
 import { namesSigner } from '#shared/policy/analysis/signers.ts'
 import { isDefaultDeny } from '#shared/policy/default-deny.ts'
 import { isNamespace } from '#shared/policy/document/names.ts'
-import { matchesImage } from '#shared/policy/images.ts'
-import { loadRuntime, type PreparedPolicy, preparePolicy } from '#shared/policy/prepare.ts'
-import { createView } from '#shared/policy/request-view.ts'
-import { type CompiledPolicy, isImagePolicy, policyKey } from '#shared/policy/types.ts'
-import { getRunningReference, toPodCreation } from '#shared/tools/fleet/audit/pod.ts'
+import type { PreparedPolicy } from '#shared/policy/prepare.ts'
+import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
+import { getRunningReference } from '#shared/tools/fleet/audit/pod.ts'
 import type {
   AuditedWorkload,
   AuditFinding,
   AuditReport,
   RunningImage,
 } from '#shared/tools/fleet/audit/report.ts'
+import { matchesName, prepareImagePolicies } from '../matching.ts'
 
 /** An image of a workload that does not pass a default-deny policy. */
 export interface Stranger {
@@ -41,17 +40,10 @@ const GLOB_CHARACTERS = /[*?[\]{}\\]/
 
 /** Returns the function that sorts an audit's findings into what may be exempted, and what may not. */
 export async function createSelector(policies: readonly CompiledPolicy[]) {
-  const written = policies.filter((each) => isImagePolicy(each) && each.autogen === undefined)
-  const prepared = await Promise.all(
-    written.map(async (policy) => preparePolicy(policy, await loadRuntime(policy))),
-  )
-  const defaultDeny = new Set(written.filter(isDefaultDeny).map(policyKey))
-  const view = createView(toPodCreation({ name: '', namespace: '', object: {} }))
+  const prepared = await prepareImagePolicies(policies)
+  const defaultDeny = new Set(policies.filter(isDefaultDeny).map(policyKey))
   const mayMatch = (policy: PreparedPolicy, image: RunningImage) =>
-    [image.image, getRunningReference(image)].some((text) => {
-      const match = matchesImage(policy, view, text)
-      return match.status === 'error' || match.matched
-    })
+    [image.image, getRunningReference(image)].some((text) => matchesName(policy, text) !== false)
 
   function select(own: AuditedWorkload, workload: string, granted: readonly PreparedPolicy[]) {
     const { namespace } = own

@@ -5,12 +5,14 @@ import {
   toRepositoryGlob,
 } from '#cli/common/sample-policies/signer-policy.ts'
 import { counted } from '#shared/numbers.ts'
+import { namesSigner } from '#shared/policy/analysis/signers.ts'
 import { isDefaultDeny } from '#shared/policy/default-deny.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { takeName } from '#shared/tools/fleet/signers/names.ts'
 import { type DraftPolicy, isTrusted } from '#shared/tools/fleet/signers/policies.ts'
 import type { SignersReport } from '#shared/tools/fleet/signers/report.ts'
 import { findOnlyVersion } from '#shared/tools/fleet/signers/versions.ts'
+import { matchesName, prepareImagePolicies } from '../matching.ts'
 import { describeStatus } from './text.ts'
 
 /**
@@ -39,6 +41,30 @@ export function draftDefaultDeny(
   }
   const taken = new Set(own.map(({ name }) => name))
   return [renderDefaultDeny(takeName(DEFAULT_DENY_NAME, '-', taken))]
+}
+
+/**
+ * Leaves out the images that one of the project's signers' policies matches. A copy of that policy
+ * would go on trusting a key that the project has replaced.
+ */
+export async function omitMatched(
+  report: SignersReport,
+  own: readonly CompiledPolicy[],
+  say: (line: string) => void,
+): Promise<SignersReport> {
+  const signers = await prepareImagePolicies(own.filter(namesSigner))
+  const matched = new Set(
+    report.owners
+      .flatMap(({ images }) => images)
+      .filter(({ image }) => signers.some((policy) => matchesName(policy, image))),
+  )
+  if (matched.size > 0)
+    say(`left out ${counted(matched.size, 'image')} that a signer's policy matches already`)
+  const owners = report.owners.map(({ owner, images }) => ({
+    owner,
+    images: images.filter((each) => !matched.has(each)),
+  }))
+  return { ...report, owners }
 }
 
 function renderPolicy(policy: DraftPolicy): string {

@@ -19,6 +19,7 @@ import {
   describeCoverage,
   describeOnlyVersions,
   draftDefaultDeny,
+  omitMatched,
   renderPolicies,
 } from './policies.ts'
 import { describeGaps, renderSigners } from './text.ts'
@@ -90,11 +91,12 @@ export async function auditSigners(io: Io, options: SignersFlags): Promise<ExitC
   refuseInterrupted(io.signal)
   io.presetExitCode(report.exitCode)
   if (printPolicies) {
-    const policies = await draftPolicies(report, deployment.policies, roots)
+    const open = options.defaultDeny ? await omitMatched(report, deployment.policies, say) : report
+    const policies = await draftPolicies(open, deployment.policies, roots)
     const last = options.defaultDeny ? draftDefaultDeny(deployment.policies, say) : []
     if (policies.length + last.length > 0)
       await writeOutput(io, outputFile, () => [renderPolicies(policies, report, last)])
-    for (const line of [...describeCoverage(policies, report), ...describeGaps(report)]) say(line)
+    for (const line of [...describeCoverage(policies, open), ...describeGaps(report)]) say(line)
     for (const line of describeOnlyVersions(policies, report)) say(line)
     return report.exitCode
   }
