@@ -1,5 +1,5 @@
 import { parse } from 'yaml'
-import { renderPolicy } from '#cli/common/sample-policies/init.ts'
+import { renderDefaultDeny } from '#cli/common/sample-policies/default-deny.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import type { JsonObject } from '#shared/json.ts'
 import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
@@ -89,18 +89,7 @@ async function measureIn(
 
 /** The policy of `init --default-deny`, once it denies. */
 function createDefaultDeny(): JsonObject {
-  const { variables: _, ...spec } = parse(renderPolicy({ action: 'Deny' })).spec
-  return {
-    apiVersion: 'policies.kyverno.io/v1',
-    kind: 'ImageValidatingPolicy',
-    metadata: { name: POLICY },
-    spec: {
-      ...spec,
-      attestors: [],
-      validationConfigurations: { required: true, mutateDigest: false, verifyDigest: false },
-      validations: [{ expression: 'true' }],
-    },
-  }
+  return parse(renderDefaultDeny(POLICY).replace('[Audit]', '[Deny]'))
 }
 
 /** Exempts each unsigned repository in the namespaces that run it. */
