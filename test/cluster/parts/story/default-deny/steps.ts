@@ -27,16 +27,17 @@ import {
   pushMissigned,
 } from './strangers.ts'
 import {
+  createVendorKeys,
   DEFAULT_DENY,
   findVendor,
   lacksSigner,
   listImages,
   nameVendorPolicy,
+  printExceptions,
+  printVendorPolicies,
   SIGNED_BY,
   SIGNING_VENDORS,
   setAction,
-  writeExceptions,
-  writeVendorPolicies,
 } from './vendors.ts'
 
 /** The names of the workloads that run an image without a signer, as their own or as an injected one. */
@@ -49,12 +50,13 @@ const listWithoutSigner = (story: Story) =>
 
 export async function startWorkloads(story: Story): Promise<void> {
   const { builds, workloads, injected } = story
-  writeVendorPolicies(story)
+  createVendorKeys(story)
   for (const image of [...workloads.map(({ image }) => image), ...Object.values(injected)])
     await builds.push(
       image,
       image.includes(`/${OWN}/`) ? 'image-signing' : findVendor(story, image),
     )
+  await printVendorPolicies(story)
   await pushIntruders(story)
   await pushMissigned(story)
   await applyWorkloads(story)
@@ -106,7 +108,7 @@ export async function denyTooEarly(story: Story): Promise<void> {
 
 /** The same deployment turns the verified list on, which saves one. */
 export async function addExceptions(story: Story): Promise<void> {
-  const exempt = writeExceptions(story)
+  const exempt = await printExceptions(story)
   succeeded(await story.project.run('clusters add prod-eu --with replacements --yes'))
   await deployOrUpload(story, { exempt, hasList: true })
   expect(await tryNextPods(story)).toEqual({ refused: [], warned: [] })

@@ -1,7 +1,5 @@
-import { parse } from 'yaml'
-import { readBlocks } from '../../guide.ts'
+import { succeeded } from '../../workspace.ts'
 import type { Key } from '../builds.ts'
-import { POLICY } from '../project.ts'
 import type { Story } from '../story.ts'
 import { OWN, VENDORS, type Workload } from '../workloads.ts'
 
@@ -43,42 +41,34 @@ export function lacksSigner(story: Story, image: string): boolean {
   return image.includes(`/${VENDORS}/`) && findVendor(story, image) === undefined
 }
 
-/** Gives each vendor a key, and a copy of the project's first policy with that key and its repositories. */
-export function writeVendorPolicies(story: Story): void {
-  const { project } = story
+/** Gives each vendor a key, and saves its public half as a user would download it. */
+export function createVendorKeys({ project, stage }: Story): void {
+  for (const vendor of SIGNING_VENDORS)
+    stage.workspace.write(`${vendor}.pub`, project.createKey(vendor))
+}
+
+/** Has `verify` print each vendor's policy, from one of its images. */
+export async function printVendorPolicies(story: Story): Promise<void> {
   for (const vendor of SIGNING_VENDORS) {
-    const text = project.read(POLICY).replaceAll('the key of this project', `the key of ${vendor}`)
-    const policy = parse(text)
-    policy.metadata.name = vendor
-    policy.spec.attestors[0].cosign.key = { data: project.createKey(vendor) }
-    policy.spec.matchImageReferences = SIGNED_BY[vendor].map((name) => ({
-      glob: `${nameRepository(story, name)}*`,
-    }))
-    project.write(nameVendorPolicy(vendor), policy)
+    const { image } = story.workloads.find((each) => findVendor(story, each.image) === vendor)!
+    const globs = SIGNED_BY[vendor].map((name) => `${nameRepository(story, name)}*`).join(' ')
+    const print = `--print-policy --images ${globs} --output-file ${nameVendorPolicy(vendor)}`
+    succeeded(await story.project.run(`verify ${image} --key ${vendor}.pub ${print}`))
   }
 }
 
-/** Exempts each image without a signer for a month, in its namespace. Returns the starts of their names. */
-export function writeExceptions(story: Story): string[] {
+/** Has `audit` print exceptions for a month. Returns the images without a signer, which they have to exempt. */
+export async function printExceptions(story: Story): Promise<string[]> {
   const { project, workloads } = story
   project.edit('countersign.yaml', (config) =>
     config.set('exceptions', { namespaces: [OWN, VENDORS] }),
   )
-  return [OWN, VENDORS].flatMap((namespace) => {
-    const starts = workloads
-      .filter((each) => each.namespace === namespace)
-      .flatMap((each) => listImages(story, each))
-      .filter((image) => lacksSigner(story, image))
-      .map((image) => image.replace(/[^:]+$/, ''))
-    const exception = parse(readBlocks('exceptions.md', 'Write the exception', 'yaml')[0])
-    exception.metadata = { name: `unsigned-in-${namespace}`, namespace }
-    exception.spec.policyRefs[0].name = 'default-deny'
-    exception.spec.matchConditions[0].expression = `request.namespace == "${namespace}"`
-    exception.spec.images = starts.map((start) => `${start}*`)
-    exception.spec.expiresAt = new Date(Date.now() + 30 * DAY_MS).toISOString()
-    project.write(`policies/unsigned-in-${namespace}.yaml`, exception)
-    return starts
-  })
+  const date = new Date(Date.now() + 30 * DAY_MS).toISOString().slice(0, 10)
+  const file = 'policies/exceptions.yaml'
+  succeeded(await project.run(`audit --print-exceptions --expires ${date} --output-file ${file}`))
+  return workloads
+    .flatMap((each) => listImages(story, each))
+    .filter((image) => lacksSigner(story, image))
 }
 
 export function setAction({ project }: Story, file: string, action: 'Audit' | 'Deny'): void {
