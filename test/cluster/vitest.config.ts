@@ -26,6 +26,7 @@ const FIRST = [
   'digest-map',
   'pinning',
   'audit',
+  'known-signers',
   'updates',
   'controller',
   'living-mutating',

@@ -37,9 +37,9 @@ export function openGuide(project: Project, page: string, names: Record<string, 
   let markdown = readPage(`docs/guides/${page}`)
   for (const [shown, real] of Object.entries(names)) markdown = markdown.replaceAll(shown, real)
 
-  /** Runs the first block under a heading, expects the output that the page shows, and returns it. */
-  return async (heading: string, { exitCode = 0, image = '' } = {}): Promise<string> => {
-    const { text, output } = blockUnder(markdown, heading)
+  /** Runs the first block under a heading or that of `index`, expects the output that the page shows, and returns it. */
+  return async (heading: string, { exitCode = 0, image = '', index = 0 } = {}): Promise<string> => {
+    const { text, output } = blockUnder(markdown, heading, index)
     const { code, stdout } = await project.shell(
       `exec 2>&1\nexport COSIGN_PASSWORD= IMAGE=${image}\n${text}`,
     )

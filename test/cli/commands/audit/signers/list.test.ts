@@ -78,6 +78,6 @@ test('the guide shows the real output', async () => {
   const { out } = await audit(pods, { args: ['--signers'] })
   // The guide's signer uses the public instance, which needs no `tuf`.
   const shown = out.replaceAll(world.registry.host, 'ghcr.io').replace(/^ +tuf:\n.*\n/m, '')
-  const guide = readPage('docs/guides/audit.md')
-  expect(shown).toMatch(blockUnder(guide, 'Who signed what runs').output!)
+  const guide = readPage('docs/guides/known-signers.md')
+  expect(shown).toMatch(blockUnder(guide, 'See who signed what runs').output!)
 })

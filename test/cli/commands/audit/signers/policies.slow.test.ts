@@ -346,10 +346,16 @@ test.each(['-o json', '--policies next'])('--print-policies %s is refused', asyn
 
 const DEFAULT_DENY = ['--print-policies', '--default-deny']
 
+const signShop = () =>
+  policyText(world.keys, {
+    spec: `  matchImageReferences: [{glob: "${world.registry.host}/shop/*"}]`,
+  })
+
 test('--default-deny adds a last policy, which can share the webhook of the others', async () => {
   const pods = toPods([await push([byRun()]), await push([])])
-  const without = await audit(pods, { args: ['--print-policies'] })
-  const { code, out } = await audit(pods, { args: DEFAULT_DENY })
+  const policies = [signShop()]
+  const without = await audit(pods, { policies, args: ['--print-policies'] })
+  const { code, out } = await audit(pods, { policies, args: DEFAULT_DENY })
   expect([code, out]).toEqual([0, `${without.out}---\n${renderDefaultDeny()}`])
   const [signer, last] = parseAllDocuments(out).map((each) => each.toJS().spec)
   const { validationActions, failurePolicy, matchConstraints, matchConditions, images } = signer
@@ -364,7 +370,7 @@ test('--default-deny adds a last policy, which can share the webhook of the othe
 
 test('with --default-deny, exactly the images without a printed signer fail', async () => {
   const pods = toPods([await push([byRun()]), await push([]), await push([world.signers.other])])
-  const { out } = await audit(pods, { args: DEFAULT_DENY })
+  const { out } = await audit(pods, { policies: [signShop()], args: DEFAULT_DENY })
   const denying = out.replaceAll('[Audit]', '[Deny]')
   for (const printed of [out, denying])
     expect(await judge(pods, printed, { config: { defaults: NEWEST_DEFAULTS } })).toEqual([
@@ -401,15 +407,18 @@ test.each(['--default-deny', '--default-deny --signers'])('%s is refused', async
   })
 })
 
-test('the guide shows the real output', async () => {
-  const [signed, unsigned] = [
+test('the guide shows the real output, and no copy of a policy that the project has', async () => {
+  const [own, signed, keyed, unsigned] = [
+    await world.push('shop/web', ['release']),
     await world.push('acme/operator', []),
+    await world.push('acme/exporter', ['other']),
     await world.push('acme/tools', []),
   ]
   await signImage(signed.target, signed, [byRun({ repository: 'acme/operator' })], 'tag')
-  const args = ['--print-policies', '--output-file', `${folder}/publishers.yaml`]
-  const { err } = await audit([podOf(signed), podOf(unsigned)], { args })
-  const shown = blockUnder(readPage('docs/guides/audit.md'), 'Write policies for what runs').output!
-  const said = err.replaceAll(/^.*: warning: .*\n/gm, '')
-  expect(said.replaceAll(world.registry.host, 'ghcr.io')).toMatch(shown)
+  const pods = toPods([own, signed, keyed, unsigned])
+  const { out, err } = await audit(pods, { policies: [signShop()], args: DEFAULT_DENY })
+  const guide = readPage('docs/guides/known-signers.md')
+  const said = err.replaceAll(/^.*: warning: .*\n/gm, '').replaceAll(world.registry.host, 'ghcr.io')
+  expect(said).toMatch(blockUnder(guide, 'Trust the keyless signers').output!)
+  expect(out).not.toContain('/shop/')
 })
