@@ -17,6 +17,7 @@ import type { PreparedPolicy } from '../../policy/prepare.ts'
 import type { RequestView } from '../../policy/request-view.ts'
 import { findTags } from '../../policy/tags.ts'
 import { isImagePolicy } from '../../policy/types.ts'
+import type { Exemptions } from '../evaluation.ts'
 import { type Finding, finding as toFinding, withExceptions } from '../finding.ts'
 import { IMAGE_CALLS } from '../host-calls/call-parts.ts'
 import { withLookups } from '../host-calls/lookups.ts'
@@ -29,6 +30,7 @@ import { withFailures } from './summary.ts'
 type Validation = PreparedPolicy['validations'][number]
 
 export interface NameContext extends DenialContext {
+  exemptions: Exemptions
   resolver: Resolver
 }
 

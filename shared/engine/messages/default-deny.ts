@@ -19,7 +19,8 @@ import { withFailures } from './summary.ts'
 export interface DenialContext extends Pick<EngineRun, 'call' | 'instance'> {
   view: RequestView
   callCache: CallCache
-  exemptions: Exemptions
+  /** A scan has none, and reports an outage by itself. */
+  exemptions?: Exemptions
   findings: readonly Finding[]
 }
 
@@ -104,7 +105,7 @@ function findTagOutage(
   { exemptions, callCache }: DenialContext,
 ): Finding | undefined {
   const { prepared } = finding
-  if (!exemptions.get(prepared)?.namesImage(image)) return undefined
+  if (!exemptions?.get(prepared)?.namesImage(image)) return undefined
   const call = { name: TAG_CALL, args: [image] }
   const answer = callCache.peek(prepared.policy, call, createPass('low'))
   const errors = answer.kind === 'error' ? (answer.causes ?? []) : []
