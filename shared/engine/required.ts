@@ -13,6 +13,8 @@ import type { EngineCall } from './types.ts'
 /** What the evidence of one request is taken from. */
 export interface EvidenceScope extends Pick<EngineCall, 'signers'> {
   view: RequestView
+  /** The request as it was sent, if `view` has digests that its object will not get. */
+  sent?: RequestView
   callCache: CallCache
 }
 
@@ -24,14 +26,16 @@ export interface EvidenceScope extends Pick<EngineCall, 'signers'> {
  * when `kubectl debug` adds a container.
  */
 export function requireEvidence(findings: readonly Finding[], scope: EvidenceScope): Finding[] {
-  const { view, callCache } = scope
+  const { view, sent = view, callCache } = scope
   if (!runsImages(view)) return [...findings]
   return findings.map((finding) => {
     const { status, prepared } = finding
     const { policy } = prepared
     if (status !== 'pass' || finding.failedOpen || !policy.required) return finding
+    // A policy may have been evaluated with either form of an added tag.
+    const isAdded = (image: string) => [view, sent].some((of) => isNewImage(prepared, of, image))
     const images = finding.images
-      .filter((each) => !prepared.debug || isNewImage(prepared, view, each))
+      .filter((each) => !prepared.debug || isAdded(each))
       .filter((each) => !hasEvidence(policy, each, scope))
     const [image] = images
     if (image === undefined) return finding

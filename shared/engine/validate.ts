@@ -187,7 +187,7 @@ async function evaluatePolicies(
   const covered = policies.filter((policy) => !missing.some(({ prepared }) => prepared === policy))
   const { findings, view } = await evaluate({ policies: covered, exemptions, findings: settled })
   const found = [...settled, ...missing, ...findings]
-  const scope = { view, callCache, signers: run.call.signers }
+  const scope = { view, sent, callCache, signers: run.call.signers }
   await gatherEvidence(found, skipped, scope, {
     evaluateIfApplicable: async (some) => evaluate(await applyPolicies(some, sent, run)),
     evaluateUnconditionally: (some) =>

@@ -32,6 +32,13 @@ const [api, db, unsigned, stranger, miner, foreign, both] = await Promise.all([
 ])
 const [shop, vendor] = [signer('shop', 'release'), signer('vendor', 'audit')]
 const TIMEOUT = { webhookConfiguration: { timeoutSeconds: 20 } }
+const OPERATOR = {
+    apiVersion: 'postgresql.cnpg.io/v1',
+    kind: 'Cluster',
+    name: 'a',
+    uid: 'a',
+    controller: true,
+  }
 const NO_SIGNER = 'no policy names a signer for image'
 const deployment = (image: string): JsonObject =>
   withMetadata(JSON.parse(JSON.stringify(workload('Deployment', image))), { namespace: 'shop' })
@@ -104,6 +111,24 @@ describe.each([
     expect((await debug(api.tagged)).denial).toBeUndefined()
     expect((await debug(miner.tagged)).denial).toContain(`${NO_SIGNER} ${miner.tagged}:`)
   })
+
+  test.each([
+    ['a new tag', miner.tagged],
+    ['the tag that the Pod runs', stranger.tagged],
+  ])(
+    "denies %s in kubectl debug of an operator's Pod, if a stale webhook also runs a trial",
+    async (_, image) => {
+      const functions = await deploy(world, [shop, blockList('other', AUDIT), deny])
+      const admit = await connect(world, functions, await deploy(world, [shop]))
+      const oldObject = withMetadata(podWith([stranger.tagged]), { ownerReferences: [OPERATOR] })
+      const spec = { ...Object(oldObject.spec), ephemeralContainers: [{ name: 'debug', image }] }
+      const { denial } = await admit(
+        { ...oldObject, spec },
+        { operation: 'UPDATE', oldObject, subResource: 'ephemeralcontainers' },
+      )
+      expect(denial).toContain('Policy default-deny failed')
+    },
+  )
 
   test('lets a workload that ran before it change its settings', async () => {
     const { admit } = await start(world, [shop, deny])
@@ -373,14 +398,7 @@ describe.each([
 
 test("an operator's Pod is denied, and not pinned, if an exception skips only its signer's policy", async () => {
   const { admit } = await start(world, [shop, exception(['shop']), defaultDeny()])
-  const owner = {
-    apiVersion: 'postgresql.cnpg.io/v1',
-    kind: 'Cluster',
-    name: 'a',
-    uid: 'a',
-    controller: true,
-  }
-  const { denial } = await admit(withMetadata(podWith([api.tagged]), { ownerReferences: [owner] }))
+  const { denial } = await admit(withMetadata(podWith([api.tagged]), { ownerReferences: [OPERATOR] }))
   expect(denial).toContain('name both policies')
 })
 

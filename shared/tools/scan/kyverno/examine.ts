@@ -4,7 +4,7 @@ import type { Finding } from '../../../engine/finding.ts'
 import { type DenialContext, explainDefaultDeny } from '../../../engine/messages/default-deny.ts'
 import { withEndedExceptions } from '../../../engine/messages/ended-exceptions.ts'
 import type { Selection } from '../../../engine/policies-to-evaluate.ts'
-import { countsFor, gatherEvidence, requireEvidence } from '../../../engine/required.ts'
+import { countsFor, type EvidenceScope, gatherEvidence, requireEvidence } from '../../../engine/required.ts'
 import { namesSigner } from '../../../policy/analysis/signers.ts'
 import { listRemarks, withRemarks } from '../../../policy/denial-message.ts'
 import { matchesImage } from '../../../policy/images.ts'
@@ -45,7 +45,7 @@ export async function examine(
   const open: OpenEvidence = new Map()
   const judge = (some: readonly PreparedPolicy[]) => judgePolicies(some, keepsTags, open, sent)
   const { outcomes, findings, evaluated, exam } = await judge(concerned)
-  const scope = { view: exam.view, callCache, signers: exam.call.signers }
+  const scope = { view: exam.view, sent: sent.view, callCache, signers: exam.call.signers }
   await gatherEvidence(findings, skipped, scope, {
     evaluateIfApplicable: judge,
     async evaluateUnconditionally(policies) {
@@ -57,7 +57,7 @@ export async function examine(
   })
   // This runs before the single checks, which verify images that a cluster would never reach.
   const required = await Promise.all(
-    evaluated.map(({ result }) => requiredChecks(result.value, open, { ...exam, findings })),
+    evaluated.map(({ result }) => requiredChecks(result.value, open, scope, { ...exam, findings })),
   )
   const found = requireEvidence(findings, scope)
   for (const [index, each] of evaluated.entries()) {
@@ -119,11 +119,11 @@ function skipExempt({ images, exempted }: Finding): PolicyOutcome | undefined {
 async function requiredChecks(
   finding: Finding,
   open: OpenEvidence,
+  scope: EvidenceScope,
   context: DenialContext,
 ): Promise<PolicyCheck[]> {
   if (finding.status !== 'pass' || !finding.prepared.policy.required) return []
-  const { view, callCache, call } = context
-  const scope = { view, callCache, signers: call.signers }
+  const { view, call } = context
   const checks: PolicyCheck[] = []
   for (const image of finding.images) {
     const [found] = requireEvidence([{ ...finding, images: [image] }], scope)
