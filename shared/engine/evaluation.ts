@@ -7,6 +7,7 @@ import { getImages } from '../policy/images.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { RequestView } from '../policy/request-view.ts'
 import { type EvaluationError, isImagePolicy } from '../policy/types.ts'
+import type { Exemptions } from './exemptions.ts'
 import { errorFinding, type Finding, finding, type Reason, withExceptions } from './finding.ts'
 import { type CallCache, createPass } from './host-calls/call-cache.ts'
 import { describeUncovered, isGood } from './host-calls/call-parts.ts'
@@ -16,9 +17,6 @@ import { type Learned, type Settled, unreadOf } from './host-calls/settled.ts'
 import type { Pass } from './host-calls/types.ts'
 import { describeCause, prependCauses } from './messages/outage.ts'
 import { nameFailingPayloads } from './messages/payload-errors.ts'
-
-/** Exceptions for single images, by policy. */
-export type Exemptions = ReadonlyMap<PreparedPolicy, PartialExemption>
 
 /**
  * Evaluates the policies to completion. CEL never awaits: each round runs every policy that is

@@ -3,7 +3,7 @@ import { type EvaluationResult, evaluate } from '../../policy/evaluate.ts'
 import type { PartialExemption } from '../../policy/exemption.ts'
 import { COUNTS } from '../../policy/image-library.ts'
 import type { RequestView } from '../../policy/request-view.ts'
-import type { Exemptions } from '../evaluation.ts'
+import type { Exemptions } from '../exemptions.ts'
 import type { Finding, Reason } from '../finding.ts'
 import { type CallCache, createPass } from '../host-calls/call-cache.ts'
 
