@@ -100,13 +100,10 @@ async function verify(
     const { printPolicy } = await import('./policy/print.ts')
     return printPolicy({ reference, report, cosign: signer.cosign }, options, run)
   }
-  if (signer !== undefined && !hasFormat && io.isOutputPiped?.()) {
-    // Vendors end their lines with `| jq`. Like cosign, print JSON only for a verified image.
-    printOnStderr(io, report, error)
-    if (isVerified) print(io, 'json', report, () => '')
-  } else {
-    print(io, options.output, report, () => formatReport(io, report, error))
-  }
+  print(io, options.output, report, () => formatReport(io, report, error))
+  // Many vendors end their keyless lines with `| jq`. The text stays, because scripts read it.
+  if (signer?.cosign.keyless && !hasFormat && io.isOutputPiped?.())
+    warn('the report is text. If you pipe it into jq, add -o json')
   return isVerified ? 0 : 1
 }
 
@@ -168,8 +165,7 @@ Policies that name no trusted root use Sigstore's public-good instance, from the
 or else the built-in copy. A key or a certificate alone proves who signed; with --trusted-root the
 signature must also be in a transparency log.
 
-A vendor's \`cosign verify\` line works with countersign in place of cosign. With a signer and
-without --output, a pipe gets the JSON of a verified image, and the text goes to standard error.
+A vendor's \`cosign verify\` line works with countersign in place of cosign. For jq, add -o json.
 Add --print-policy to get the policy that trusts that signer, and fits the nearest project.
 
 Exit codes: 0 verified, 1 rejected or inconclusive, 2 bad input.

@@ -70,21 +70,12 @@ test('a key that signs over another hash cannot be told, and the flag is named',
   })
 })
 
-test('a pipe gets the JSON of a verified image, and standard error the text', async () => {
-  const { code, out, err } = await verify(await pushSigned(registry, LOGGED), KEY, PIPED)
-  expect([code, JSON.parse(out).verdict]).toEqual([0, 'verified'])
-  expect(err).toMatch(/^verified: /)
-})
-
-test('a pipe gets nothing for an image that is not verified', async () => {
-  expect(await verify(await pushSigned(registry, byRun()), KEY, PIPED)).toEqual({
-    code: 1,
-    out: '',
-    err: expect.stringMatching(/^rejected: /),
-  })
-})
-
-test('a pipe gets the format that --output names', async () => {
-  const { out } = await verify(await pushSigned(registry, LOGGED), [...KEY, '-o', 'text'], PIPED)
-  expect(out).toMatch(/^verified: /)
+test.each([
+  [[], /^verified: /, true],
+  [['-o', 'json'], /^\{/, false],
+])('a pipe gets the same report as a file with %j', async (flags, report, isAdvised) => {
+  const image = await pushSigned(registry, byRun())
+  const { code, out, err } = await verify(image, [...ANYBODY, ...flags], PIPED)
+  expect([code, out]).toEqual([0, expect.stringMatching(report)])
+  expect(err.includes('add -o json')).toBe(isAdvised)
 })
