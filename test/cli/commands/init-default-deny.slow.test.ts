@@ -105,7 +105,7 @@ describe('init --default-deny', () => {
     },
   )
 
-  test.each<[string, (image: string) => object]>([
+  test.each<[string, (image: string) => Record<string, unknown>]>([
     ['a container', (image) => ({ containers: [{ name: 'app', image }] })],
     ['an init container', (image) => ({ initContainers: [{ name: 'init', image }] })],
     ['a volume', (reference) => ({ volumes: [{ name: 'data', image: { reference } }] })],

@@ -9,7 +9,8 @@ import { NOW, openStage } from './setup.ts'
 
 const stage = await openStage()
 const validity = [new Date(NOW - 60_000), new Date(NOW + 60_000)] as const
-const [root, foreign] = ['ours', 'foreign'].map((keyName) => mintRoot({ validity, keyName }))
+const root = mintRoot({ validity, keyName: 'ours' })
+const foreign = mintRoot({ validity, keyName: 'foreign' })
 const RELEASE = 'release@shop.example'
 const NAMED = { issuerRegExp: '.*', subject: RELEASE }
 
