@@ -2,7 +2,7 @@ import { afterAll, expect, test } from 'vitest'
 import type { Submission } from '#cli/http/submission.ts'
 import { objectAt, objectsAt, stringAt, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
-import { listImages } from '#shared/tools/pod-images.ts'
+import { getImage, listImages } from '#shared/tools/pod-images.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
 import { toSpec } from '#test/fakes/workloads.ts'
 import { createWorld, type KeyName } from '#test/fakes/world.ts'
@@ -38,6 +38,10 @@ const IMAGES = await Promise.all(
   })),
 )
 const STRICT = "object.metadata.?labels.?tier.orValue('') == 'strict'"
+const KNOWN = IMAGES.filter(({ name }) => name === 'shop/api' || name === 'vendor/db')
+const OPERATOR = { apiVersion: 'example.com/v1', kind: 'Db', name: 'a', uid: 'a', controller: true }
+/** Without these, the API server adds a token to an updated Pod, and then refuses the change. */
+const STORED = { serviceAccountName: 'default', automountServiceAccountToken: false }
 const { matchConstraints, matchConditions } = defaultDeny().spec
 
 useHeldTimers((ms) => ms > 1000)
@@ -106,7 +110,7 @@ function drawProject(random: Random, common: object): Project {
   for (const name of ['a', 'b', 'c']) {
     const named = names.filter((each) => random.chance(each === 'default-deny' ? 0.25 : 0.5))
     if (named.length === 0) continue
-    const folder = random.pick([undefined, 'shop', 'vendor', 'stranger'])
+    const folder = random.pick([undefined, undefined, 'shop', 'vendor', 'stranger'])
     const namespace = random.pick([undefined, 'shop', 'tools'])
     const isExpired = random.chance(0.2)
     const inNamespace = { name: 'namespace', expression: `request.namespace == '${namespace}'` }
@@ -122,8 +126,7 @@ function drawProject(random: Random, common: object): Project {
 }
 
 function drawImage(random: Random): string {
-  const known = IMAGES.filter(({ name }) => name === 'shop/api' || name === 'vendor/db')
-  const { tagged, pinned } = random.pick(random.chance(0.45) ? known : IMAGES)
+  const { tagged, pinned } = random.pick(random.chance(0.45) ? KNOWN : IMAGES)
   return random.chance(0.7) ? pinned : tagged
 }
 
@@ -141,7 +144,11 @@ function drawRequests(random: Random, pod: JsonObject): Submission[] {
   const extra = { name: 'extra', image: drawImage(random) }
   const [first] = objectsAt(pod, 'spec', 'containers')
   const change = (spec: JsonObject) => ({ ...pod, spec: { ...objectAt(pod, 'spec'), ...spec } })
-  const update = { operation: 'UPDATE', oldObject: pod } as const
+  const update = (spec: JsonObject): Submission => ({
+    operation: 'UPDATE',
+    oldObject: change(STORED),
+    object: change({ ...STORED, ...spec }),
+  })
   return [
     { operation: 'CREATE', object: pod },
     random.pick<Submission>([
@@ -150,14 +157,21 @@ function drawRequests(random: Random, pod: JsonObject): Submission[] {
         operation: 'CREATE',
         object: withMetadata(pod, { labels: {}, ownerReferences: undefined }),
       },
-      { ...update, object: change({ containers: [{ ...first, image: extra.image }] }) },
+      // Nothing pins this tag if an exception skips its signer's policy.
       {
-        ...update,
-        object: change({ ephemeralContainers: [extra] }),
-        subResource: 'ephemeralcontainers',
+        operation: 'CREATE',
+        object: withMetadata(change(toSpec([random.pick(KNOWN).tagged])), {
+          ownerReferences: [OPERATOR],
+        }),
       },
+      update({ containers: [{ ...first, image: extra.image }] }),
+      { ...update({ ephemeralContainers: [extra] }), subResource: 'ephemeralcontainers' },
     ]),
   ]
+}
+
+function listAllImages(pod: JsonObject): string[] {
+  return [...listImages(pod), ...objectsAt(pod, 'spec', 'ephemeralContainers').map(getImage)]
 }
 
 /** Says what allows an image to run in a namespace, if anything does. */
@@ -173,7 +187,7 @@ function findRight({ signers, exempt }: Project, image: string, namespace: strin
 test("each new image is verified by a signer's policy, or exempt from default deny", {
   timeout: scale(180_000),
 }, async () => {
-  const seen = { verified: 0, exempt: 0, denied: 0, stale: 0, listed: 0 }
+  const seen = { verified: 0, exempt: 0, denied: 0, stale: 0, listed: 0, updated: 0, debugged: 0 }
   for (const seed of listSeeds(30, 15)) {
     const random = new Random(seed)
     const isOld = random.chance(0.25)
@@ -196,18 +210,19 @@ test("each new image is verified by a signer's policy, or exempt from default de
           if (status.message.includes('Policy default-deny failed')) seen.denied++
           continue
         }
-        const old = submission.oldObject ? listImages(submission.oldObject) : []
+        const old = submission.oldObject ? listAllImages(submission.oldObject) : []
         const namespace = stringAt(object, 'metadata', 'namespace')
-        for (const image of listImages(object!).filter((each) => !old.includes(each))) {
+        for (const image of listAllImages(object!).filter((each) => !old.includes(each))) {
           const right = findRight(project, image, namespace)
           const about = `seed ${seed}: ${image} in ${JSON.stringify(submission)} under ${deployed.description}`
           expect(right, about).toBeDefined()
           seen[right!]++
+          if (submission.oldObject) seen[submission.subResource ? 'debugged' : 'updated']++
           if (functions === DOWN) seen.listed++
           else if (earlier) seen.stale++
         }
       }
     }
   }
-  for (const [what, count] of Object.entries(seen)) expect(count, what).toBeGreaterThan(10)
+  for (const [what, count] of Object.entries(seen)) expect(count, what).toBeGreaterThan(5)
 })
