@@ -2,6 +2,7 @@ import { expect } from 'vitest'
 import { IS_FULL } from '#test/runner/full.ts'
 import { readDefinitions } from '../../exported.ts'
 import { type KubeObject, pod } from '../../objects.ts'
+import { waitForRbac } from '../../rbac.ts'
 import { succeeded } from '../../workspace.ts'
 import { deploy, deployOrUpload, expectStop } from '../deploying.ts'
 import {
@@ -197,11 +198,14 @@ export async function dropVendor(story: Story): Promise<void> {
   const tryPod = async (object: KubeObject) => (await story.tryCreating(object, VENDORS)).refusal
   expect(await tryPod(pod(image))).toContain('no policy names a signer')
   expect(await tryPod(listed)).toBeUndefined()
-  await project.refresh()
+  const { code, stdout, stderr } = await project.run('sync --refresh-only')
+  expect([code, stdout + stderr]).toEqual([1, expect.stringContaining('need other webhooks')])
+  await waitForRbac(stage.plane.api)
   expect(await tryPod(listed)).toContain('no policy names a signer')
   expect(await listRefused(story)).toEqual(dropped)
 
   await project.sync()
+  expect(await tryPod(listed)).toContain('no policy names a signer')
   expect(await tryNextPods(story)).toEqual({ refused: dropped, warned: [] })
   expect(await stage.functions.while(DOWN, () => listRefused(story))).toEqual(dropped)
 }
