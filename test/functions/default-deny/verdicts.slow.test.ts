@@ -33,12 +33,12 @@ const [api, db, unsigned, stranger, miner, foreign, both] = await Promise.all([
 const [shop, vendor] = [signer('shop', 'release'), signer('vendor', 'audit')]
 const TIMEOUT = { webhookConfiguration: { timeoutSeconds: 20 } }
 const OPERATOR = {
-    apiVersion: 'postgresql.cnpg.io/v1',
-    kind: 'Cluster',
-    name: 'a',
-    uid: 'a',
-    controller: true,
-  }
+  apiVersion: 'postgresql.cnpg.io/v1',
+  kind: 'Cluster',
+  name: 'a',
+  uid: 'a',
+  controller: true,
+}
 const NO_SIGNER = 'no policy names a signer for image'
 const deployment = (image: string): JsonObject =>
   withMetadata(JSON.parse(JSON.stringify(workload('Deployment', image))), { namespace: 'shop' })
@@ -301,16 +301,13 @@ describe.each([
       stranger.pinned,
       [exempt('default-deny', { images: [stranger.tagged] })],
     ],
-  ])(
-    'cannot tell about an image by %s while the registry is down',
-    async (_, image, more) => {
-      const { admit, lines } = await start(world, [shop, deny, ...more])
-      world.registry.failures.add({ kind: 'status', status: 503, headers: { 'retry-after': '0' } })
-      const { status, denial } = await admit(podWith([image]))
-      expect([status.code, denial]).toEqual([503, expect.stringContaining('try again later')])
-      expect(lines.at(-1)).toMatchObject({ cause: 'inconclusive' })
-    },
-  )
+  ])('cannot tell about an image by %s while the registry is down', async (_, image, more) => {
+    const { admit, lines } = await start(world, [shop, deny, ...more])
+    world.registry.failures.add({ kind: 'status', status: 503, headers: { 'retry-after': '0' } })
+    const { status, denial } = await admit(podWith([image]))
+    expect([status.code, denial]).toEqual([503, expect.stringContaining('try again later')])
+    expect(lines.at(-1)).toMatchObject({ cause: 'inconclusive' })
+  })
 
   test.each([
     ['a signer that only audits', [signer('shop', 'release', AUDIT)], api, false],
@@ -398,7 +395,9 @@ describe.each([
 
 test("an operator's Pod is denied, and not pinned, if an exception skips only its signer's policy", async () => {
   const { admit } = await start(world, [shop, exception(['shop']), defaultDeny()])
-  const { denial } = await admit(withMetadata(podWith([api.tagged]), { ownerReferences: [OPERATOR] }))
+  const { denial } = await admit(
+    withMetadata(podWith([api.tagged]), { ownerReferences: [OPERATOR] }),
+  )
   expect(denial).toContain('name both policies')
 })
 

@@ -4,7 +4,12 @@ import type { Finding } from '../../../engine/finding.ts'
 import { type DenialContext, explainDefaultDeny } from '../../../engine/messages/default-deny.ts'
 import { withEndedExceptions } from '../../../engine/messages/ended-exceptions.ts'
 import type { Selection } from '../../../engine/policies-to-evaluate.ts'
-import { countsFor, type EvidenceScope, gatherEvidence, requireEvidence } from '../../../engine/required.ts'
+import {
+  countsFor,
+  type EvidenceScope,
+  gatherEvidence,
+  requireEvidence,
+} from '../../../engine/required.ts'
 import { namesSigner } from '../../../policy/analysis/signers.ts'
 import { listRemarks, withRemarks } from '../../../policy/denial-message.ts'
 import { matchesImage } from '../../../policy/images.ts'
