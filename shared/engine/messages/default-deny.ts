@@ -1,4 +1,5 @@
 import { type AdmissionError, isOutage } from '../../errors.ts'
+import { isPinned } from '../../image/pin.ts'
 import { MAX_LISTED_ERRORS } from '../../limits/review.ts'
 import { namesSigner } from '../../policy/analysis/signers.ts'
 import { shortenImages } from '../../policy/denial-message.ts'
@@ -12,6 +13,7 @@ import type { Finding } from '../finding.ts'
 import { type CallCache, createPass } from '../host-calls/call-cache.ts'
 import type { EngineRun } from '../instance.ts'
 import { countsFor } from '../required.ts'
+import { hasRequiredSignature } from '../required-signature.ts'
 import { findNearGlob } from './near-glob.ts'
 import { withFailures } from './summary.ts'
 
@@ -149,6 +151,13 @@ function describeSigners(
     const passesByValues = status === 'pass' && !exempted?.size
     const exception = exempt || passesByValues ? exceptions?.[0] : exempted?.get(image)
     if (exception === undefined) continue
+    // A wider exception would end the check of a signature that the image has.
+    if (!isPinned(image) && hasRequiredSignature(prepared, image, context.view, callCache)) {
+      return [
+        `policy ${prepared.policy.name} has verified`,
+        `, but exception ${exception} keeps its tag from being pinned: add the digest to the image, or remove the exception`,
+      ]
+    }
     return [
       `exception ${exception} exempts`,
       ` from policy ${prepared.policy.name}, but not from policy ${policy.name}: name both policies in its policyRefs`,

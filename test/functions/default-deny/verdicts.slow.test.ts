@@ -398,7 +398,7 @@ test("an operator's Pod is denied, and not pinned, if an exception skips only it
   const { denial } = await admit(
     withMetadata(podWith([api.tagged]), { ownerReferences: [OPERATOR] }),
   )
-  expect(denial).toContain('name both policies')
+  expect(denial).toContain('keeps its tag from being pinned: add the digest')
 })
 
 test.each([
