@@ -1,6 +1,7 @@
 import { stat } from 'node:fs/promises'
 import { AdmissionError } from '#shared/errors.ts'
 import { type EvidenceCall, findCalls } from '#shared/policy/analysis/evidence.ts'
+import { isDefaultDeny } from '#shared/policy/default-deny.ts'
 import { matchesImage } from '#shared/policy/images.ts'
 import { loadRuntime, preparePolicy } from '#shared/policy/prepare.ts'
 import {
@@ -54,6 +55,12 @@ export async function findDemands(
   }
   const policies = await aboutImage(named, choice)
   const checks = policies.flatMap((policy) => checksOf(policy, requested))
+  const defaultDeny = policies.find(isDefaultDeny)
+  if (checks.length === 0 && defaultDeny !== undefined) {
+    throw invalid(
+      `no policy names a signer for ${image}, so policy ${defaultDeny.name} fails it unless it has an exception. To add its signer, name that signer and add --print-policy`,
+    )
+  }
   if (checks.length === 0)
     throw invalid(
       `${where} has no attestor${policies.length < named.length ? ` for ${image}` : ''}`,

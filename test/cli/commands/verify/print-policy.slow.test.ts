@@ -280,6 +280,15 @@ test('text from a certificate or the command line stays in its comment or its st
   expect(await passes(image)).toBe(true)
 })
 
+test('for an image that only default deny matches, verify says how to add its signer', async () => {
+  const { config } = await writeProject(DENYING)
+  expect(await verify(await pushSigned(registry, UNLOGGED), ['--config', config])).toEqual({
+    code: 2,
+    out: '',
+    err: expect.stringMatching(/no policy names a signer .* default-deny fails .* --print-policy/),
+  })
+})
+
 test('the guide shows the real output', async () => {
   const { err } = await print(await pushSigned(registry, byRun()), [
     ...OWNER,
