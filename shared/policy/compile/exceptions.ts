@@ -1,5 +1,5 @@
 import type { CheckedExpression } from '../../cel/types.ts'
-import { canonicalJson, type JsonValue } from '../../json.ts'
+import { canonicalJson, isRecord, type JsonValue } from '../../json.ts'
 import { type ExceptionSpec, exceptionDocument } from '../document/exception.ts'
 import { findMissingOptIn, isPolicyKind } from '../document/kinds.ts'
 import type { LoadOptions } from '../document/options.ts'
@@ -61,7 +61,7 @@ export async function loadException(
   const hasExpired = options.now !== undefined && isExpired(spec, options.now)
   if (hasExpired)
     addNote(notes, [...specPath, 'expiresAt'], 'the exception has expired, so it exempts nothing')
-  else addScopeNote(spec, specPath, notes)
+  else addScopeNote(spec, written, specPath, notes)
   if (!hasExpired) addExceptionImageNotes(spec, !refs.every(isValidatingRef), specPath, notes)
   const conditions = (checked: ReadonlyMap<string, CheckedExpression>) =>
     spec.matchConditions.map((condition, index) => {
@@ -102,10 +102,16 @@ function isValidatingRef({ kind }: PolicyRef): boolean {
   return isPolicyKind(kind) && !isImagePolicy({ kind })
 }
 
-function addScopeNote(spec: ExceptionSpec, path: Path, notes: Diagnostics): void {
+function addScopeNote(spec: ExceptionSpec, written: unknown, path: Path, notes: Diagnostics): void {
   const { matchConditions: conditions, images, allowedValues } = spec
-  if (conditions.length + images.length + allowedValues.length > 0) return
-  const message =
-    'without matchConditions, images and allowedValues it exempts every request from the policies it names'
-  addNote(notes, path, message)
+  if (images.length + allowedValues.length > 0) return
+  if (conditions.length === 0) {
+    const message =
+      'without matchConditions, images and allowedValues it exempts every request from the policies it names'
+    addNote(notes, path, message)
+  } else if (isRecord(written) && Object.hasOwn(written, 'images')) {
+    const message =
+      'an empty list exempts every image: delete the exception, or remove this key if you mean that'
+    addNote(notes, [...path, 'images'], message)
+  }
 }

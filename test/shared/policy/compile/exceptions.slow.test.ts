@@ -131,6 +131,13 @@ describe('an exception', () => {
     ])
   })
 
+  test.each([[[]], [null]])('whose last image was deleted warns of %j', async (images) => {
+    const { warnings } = await attached([exceptionDocument({ images }), policyDocument()])
+    const message =
+      'an empty list exempts every image: delete the exception, or remove this key if you mean that'
+    expect(warnings).toEqual([note('spec.images', message)])
+  })
+
   test.each([
     { name: 'ended', expiresAt: '2026-11-29T23:59:59Z', hasEnded: true },
     { name: 'ends at this moment, which still counts', expiresAt: '2026-11-30T00:00:00Z' },
