@@ -46,7 +46,9 @@ export function checkPrintOptions(options: PrintOptions, format: string | undefi
     )
   }
   for (const glob of images ?? []) {
-    const mistake = checkGlob(glob)
+    const mistake = /^[*/:]+$/.test(glob)
+      ? "every image would need this signer: name the vendor's repositories"
+      : checkGlob(glob)
     if (mistake !== undefined) throw badInput(`--images ${JSON.stringify(glob)}: ${mistake}`)
   }
   if (outputFile && outputFile !== '-' && statSync(outputFile, { throwIfNoEntry: false })?.isFile())

@@ -232,6 +232,7 @@ test.each<[string, string[], number, string]>([
   ['no signer', [], 2, '--print-policy needs a signer'],
   ['a policy', ['--policies', 'root.json'], 2, 'cannot be used with'],
   ['a key in a key service', ['--key', 'awskms:///alias/a'], 2, 'cosign public-key'],
+  ['a glob for every image', [...KEY, '--images', '*'], 2, 'every image would need'],
   ['a glob without a tag', [...KEY, '--images', 'quay.io/acme'], 2, "'quay.io/acme/*'"],
   ['JSON', [...KEY, '-o', 'json'], 2, 'prints YAML'],
 ])('for %s, nothing is printed or written', async (name, flags, code, said) => {
