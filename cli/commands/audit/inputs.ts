@@ -28,7 +28,12 @@ import { eachObject } from '#shared/tools/apiserver/input/stream.ts'
 import type { InputError } from '#shared/tools/apiserver/source.ts'
 import { discoverInDump } from '#shared/tools/fleet/audit/discovery.ts'
 import type { AuditTarget } from '#shared/tools/fleet/audit/fleet.ts'
-import { isPodObject, isWorkloadObject, reportsPods } from '#shared/tools/fleet/audit/manifests.ts'
+import {
+  isCustomManifest,
+  isPodObject,
+  isWorkloadObject,
+  reportsPods,
+} from '#shared/tools/fleet/audit/manifests.ts'
 import { matchesResource } from '#shared/tools/fleet/audit/objects/list.ts'
 import { Pauses } from '#shared/tools/fleet/audit/pauses.ts'
 import { DUMP_COMMAND } from '#shared/tools/fleet/audit/resources.ts'
@@ -93,6 +98,7 @@ export async function loadInputs(io: Io, options: InputOptions) {
     hasNamespaces || options.signers
       ? []
       : ['the dump has no Namespaces, so the audit cannot see break-glass labels']
+  const custom = (dump ?? []).filter(isCustomManifest).map(describeCustom)
   return {
     deployment,
     skipped,
@@ -106,7 +112,7 @@ export async function loadInputs(io: Io, options: InputOptions) {
     live,
     pauses,
     signal: io.signal,
-    notes: [...notes, ...lacking, ...describeUnreadPullSecrets(clusters)],
+    notes: [...notes, ...lacking, ...custom, ...describeUnreadPullSecrets(clusters)],
   }
 }
 
@@ -161,12 +167,19 @@ async function readDump(io: Io, names: readonly string[], clusters: readonly Clu
   return objects
 }
 
+const nameObject = (object: JsonObject) =>
+  printable(`${stringAt(object, 'kind')}/${getName(object)}`)
+
+function describeCustom(workload: JsonObject): string {
+  return `${nameObject(workload)} is not audited, because only its controller knows its Pods: add a Deployment with the same template to the manifests`
+}
+
 /** An exception is for one namespace, and a manifest without one may be applied to any. */
 function refuseWithoutNamespace(dump: readonly JsonObject[]): void {
   const lacking = dump
     .filter((each) => isPodObject(each) || isWorkloadObject(each))
     .filter((each) => stringAt(each, 'metadata', 'namespace') === '')
-    .map((each) => printable(`${stringAt(each, 'kind')}/${getName(each)}`))
+    .map((each) => nameObject(each))
   if (lacking.length === 0) return
   throw badInput(
     `an exception needs a namespace, and these workloads have none: ${joinFirst(lacking, MAX_NAMED_WORKLOADS)}. Pipe the manifests through \`kubectl create --dry-run=client --namespace NAME -o yaml -f -\``,

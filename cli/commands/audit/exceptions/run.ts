@@ -13,6 +13,7 @@ import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
 import { printable } from '#shared/text.ts'
 import { describeUnlisted } from '#shared/tools/fleet/audit/blind-spots.ts'
 import type { AuditTarget } from '#shared/tools/fleet/audit/fleet.ts'
+import { isCustomManifest } from '#shared/tools/fleet/audit/manifests.ts'
 import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
 import { takeName } from '#shared/tools/fleet/signers/names.ts'
 import { type InputOptions, loadInputs } from '../inputs.ts'
@@ -57,7 +58,7 @@ export async function printExceptions(io: Io, options: ExceptionFlags): Promise<
     const { strangers, withheld } = select(report, listGranted)
     if (audits < MAX_AUDITS && drafts.add(strangers)) continue
     const left = [...withheld, ...strangers.map(toStillFailing)]
-    const exitCode = getExitCode(report, left)
+    const exitCode = targets.some(hasCustomManifest) ? 2 : getExitCode(report, left)
     io.presetExitCode(exitCode)
     if (drafts.all.length > 0)
       await writeOutput(io, options.outputFile ?? '-', () => [
@@ -159,6 +160,9 @@ function toStillFailing({ namespace, workload, image, policy }: Stranger): Withh
   return { namespace, workload, images: [image], reason, isUnknown: true }
 }
 
+const hasCustomManifest = (target: AuditTarget) =>
+  'objects' in target && target.objects.some(isCustomManifest)
+
 function getExitCode({ clusters }: AuditReport, left: readonly Withheld[]): ExitCode {
   const isIncomplete = clusters.some(
     ({ error, unlisted = [] }) =>
@@ -185,7 +189,9 @@ function describeResult(
   return [
     drafts.length > 0
       ? `${counted(drafts.length, 'exception')} for ${counted(images, 'image')}`
-      : 'no exception is printed',
+      : left.length > 0
+        ? 'no exception is printed'
+        : 'no exception is printed: the audited images are verified, exempt already, or left out by the webhooks. To renew an exception, change its expiresAt',
     ...new Set(withheld),
     ...report.clusters.flatMap(({ name, error }) =>
       error ? `cluster ${name} was not audited: ${error}` : [],

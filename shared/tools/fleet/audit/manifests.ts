@@ -28,3 +28,11 @@ export function reportsPods(workload: JsonObject): boolean {
 export function isPodManifest(pod: JsonObject): boolean {
   return pod.status === undefined && fieldAt(pod, 'metadata', 'uid') === undefined
 }
+
+/** True for a manifest of a custom workload, such as an Argo Rollout. An audit sees only what its controller has created. */
+export function isCustomManifest(object: JsonObject): boolean {
+  const hasTemplate = Array.isArray(fieldAt(object, 'spec', 'template', 'spec', 'containers'))
+  return (
+    hasTemplate && !isWorkloadObject(object) && fieldAt(object, 'metadata', 'uid') === undefined
+  )
+}

@@ -141,6 +141,22 @@ test('takes another name than an exception that the project has, and repeats non
   ])
 })
 
+test('names a custom workload of a chart, which it cannot audit, and exits with 2', async () => {
+  const custom = { apiVersion: 'argoproj.io/v1alpha1', kind: 'Rollout' }
+  const rollout = { ...manifest('Deployment', 'web', [hook.tagged]), ...custom }
+  const { code, exempt, err } = await print([rollout, manifest('Job', 'fill', [redis.tagged])])
+  expect([code, exempt]).toEqual([2, { [IN_SHOP]: [redis.tagged] }])
+  expect(err).toContain('Rollout/web is not audited')
+})
+
+test('says how to renew an exception if there is nothing to print', async () => {
+  const first = await print([pod('web', redis)])
+  const { code, out, err } = await print([pod('web', redis)], {
+    policies: [...POLICIES, first.out],
+  })
+  expect([code, out, err]).toEqual([0, '', expect.stringContaining('change its expiresAt')])
+})
+
 describe('prints no exception for', () => {
   test.each<[string, object, object[], string, number]>([
     ["an image that fails its signer's policy", pod('bad', bare), POLICIES, 'not signed', 1],
