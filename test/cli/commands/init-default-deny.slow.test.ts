@@ -100,7 +100,7 @@ describe('init --default-deny', () => {
       expect(passed.code, passed.out + passed.err).toBe(0)
       expect(await run(`verify ${stranger} ${CONFIG}`)).toMatchObject({
         code: 2,
-        err: expect.stringContaining('has no attestor'),
+        err: expect.stringContaining('no policy names a signer'),
       })
     },
   )
