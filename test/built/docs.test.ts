@@ -20,11 +20,12 @@ import { startRelay } from './relay.ts'
 /** Commands that need no cloud, cluster or registry. A block is run when it has no others. */
 const LOCAL =
   /^(countersign (init|migrate|lint|build|bundle|webhooks|test|simulate|scan(?!.*--render) .*--no-project|cel|tokens(?!.*--unused))|cd|cp|echo|mkdir|openssl|printf|sed)( |$)/
-/** These pages have tests of their own: below, in test/cluster/{audit,getting-started,signed-images,tokens}.test.ts and in test/examples. */
+/** These pages have tests of their own: below, in test/cluster/{audit,getting-started,known-signers,signed-images,tokens}.test.ts and in test/examples. */
 const WALK_THROUGHS = [
   'README.md',
   'docs/start/getting-started.md',
   'docs/start/signed-images.md',
+  'docs/guides/known-signers.md',
   'docs/guides/rotating.md',
   'docs/guides/mutating.md',
 ]
@@ -64,8 +65,6 @@ const RUN_ELSEWHERE = [
   'Turn it on',
   'Turn it on',
   'When a stored digest is kept',
-  'Who signed what runs',
-  'Write policies for what runs',
 ]
 
 /** test/clients/guides.test.ts follows these, and test/cluster/logins.test.ts the step on pull secrets. */
