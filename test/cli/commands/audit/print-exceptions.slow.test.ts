@@ -291,4 +291,10 @@ describe('--signers', () => {
     )
     expect(code).toBe(0)
   })
+
+  test('exits with 2 if the image of a workload without Pods cannot be read', async () => {
+    const objects = [pod('web', ours), manifest('CronJob', 'backup', ['127.0.0.1:1/backup:1'])]
+    const { code, out } = await run(objects, { policies: POLICIES }, '--signers')
+    expect([code, out]).toEqual([2, expect.stringContaining('127.0.0.1:1/backup:1  no Pod now')])
+  })
 })
