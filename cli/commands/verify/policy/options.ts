@@ -1,8 +1,8 @@
-import { statSync } from 'node:fs'
 import { type Command, Option } from 'commander'
 import { badInput } from '#cli/common/errors.ts'
 import { checkGlob } from '#cli/common/image-glob.ts'
 import { outputFileOption } from '#cli/common/output/file.ts'
+import { refuseExistingFile } from '#cli/common/output/new-file.ts'
 import { quoteForShell } from '#cli/common/output/shell.ts'
 import { namesSigner, type SignerOptions } from '../signer-options.ts'
 
@@ -51,6 +51,5 @@ export function checkPrintOptions(options: PrintOptions, format: string | undefi
       : checkGlob(glob)
     if (mistake !== undefined) throw badInput(`--images ${JSON.stringify(glob)}: ${mistake}`)
   }
-  if (outputFile && outputFile !== '-' && statSync(outputFile, { throwIfNoEntry: false })?.isFile())
-    throw badInput(`${outputFile} exists, and may have policies that you enforce: name a new file`)
+  refuseExistingFile(outputFile)
 }
