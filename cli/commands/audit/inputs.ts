@@ -171,7 +171,7 @@ const nameObject = (object: JsonObject) =>
   printable(`${stringAt(object, 'kind')}/${getName(object)}`)
 
 function describeCustom(workload: JsonObject): string {
-  return `${nameObject(workload)} is not audited, because only its controller knows its Pods: add a Deployment with the same template to the manifests`
+  return `${nameObject(workload)} is not audited, because only its controller knows its Pods: audit a copy of the manifests in which it is a Deployment with the same template`
 }
 
 /** An exception is for one namespace, and a manifest without one may be applied to any. */
