@@ -64,6 +64,7 @@ export async function printExceptions(io: Io, options: ExceptionFlags): Promise<
       await writeOutput(io, options.outputFile ?? '-', () => [
         renderExceptions(drafts.all, expiresAt),
       ])
+    say(summarize(drafts.all, exitCode))
     for (const line of describeResult(drafts.all, left, report, deployment, targets)) say(line)
     return exitCode
   }
@@ -172,6 +173,13 @@ function getExitCode({ clusters }: AuditReport, left: readonly Withheld[]): Exit
   return left.length > 0 ? 1 : 0
 }
 
+function summarize(drafts: readonly DraftException[], exitCode: ExitCode): string {
+  const images = drafts.reduce((sum, each) => sum + each.images.size, 0)
+  if (images > 0) return `${counted(drafts.length, 'exception')} for ${counted(images, 'image')}`
+  if (exitCode !== 0) return 'no exception is printed'
+  return 'no exception is printed: the audited images are verified, exempt already, or left out by the webhooks. To renew an exception, change its expiresAt'
+}
+
 function describeResult(
   drafts: readonly DraftException[],
   left: readonly Withheld[],
@@ -179,7 +187,6 @@ function describeResult(
   { config }: Deployment,
   targets: readonly AuditTarget[],
 ): string[] {
-  const images = drafts.reduce((sum, each) => sum + each.images.size, 0)
   const listing = drafts.length > 0 ? targets.filter(({ cluster }) => cluster.exceptions) : []
   const holders = drafts.map(({ metadata }) => metadata.namespace).join(', ')
   const withheld = left.map(
@@ -187,11 +194,6 @@ function describeResult(
       `no exception for ${images.join(', ')} of ${workload} in namespace ${namespace}: ${reason}`,
   )
   return [
-    drafts.length > 0
-      ? `${counted(drafts.length, 'exception')} for ${counted(images, 'image')}`
-      : left.length > 0
-        ? 'no exception is printed'
-        : 'no exception is printed: the audited images are verified, exempt already, or left out by the webhooks. To renew an exception, change its expiresAt',
     ...new Set(withheld),
     ...report.clusters.flatMap(({ name, error }) =>
       error ? `cluster ${name} was not audited: ${error}` : [],

@@ -149,6 +149,13 @@ test('names a custom workload of a chart, which it cannot audit, and exits with 
   expect(err).toContain('Rollout/web is not audited')
 })
 
+test('does not call the images verified if it has left a workload out', async () => {
+  const custom = { apiVersion: 'argoproj.io/v1alpha1', kind: 'Rollout' }
+  const rollout = { ...manifest('Deployment', 'web', [hook.tagged]), ...custom }
+  const { code, err } = await print([rollout, manifest('Job', 'fill', [ours.tagged])])
+  expect([code, err]).toEqual([2, expect.stringContaining('no exception is printed\n')])
+})
+
 test('says how to renew an exception if there is nothing to print', async () => {
   const first = await print([pod('web', redis)])
   const { code, out, err } = await print([pod('web', redis)], {
