@@ -15,14 +15,18 @@ const env = {
   TERM: 'dumb',
 }
 
-/** Types a line, Tab and Enter into a shell on a terminal, and prints what the shell then ran. */
+/**
+ * Types a line, Tab and Enter into a shell on a terminal, and prints what the shell then ran. It
+ * waits for the shell's end, because a shell then writes its history into the home folder.
+ */
 const TYPIST = `
 zmodload zsh/zpty
 zpty shell "$1"
 zpty -r shell seen '*ready>*'
 zpty -w shell "$2"$'\\t'
 zpty -r shell seen '*ran:*:end*'
-zpty -d shell
+zpty -w shell exit
+zpty -r shell > /dev/null
 print -r -- "\${\${seen##*ran:}%%:end*}"
 `
 
