@@ -50,6 +50,17 @@ export async function withTimeout<T>(
   }
 }
 
+/**
+ * Returns a signal that aborts after `ms`, or with one of the others. It is for work that goes on
+ * after a call has returned, such as reading a response: otherwise use `withTimeout`.
+ */
+export function abortAfter(ms: number, ...others: AbortSignal[]): AbortSignal {
+  const timeout = AbortSignal.timeout(ms)
+  // Without a listener, Node 20 collects a timeout that only `AbortSignal.any` refers to.
+  timeout.addEventListener('abort', () => undefined, { once: true })
+  return others.length === 0 ? timeout : AbortSignal.any([...others, timeout])
+}
+
 class Listeners extends Set<() => void> {
   readonly callAll = (): void => {
     for (const listener of this) listener()

@@ -113,6 +113,12 @@ describe('architecture', () => {
     expect(found.flat()).toEqual([])
   })
 
+  test('only abortAfter calls AbortSignal.timeout, which Node 20 may collect before it fires', async () => {
+    const texts = await Promise.all(files.map((file) => readFile(path.join(ROOT, file), 'utf8')))
+    const callers = files.filter((_, at) => texts[at]?.includes('AbortSignal.timeout('))
+    expect(callers).toEqual(['shared/timeout.ts'])
+  })
+
   test.each(SINGLE_IMPORTER)('%s has one importer in the product at most', (name) => {
     // Embedded parts and commands are no part of a function.
     const product = imports.filter(({ from, to }) => to === name && !from.startsWith('cli/'))

@@ -20,6 +20,7 @@ import {
   resolveKeyReference,
 } from '#shared/signature/keys/kms-reference.ts'
 import { noVersion, tooManyVersions } from '#shared/signature/keys/kms-versions.ts'
+import { abortAfter } from '#shared/timeout.ts'
 
 /** Deadline for fetching all keys, milliseconds; a user is waiting. */
 const PINNING_MS = 60_000
@@ -71,7 +72,7 @@ async function fetchUsedKeys(
   prefix: string,
 ): Promise<PinnedKeys> {
   const uses = new Map(all.map((use) => [JSON.stringify(use), use]))
-  const signal = AbortSignal.timeout(PINNING_MS)
+  const signal = abortAfter(PINNING_MS)
   const keys = new Map<string, PinnedKey>()
   const versions = new Map<string, PinnedCloudKey>()
   const errors: Diagnostic[] = []

@@ -7,6 +7,7 @@ import { createGunzip } from 'node:zlib'
 import { type ProxiedRequest, ProxyRouter } from '#functions/adapters/http/proxy.ts'
 import { stringifyJson } from '#shared/json.ts'
 import { MAX_WEBHOOK_HEADER_BYTES, MAX_WEBHOOK_REPLY_BYTES } from '#shared/limits/webhook.ts'
+import { abortAfter } from '#shared/timeout.ts'
 import type { HookCall, HookReply } from '#shared/tools/apiserver/webhook-client.ts'
 
 /** The parts of a call that are sent over the network. */
@@ -53,7 +54,7 @@ export function createHttpsClient({
   }
   const send: HttpsWebhookClient['send'] = async (call) => {
     const started = performance.now()
-    const signal = AbortSignal.timeout(Math.max(0, Math.ceil(call.timeoutMs)))
+    const signal = abortAfter(Math.max(0, Math.ceil(call.timeoutMs)))
     try {
       const url = new URL(call.url)
       const response = await exchange(url, call, {

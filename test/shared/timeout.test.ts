@@ -1,6 +1,9 @@
-import { getEventListeners } from 'node:events'
+import { getEventListeners, once } from 'node:events'
+import { setImmediate } from 'node:timers/promises'
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
 import { describe, expect, test } from 'vitest'
-import { wait, withTimeout } from '#shared/timeout.ts'
+import { abortAfter, wait, withTimeout } from '#shared/timeout.ts'
 
 const never = () => new Promise<never>(() => undefined)
 
@@ -12,6 +15,25 @@ describe('timeouts', () => {
     const { signal } = new AbortController()
     await use(signal)
     expect(getEventListeners(signal, 'abort')).toEqual([])
+  })
+
+  test('a timeout that is joined with another signal fires after a garbage collection', async () => {
+    setFlagsFromString('--expose-gc')
+    const collect = runInNewContext('gc')
+    const signal = abortAfter(100, new AbortController().signal)
+    const aborted = once(signal, 'abort')
+    // An object is safe from the collector in the turn in which it was made.
+    await setImmediate()
+    collect()
+    await aborted
+    expect(signal.reason.name).toBe('TimeoutError')
+  })
+
+  test('a timeout ends early with any of the other signals', () => {
+    const last = new AbortController()
+    const signal = abortAfter(10_000, new AbortController().signal, last.signal)
+    last.abort('stopped')
+    expect(signal.reason).toBe('stopped')
   })
 
   test('many calls and pauses share one listener, and all end with the signal', async () => {

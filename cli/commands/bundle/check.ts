@@ -13,6 +13,7 @@ import { getClusterPolicies } from '#shared/deployment/deployment.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import { MAX_POLICY_BUNDLE_BYTES } from '#shared/limits/policy-bundle.ts'
 import { policyKeys } from '#shared/policy/types.ts'
+import { abortAfter } from '#shared/timeout.ts'
 
 export interface BundleSummary {
   file: string
@@ -88,7 +89,7 @@ export async function verifyBundle(
   let summary: BundleSummary | undefined
   try {
     const key = createBundleKey(policyBundle, config, platform)
-    const payload = await openBundle(content, key, AbortSignal.timeout(CHECK_MS))
+    const payload = await openBundle(content, key, abortAfter(CHECK_MS))
     summary = await summarize({ file, content, payload, now })
     const accepted = await acceptPayload(payload, config, undefined, now)
     if (accepted === undefined) throw new TypeError('the bundle was not accepted')

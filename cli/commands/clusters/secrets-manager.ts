@@ -13,6 +13,7 @@ import { nodeFetch } from '#functions/adapters/network-node.ts'
 import { SECRETS_MANAGER } from '#functions/adapters/secrets/secrets-manager.ts'
 import type { StoredVariable } from '#shared/deployment/config.ts'
 import { isRecord } from '#shared/json.ts'
+import { abortAfter } from '#shared/timeout.ts'
 
 /** One call, milliseconds. The SDK has no limit of its own. */
 const CALL_TIMEOUT_MS = 30_000
@@ -33,7 +34,7 @@ export function inSecret(io: Io, { name, id, key, region = getRegion(io.env) }: 
     send: (client: SecretsManagerClient, options: { abortSignal: AbortSignal }) => Promise<T>,
   ) {
     try {
-      const abortSignal = AbortSignal.any([io.signal, AbortSignal.timeout(CALL_TIMEOUT_MS)])
+      const abortSignal = abortAfter(CALL_TIMEOUT_MS, io.signal)
       return await send(getAwsClient(platform, SECRETS_MANAGER, { region: region ?? '' }), {
         abortSignal,
       })

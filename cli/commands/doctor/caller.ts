@@ -1,6 +1,7 @@
 import { Agent, request } from 'node:https'
 import { performance } from 'node:perf_hooks'
 import { type ProxiedRequest, ProxyRouter } from '#functions/adapters/http/proxy.ts'
+import { abortAfter } from '#shared/timeout.ts'
 import type { ProbeTarget } from './types.ts'
 
 export interface TimedResponse {
@@ -60,7 +61,7 @@ export class Caller {
 
   #send(url: string, method: 'GET' | 'POST', body?: string): Promise<TimedResponse> {
     const { bearer } = this.#target
-    const signal = AbortSignal.any([this.#target.signal, AbortSignal.timeout(TIMEOUT_MS)])
+    const signal = abortAfter(TIMEOUT_MS, this.#target.signal)
     const started = performance.now()
     const headers = {
       accept: 'application/json, */*',

@@ -16,6 +16,7 @@ import {
   policyKey,
   policyKeys,
 } from '#shared/policy/types.ts'
+import { abortAfter } from '#shared/timeout.ts'
 import type { EvaluatedResource, Verdicts } from './compare.ts'
 import type { Inputs } from './inputs.ts'
 import { getNamespaceObject, toPayloadRequest, toTestRequest } from './requests.ts'
@@ -151,7 +152,7 @@ class TestEngine {
   }
 
   #createCalls(): EngineCall[] {
-    const signal = AbortSignal.any([this.#signal, AbortSignal.timeout(TIMEOUT_MS)])
+    const signal = abortAfter(TIMEOUT_MS, this.#signal)
     return this.#scopes.map((scope) => ({
       cluster: CLUSTER,
       scope,

@@ -5,6 +5,7 @@ import type { ImageReference } from '#shared/image/types.ts'
 import { markIfCounted } from '#shared/policy/prepare.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import type { LocatedImage, RegistrySession, ResolvedImage } from '#shared/registry/types.ts'
+import { abortAfter } from '#shared/timeout.ts'
 import { decideByAny, decideByPolicies } from './decide.ts'
 import type { Check, Demands } from './demands.ts'
 import { explainUnsignedIndex } from './index-images.ts'
@@ -32,7 +33,7 @@ export async function examineImage(
   { checks, validations: policies }: Demands,
   options: ExamineOptions,
 ): Promise<ImageReport & { error?: AdmissionError }> {
-  const signal = AbortSignal.any([options.signal, AbortSignal.timeout(TIMEOUT_MS)])
+  const signal = abortAfter(TIMEOUT_MS, options.signal)
   const { verifier } = options.live
   const session = options.live.registry.session(signal)
   const sessionOf = ({ policy }: Check) =>

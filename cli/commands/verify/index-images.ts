@@ -5,6 +5,7 @@ import { objectsAt, stringAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { isIndexType, readDescriptors } from '#shared/registry/manifest.ts'
 import type { Descriptor, LocatedImage, RegistrySession } from '#shared/registry/types.ts'
+import { abortAfter } from '#shared/timeout.ts'
 import type { Check } from './demands.ts'
 import type { AttestorReport, IndexImageReport, IndexReport } from './report.ts'
 import { formatSignCommand } from './sign-command.ts'
@@ -41,7 +42,7 @@ export async function explainUnsignedIndex(
   const ofSignatures = reports.filter(({ attestation }) => attestation === undefined)
   if ('mediaType' in descriptor && !isIndexType(descriptor.mediaType)) return reports
   if (options.any && ofSignatures.some(({ status }) => status === 'verified')) return reports
-  const signal = AbortSignal.any([options.signal, AbortSignal.timeout(TIMEOUT_MS)])
+  const signal = abortAfter(TIMEOUT_MS, options.signal)
   const session = options.live.registry.session(signal)
   const explain = async (report: AttestorReport, check: Check | undefined) => {
     const isCause = report.status === 'rejected' && report.decides !== false

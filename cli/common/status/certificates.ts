@@ -3,6 +3,7 @@ import { findPlaceholders } from '#cli/common/placeholder.ts'
 import { checkTls, type TlsCheck } from '#cli/common/webhooks/tls-check.ts'
 import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
 import { expandEndpoint, getClusterEndpoint } from '#shared/deployment/endpoints.ts'
+import { abortAfter } from '#shared/timeout.ts'
 import { note } from '#shared/tools/fleet/inspect/problems.ts'
 import type { ClusterStatus } from '#shared/tools/fleet/status/report.ts'
 
@@ -16,7 +17,7 @@ export function createCertificateReader(io: Io, config: Config, timeoutMs: numbe
 
   function check(origin: string, caBundle: string | undefined): Promise<TlsCheck> {
     const key = `${origin} ${caBundle}`
-    const signal = AbortSignal.any([io.signal, AbortSignal.timeout(timeoutMs)])
+    const signal = abortAfter(timeoutMs, io.signal)
     const target = { env: io.env, now: Date.now, signal, ...(caBundle && { ca: atob(caBundle) }) }
     const checked = known.get(key) ?? checkTls(target, origin)
     known.set(key, checked)

@@ -9,6 +9,7 @@ import {
   toDestination,
 } from '#functions/adapters/http/proxy-settings.ts'
 import type { EnvVars } from '#functions/adapters/variables.ts'
+import { abortAfter } from '#shared/timeout.ts'
 import { type Diagnosis, fail, ok, warn } from './diagnosis.ts'
 
 const DAY_MS = 86_400_000
@@ -69,7 +70,7 @@ async function openTunnel({ env = {}, signal }: TlsTarget, url: string) {
   const destination = toDestination(new URL(url))
   const proxy = createProxyFinder(env)(destination)
   if (proxy === undefined) return undefined
-  const timeout = AbortSignal.timeout(CONNECT_TIMEOUT_MS)
+  const timeout = abortAfter(CONNECT_TIMEOUT_MS)
   return openConnection(proxy, destination, AbortSignal.any([signal, timeout])).catch((thrown) => {
     throw timeout.aborted ? new ProxyError(`proxy ${formatAddress(proxy)} timed out`) : thrown
   })

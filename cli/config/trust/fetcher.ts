@@ -5,6 +5,7 @@ import type { UpdaterOptions } from 'tuf-js'
 import { concat } from '#shared/bytes.ts'
 import { readNetworkError } from '#shared/http/errors.ts'
 import { MAX_TRUSTED_ROOT_BYTES } from '#shared/limits/signature.ts'
+import { abortAfter } from '#shared/timeout.ts'
 
 /**
  * Download of one file of a TUF repository, milliseconds: the largest takes seconds on a slow line.
@@ -55,8 +56,7 @@ export function createFetcher({
     return attempt(name, () => readUpTo(response, maxLength, name))
   }
   const get = async (address: string) =>
-    answer?.(address) ??
-    fetch(address, { signal: AbortSignal.any([signal, AbortSignal.timeout(TUF_DOWNLOAD_MS)]) })
+    answer?.(address) ?? fetch(address, { signal: abortAfter(TUF_DOWNLOAD_MS, signal) })
   const attempt = async <T>(name: string, work: () => Promise<T>): Promise<T> => {
     try {
       return await work()

@@ -1,4 +1,5 @@
 import { createController } from '#functions/controller.ts'
+import { abortAfter } from '#shared/timeout.ts'
 import { deployment, platform } from './platform.ts'
 
 /** Kept back from the function's timeout, milliseconds, so that a run that is cut off is logged. */
@@ -12,7 +13,7 @@ export async function handler(
   context: { getRemainingTimeInMillis(): number },
 ) {
   const leftMs = Math.max(0, context.getRemainingTimeInMillis() - LOG_RESERVE_MS)
-  const run = await runController(String(event?.cluster), AbortSignal.timeout(leftMs), leftMs)
+  const run = await runController(String(event?.cluster), abortAfter(leftMs), leftMs)
   if (run.errors.length > 0) throw new Error(run.errors.join('; '))
   return run
 }

@@ -11,6 +11,7 @@ import { KubeClient, KubeStatusError } from '#shared/cluster/kube-client.ts'
 import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
+import { abortAfter } from '#shared/timeout.ts'
 import { OWN_NAMESPACE } from '#shared/tools/fleet/rbac/account.ts'
 import {
   applyAccount,
@@ -103,7 +104,7 @@ async function tryToken(
         ...init,
         headers: { ...init.headers, authorization: `Bearer ${token}` },
       }),
-    AbortSignal.any([io.signal, AbortSignal.timeout(LOGIN_TIMEOUT_MS)]),
+    abortAfter(LOGIN_TIMEOUT_MS, io.signal),
   )
   try {
     await client.send({ path: '/api' })

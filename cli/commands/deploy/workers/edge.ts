@@ -4,7 +4,7 @@ import { nodeFetch } from '#functions/adapters/network-node.ts'
 import { VERSION_HEADER, VERSION_OVERRIDE_HEADER } from '#shared/deployment/worker-version.ts'
 import { discard } from '#shared/http/body.ts'
 import type { FetchPort } from '#shared/ports.ts'
-import { wait } from '#shared/timeout.ts'
+import { abortAfter, wait } from '#shared/timeout.ts'
 
 /** How long Cloudflare may take to answer with a version that it has run before. Milliseconds. */
 const VERSION_PATIENCE_MS = 20_000
@@ -35,7 +35,7 @@ export function fetchPlainly(io: Io): FetchPort {
       ...init,
       // A redirect would take the check key or a token elsewhere.
       redirect: 'manual',
-      signal: AbortSignal.any([init?.signal ?? io.signal, AbortSignal.timeout(ANSWER_TIMEOUT_MS)]),
+      signal: abortAfter(ANSWER_TIMEOUT_MS, init?.signal ?? io.signal),
     })
 }
 

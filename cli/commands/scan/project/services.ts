@@ -5,6 +5,7 @@ import { createProjectClients } from '#cli/common/local/project-clients.ts'
 import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
 import { deduplicateCalls } from '#shared/engine/host-calls/deduplicate.ts'
 import type { Attestor, Verifier } from '#shared/signature/types.ts'
+import { abortAfter } from '#shared/timeout.ts'
 import type { ScanServices } from '#shared/tools/scan/kyverno/types.ts'
 import { createRecordedFetch } from './recorded.ts'
 
@@ -39,8 +40,7 @@ export async function openServices(
   )
   const verifier = offline ? withoutSoftFail(live.verifier) : live.verifier
   const closed = new AbortController()
-  const deadline = () =>
-    AbortSignal.any([io.signal, closed.signal, AbortSignal.timeout(OBJECT_DEADLINE_MS)])
+  const deadline = () => abortAfter(OBJECT_DEADLINE_MS, io.signal, closed.signal)
   return {
     forScan: () => ({ live: deduplicateCalls({ ...live, verifier }), http, deadline }),
     notes,

@@ -7,7 +7,7 @@ import { closeServer, listenLocally } from '#cli/http/loopback.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { describeNetworkCode } from '#shared/http/errors.ts'
 import { SIGNING_CALL_MS } from '#shared/limits/signing.ts'
-import { withTimeout } from '#shared/timeout.ts'
+import { abortAfter, withTimeout } from '#shared/timeout.ts'
 import type { IdentityOptions } from '../options.ts'
 import { readSecret } from '../secrets.ts'
 import { serviceError } from './call.ts'
@@ -62,7 +62,7 @@ async function logIn(
       ? oauth.None()
       : oauth.ClientSecretBasic(await readSecret(io, '--oidc-client-secret-file', secretFile))
   const http = {
-    signal: () => AbortSignal.any([io.signal, AbortSignal.timeout(SIGNING_CALL_MS)]),
+    signal: () => abortAfter(SIGNING_CALL_MS, io.signal),
     // `serviceUrl` decides, and allows plain HTTP on this machine only.
     [oauth.allowInsecureRequests]: true,
   }
