@@ -68,24 +68,29 @@ export interface RegexEngine {
   compile(pattern: string): Regex
 }
 
+/** Hears of a matcher's work, in units of about a nanosecond, and may throw to end the search. */
+export type CountWork = (units: number) => void
+
 export interface Regex {
   /** Number of capturing groups. */
   readonly groups: number
   /** True when the pattern matches anywhere in the text. */
-  test(text: string): boolean
+  test(text: string, count?: CountWork): boolean
   /** Every leftmost match in order: `[whole, group1, …]`, an absent group is undefined. */
-  matches(text: string, limit?: number): (string | undefined)[][]
+  matches(text: string, limit?: number, count?: CountWork): (string | undefined)[][]
   /**
    * Replaces every match, or the first `limit`. In the replacement, `\1` is a group and `\\` a
    * backslash. Throws when the replacement is malformed.
    */
-  replace(text: string, replacement: string, limit?: number): string
+  replace(text: string, replacement: string, limit?: number, count?: CountWork): string
 }
 
 /** A cost budget shared by several evaluations; `spent` grows as they run. */
 export interface Budget {
   readonly limit: number
   spent: number
+  /** What they have done that no cost pays for. See `Frame.countWork`. */
+  work?: number
 }
 
 /** The result of one evaluation: a value or an error, never a throw. */

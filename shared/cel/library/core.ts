@@ -1,5 +1,6 @@
 import { any, type Library, map, overload, regexOverload, string } from '../run/implementation.ts'
 import { type AnyMap, insertEntry, insertMap } from '../run/insert.ts'
+import { countUnpaid } from '../run/regex-call.ts'
 import type { Regex } from '../types.ts'
 import { CelMap, type CelResult, type CelValue, mapEntries } from '../values.ts'
 import { conversions } from './conversions.ts'
@@ -10,7 +11,7 @@ import { strings } from './strings.ts'
 const matching = regexOverload(
   'matches',
   [string, string],
-  (text: string, pattern: Regex) => pattern.test(text),
+  (text: string, pattern: Regex) => pattern.test(text, countUnpaid(text)),
   { eager: true },
 )
 

@@ -1,9 +1,11 @@
+import { Stop } from '../run/frame.ts'
 import { int, type Library, regexOverload, string } from '../run/implementation.ts'
+import { countUnpaid } from '../run/regex-call.ts'
 import type { Regex } from '../types.ts'
 import { CelError, type CelResult, NONE, Optional } from '../values.ts'
 
 function wholeMatches(text: string, pattern: Regex, limit?: number): string[] {
-  return pattern.matches(text, limit).map(([whole = '']) => whole)
+  return pattern.matches(text, limit, countUnpaid(text)).map(([whole = '']) => whole)
 }
 
 function find(text: string, pattern: Regex): string {
@@ -35,7 +37,7 @@ function extracted([whole, group]: readonly (string | undefined)[], groups: numb
 
 function extract(text: string, pattern: Regex): CelResult {
   if (pattern.groups > 1) return TOO_MANY_GROUPS
-  const [match] = pattern.matches(text, 1)
+  const [match] = pattern.matches(text, 1, countUnpaid(text))
   const value = match && extracted(match, pattern.groups)
   return value === undefined ? NONE : new Optional(value)
 }
@@ -43,7 +45,7 @@ function extract(text: string, pattern: Regex): CelResult {
 function extractAll(text: string, pattern: Regex): CelResult {
   if (pattern.groups > 1) return TOO_MANY_GROUPS
   const out: string[] = []
-  for (const match of pattern.matches(text)) {
+  for (const match of pattern.matches(text, undefined, countUnpaid(text))) {
     const value = extracted(match, pattern.groups)
     if (value !== undefined) out.push(value)
   }
@@ -53,10 +55,10 @@ function extractAll(text: string, pattern: Regex): CelResult {
 function replace(text: string, pattern: Regex, replacement: string, count: number | bigint = -1) {
   if (count === 0) return text
   try {
-    return count < 0
-      ? pattern.replace(text, replacement)
-      : pattern.replace(text, replacement, Number(count))
+    const limit = count < 0 ? undefined : Number(count)
+    return pattern.replace(text, replacement, limit, countUnpaid(text))
   } catch (thrown) {
+    if (thrown instanceof Stop) throw thrown
     return new CelError(thrown instanceof Error ? thrown.message : String(thrown))
   }
 }

@@ -1,3 +1,4 @@
+import type { CountWork } from '../types.ts'
 import { assertionsAt } from './assertion.ts'
 import type { Slots } from './pike-vm.ts'
 import { createPrefilter, type Prefilter } from './prefilter.ts'
@@ -7,6 +8,9 @@ import { countCodeUnits, runeAt } from './syntax.ts'
 
 /** The size of the visited set in (instruction, position) pairs: 4 KB, cleared for every search. */
 const MAX_PAIRS = 1 << 15
+
+/** The time of one step, in about nanoseconds. */
+const STEP_WORK = 40
 
 /** True when the visited set is large enough for this program and input. */
 export function fitsBacktracker({ ops }: RegexProgram, text: string): boolean {
@@ -35,7 +39,14 @@ export class Backtracker {
   }
 
   /** The leftmost match at or after `from`, if any. The input must satisfy `fitsBacktracker`. */
-  find(text: string, from: number): Slots | undefined {
+  find(text: string, from: number, count?: CountWork): Slots | undefined {
+    const before = this.steps
+    const found = this.#find(text, from)
+    count?.((this.steps - before) * STEP_WORK)
+    return found
+  }
+
+  #find(text: string, from: number): Slots | undefined {
     const { ops, anchored, slots } = this.#program
     let at = anchored && from > 0 ? -1 : this.#nextStart(text, from)
     if (at < 0) return undefined

@@ -1,3 +1,4 @@
+import type { CountWork } from '../types.ts'
 import { ASSERTION_RANGES, assertionsBetween, getRepresentative, NONE } from './assertion.ts'
 import { createPrefilter, type Prefilter } from './prefilter.ts'
 import { ASSERT, CAPTURE, MATCH, matchesRune, type RegexProgram, RUNE, SPLIT } from './program.ts'
@@ -15,6 +16,9 @@ const DEAD = -1
 const MATCHED = -2
 
 const START = 1
+
+/** The time of one step in building a state, in about nanoseconds. */
+const STEP_WORK = 300
 
 /**
  * The previous character as assertions see it, then the sorted pcs, before their epsilon closure.
@@ -55,7 +59,7 @@ export class Dfa {
   }
 
   /** True when the program matches somewhere in the text. */
-  test(text: string): boolean {
+  test(text: string, count?: CountWork): boolean {
     const ascii = this.#ascii
     const width = this.#width
     const { prefix, hasAsserts } = this.#program
@@ -69,19 +73,21 @@ export class Dfa {
       if (rune > 0x7f) rune = runeAt(text, at)
       at += countCodeUnits(rune)
       const column = rune < 128 ? (ascii[rune] ?? 0) : lastNotAbove(this.#classes, rune)
-      state = this.#rows[state * width + column] || this.#build(state, rune, column)
+      state = this.#rows[state * width + column] || this.#build(state, rune, column, count)
       if (state < 0) return state === MATCHED
     }
-    const last = this.#rows[state * width + width - 1] || this.#build(state, NONE, width - 1)
+    const last = this.#rows[state * width + width - 1] || this.#build(state, NONE, width - 1, count)
     return last === MATCHED
   }
 
   /** Computes a transition and caches it, unless the cache was reset meanwhile. */
-  #build(number: number, rune: number, column: number): number {
+  #build(number: number, rune: number, column: number, count?: CountWork): number {
+    const before = this.steps
     const states = this.#states
     const next = this.#follow(states[number] ?? [], rune)
     const to = typeof next === 'number' ? next : this.#intern(next, getRepresentative(rune))
     if (states === this.#states) this.#rows[number * this.#width + column] = to
+    count?.((this.steps - before) * STEP_WORK)
     return to
   }
 

@@ -1,4 +1,4 @@
-import type { Regex } from '../types.ts'
+import type { CountWork, Regex } from '../types.ts'
 import { Backtracker, fitsBacktracker } from './backtrack.ts'
 import { Dfa } from './dfa.ts'
 import { parse } from './parse.ts'
@@ -12,8 +12,8 @@ const TESTS_BEFORE_DFA = 4
 const MAX_SLOTS = 1 << 23
 
 /**
- * Compiles a pattern with the syntax, matches and groups of Go's regexp. Matching is linear in
- * input and pattern. Throws a SyntaxError with Go's message.
+ * Compiles a pattern with the syntax, matches and groups of Go's regexp. One search is linear in
+ * input and pattern, but each match starts a new one. Throws a SyntaxError with Go's message.
  */
 export function compileRegex(pattern: string): Regex {
   const { node, groups } = parse(pattern)
@@ -23,10 +23,10 @@ export function compileRegex(pattern: string): Regex {
   return {
     groups,
     test: createTest(program, finder),
-    matches: (text, limit) =>
-      allMatches(finder(text), text, limit).map((slots) => submatches(text, slots)),
-    replace(text, replacement, limit) {
-      const found = allMatches(finder(text), text, limit)
+    matches: (text, limit, count) =>
+      allMatches(finder(text), text, limit, count).map((slots) => submatches(text, slots)),
+    replace(text, replacement, limit, count) {
+      const found = allMatches(finder(text), text, limit, count)
       if (found.length === 0) return text
       const parts = parseReplacement(replacement, groups)
       let out = ''
@@ -58,29 +58,31 @@ function createFinder(program: RegexProgram): (text: string) => Finder {
   }
 }
 
-function createTest(
-  program: RegexProgram,
-  finder: (text: string) => Finder,
-): (text: string) => boolean {
+function createTest(program: RegexProgram, finder: (text: string) => Finder): Regex['test'] {
   const { prefix, isLiteral } = program
   if (isLiteral) return (text) => text.includes(prefix)
   let dfa: Dfa | undefined
   let tests = 0
-  return (text) => {
+  return (text, count) => {
     // Building a DFA pays off only when it is reused.
     if (tests++ < TESTS_BEFORE_DFA && fitsBacktracker(program, text))
-      return finder(text).find(text, 0) !== undefined
+      return finder(text).find(text, 0, count) !== undefined
     dfa ??= new Dfa(program)
-    return dfa.test(text)
+    return dfa.test(text, count)
   }
 }
 
 /** All matches. As in Go, an empty match directly after another match is skipped. */
-function allMatches(finder: Finder, text: string, limit = Number.POSITIVE_INFINITY): Slots[] {
+function allMatches(
+  finder: Finder,
+  text: string,
+  limit = Number.POSITIVE_INFINITY,
+  count?: CountWork,
+): Slots[] {
   const found: Slots[] = []
   let end = -1
   for (let from = 0; from <= text.length && found.length < limit; ) {
-    const slots = finder.find(text, from)
+    const slots = finder.find(text, from, count)
     if (slots === undefined) break
     const first = slots[0] ?? 0
     const last = slots[1] ?? 0

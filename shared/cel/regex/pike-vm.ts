@@ -1,3 +1,4 @@
+import type { CountWork } from '../types.ts'
 import { assertionsAt, NONE } from './assertion.ts'
 import { createPrefilter, type Prefilter } from './prefilter.ts'
 import { ASSERT, CAPTURE, MATCH, matchesRune, type RegexProgram, SPLIT } from './program.ts'
@@ -18,6 +19,10 @@ interface Threads {
 
 /** The initial capacity; few programs need more. */
 const FIRST_THREADS = 16
+
+/** The time of one step, and of copying one capture slot in it, in about nanoseconds. */
+const STEP_WORK = 40
+const SLOT_WORK = 2
 
 /**
  * A Pike VM: simulates the NFA with all threads in lockstep and finds the match that backtracking
@@ -49,11 +54,13 @@ export class PikeVm {
   }
 
   /** The leftmost match at or after `from`, if any. */
-  find(text: string, from: number): Slots | undefined {
-    const { anchored, start } = this.#program
+  find(text: string, from: number, count?: CountWork): Slots | undefined {
+    const { anchored, start, slots } = this.#program
+    const work = STEP_WORK + slots * SLOT_WORK
     let found: Slots | undefined
     this.#now.count = 0
     for (let at = from; ; ) {
+      const before = this.steps
       if (this.#now.count === 0) {
         if (found !== undefined) return found
         at = this.#nextStart(text, at)
@@ -68,6 +75,7 @@ export class PikeVm {
       const rune = at < text.length ? runeAt(text, at) : NONE
       const after = at + countCodeUnits(rune)
       found = this.#step(text, at, rune, after) ?? found
+      count?.((this.steps - before) * work)
       if (rune === NONE) return found
       at = after
     }

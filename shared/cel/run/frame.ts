@@ -6,9 +6,9 @@ import { CelError, type CelResult, type CelValue } from '../values.ts'
 export const CEL_PER_CALL_COST = 1_000_000
 
 /**
- * CEL: work of one evaluation that its cost does not pay for, units of about a nanosecond. Some
- * calls of cost 1 read a whole text; the API server relies on its deadline there, a synchronous
- * evaluation needs a bound.
+ * CEL: work that cost does not pay for, in units of about a nanosecond, for all evaluations that
+ * share a budget. Some calls of cost 1 read a whole text, and `findAll` may read it once for each
+ * match. The API server relies on its deadline there, but a synchronous evaluation needs a bound.
  */
 const CEL_MAX_UNPAID_WORK = 1_000_000_000
 
@@ -67,13 +67,14 @@ export class Frame {
   readonly #activation: Activation
   #thunks: Map<string, CelResult> | undefined
   #keys: WeakMap<object, readonly string[]> | undefined
-  #work = 0
+  readonly #unpaid: Pick<Budget, 'work'>
   #joined: string | undefined
   #joinedRunes = 0
 
   constructor(activation: Activation, slots: number, options: EvaluateOptions) {
     this.#activation = activation
     this.options = options
+    this.#unpaid = options.budget ?? {}
     this.locals = new Array(slots)
     this.#limit = this.#ownLimit
     this.#drawFromBudget()
@@ -129,8 +130,9 @@ export class Frame {
    * Aborts the run past the bound.
    */
   countWork(units: number): void {
-    this.#work += units
-    if (this.#work > CEL_MAX_UNPAID_WORK) {
+    const work = (this.#unpaid.work ?? 0) + units
+    this.#unpaid.work = work
+    if (work > CEL_MAX_UNPAID_WORK) {
       throw new Stop('evaluation', 'the evaluation does far more work than its cost pays for')
     }
   }

@@ -1,8 +1,22 @@
-import type { Regex, RegexEngine } from '../types.ts'
+import type { CountWork, Regex, RegexEngine } from '../types.ts'
 import { CelError, type CelResult, type CelValue } from '../values.ts'
 import type { CallCost } from './cost/standard.ts'
-import { noSuchOverload, type Step } from './frame.ts'
+import { countWork, noSuchOverload, type Step } from './frame.ts'
 import { accepts, type Implementation } from './implementation.ts'
+
+/** The work for each character that a search's cost pays for: about four steps of a matcher. */
+const PAID_WORK = 180
+
+/** Counts a matcher's work on this text, as far as it exceeds what one plain pass takes. */
+export function countUnpaid(text: string): CountWork {
+  let paid = text.length * PAID_WORK
+  return (units) => {
+    paid -= units
+    if (paid >= 0) return
+    countWork(-paid)
+    paid = 0
+  }
+}
 
 /**
  * A call whose argument `index` is a pattern. The implementation receives the compiled Regex in its
