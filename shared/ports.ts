@@ -13,6 +13,8 @@ export type FetchPort = ((url: string, init: FetchInit) => Promise<FetchResponse
    * use this one instead, because under `softfail` a request that fails admits the image.
    */
   direct?: FetchPort
+  /** The retry policy of such a fetch: false while a retry of this URL would be held back too. */
+  mayRetry?: (url: string) => boolean
 }
 
 /** The engine sets `redirect` and its own signal on every call. */

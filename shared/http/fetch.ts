@@ -94,7 +94,7 @@ type Attempt = { response: GuardedResponse } | { error: AdmissionError; waitMs: 
  * A fetch for addresses, redirects and bodies that an attacker may have written. Every hop is
  * checked against the address policy, credentials stay on their origin, bytes and time are bounded,
  * and only throttling, 5xx and broken connections are tried again, once, where that fits into the
- * time of the call.
+ * time of the call and the port's `mayRetry` allows it.
  */
 export function createGuardedFetch(usual: GuardedFetchOptions): GuardedFetch {
   return (request, context) =>
@@ -172,6 +172,7 @@ async function tryOnce(
       `${what}: answered ${status}`,
       { host, status },
     )
+    if (options.fetch.mayRetry?.(response.url.href) === false) throw error
     return { error, waitMs: retryAfter(response.headers, options.now()) }
   } catch (cause) {
     if (cause instanceof AdmissionError || context.signal.aborted) throw cause

@@ -81,7 +81,8 @@ export class Pauses {
       discard(response)
       return this.#stop(host)
     }
-    return Object.assign(fetch, { direct })
+    const mayRetry = (url: string) => this.#getHost(new URL(url).host).until <= this.#options.now()
+    return Object.assign(fetch, { direct, mayRetry })
   }
 
   /** True if a call to this host would have to wait now. */
@@ -179,11 +180,10 @@ export class Pauses {
     return true
   }
 
-  /** The response names a day, so that no client spends the call's time on a retry of its own. */
+  /** Repeats the status with which the host has asked for the pause. */
   #stop(host: Host): FetchResponse {
     if (isAwaited(host)) host.stoppedAt = ++this.mark
-    const get = (name: string) => (name === 'retry-after' ? '86400' : null)
-    return { status: host.status, headers: { get }, body: null }
+    return { status: host.status, headers: { get: () => null }, body: null }
   }
 }
 

@@ -1,4 +1,8 @@
 import { afterEach, expect, test, vi } from 'vitest'
+import { createAddressPolicy } from '#shared/http/address.ts'
+import { withoutLimits } from '#shared/http/context.ts'
+import { sameCode } from '#shared/http/errors.ts'
+import { createGuardedFetch } from '#shared/http/fetch.ts'
 import { Pauses } from '#shared/tools/fleet/audit/pauses.ts'
 
 const START = Date.parse('2026-03-01T12:00:00Z')
@@ -44,6 +48,26 @@ test.each<[string, number, string | undefined, number]>([
   const run = start(status, retryAfter)
   expect(await run.ask('https://busy.test/a')).toBe(seconds > 0)
   expect(run.now - START).toBe(seconds * 1000)
+})
+
+test.each([
+  ['is not tried again while its host is paused', 429, 1],
+  ['is tried again after a failure that pauses nothing', 500, 2],
+])('a guarded call %s', async (_, status, expected) => {
+  const run = start(status)
+  const guarded = createGuardedFetch({
+    fetch: run.fetch,
+    now: () => run.now,
+    random: () => 0,
+    codes: sameCode('REGISTRY_UNREACHABLE'),
+    addresses: createAddressPolicy('HTTP_REFUSED'),
+    callTimeoutMs: 60_000,
+  })
+  const onRequest = vi.fn()
+  const request = { url: new URL('https://busy.example.com/a'), maxBytes: 1 }
+  const call = guarded(request, { ...withoutLimits(signal), onRequest })
+  await expect(call).rejects.toMatchObject({ status })
+  expect(onRequest).toHaveBeenCalledTimes(expected)
 })
 
 test('one 429 stops every request to its host, but no revocation check and no other host', async () => {
