@@ -1,4 +1,4 @@
-import { AdmissionError } from './errors.ts'
+import { AdmissionError, type Subject } from './errors.ts'
 import { MAX_HASHED_IN_PLACE_BYTES } from './limits/registry.ts'
 import { quote } from './truncate.ts'
 
@@ -146,19 +146,25 @@ export function digestBytes(digest: string): Bytes | undefined {
 }
 
 /** Throws `REGISTRY_DIGEST_MISMATCH` unless the bytes hash to the digest. */
-export async function assertDigest(bytes: Uint8Array, digest: string, what: string): Promise<void> {
+export async function assertDigest(
+  bytes: Uint8Array,
+  digest: string,
+  what: Subject | string,
+): Promise<void> {
   const expected = digestBytes(digest)
   if (expected === undefined) {
-    throw new AdmissionError(
+    throw AdmissionError.about(
+      what,
       'REGISTRY_RESPONSE_INVALID',
-      `${what}: digest ${quote(digest)} is not sha256:<64 hex>`,
+      `digest ${quote(digest)} is not sha256:<64 hex>`,
     )
   }
   const actual = await sha256(bytes)
   if (!equal(actual, expected)) {
-    throw new AdmissionError(
+    throw AdmissionError.about(
+      what,
       'REGISTRY_DIGEST_MISMATCH',
-      `${what}: content hashes to sha256:${toHex(actual)}, expected ${digest}`,
+      `content hashes to sha256:${toHex(actual)}, expected ${digest}`,
     )
   }
 }

@@ -120,10 +120,28 @@ export interface FailedCall {
 
 const CALL_FIELDS = ['host', 'status', 'reason', 'networkCode', 'mirror', 'others'] as const
 
-/** How the errors of a call are named. */
-export interface CallName {
+/** What an error is about. */
+export interface Subject {
   /** The start of the message, such as `GET ghcr.io/v2/`. */
   what: string
+  /** The repository of a registry that `what` names, or a part of which it names. */
+  repository?: { host: string; repository: string } | undefined
+}
+
+/** A message in parts, for a reader who is told the repository in another way. */
+interface MessageParts extends Pick<Subject, 'repository'> {
+  /** What has failed, without the subject. */
+  detail?: string | undefined
+  /** What callers have added, such as advice. */
+  remarks?: readonly string[] | undefined
+}
+
+const PART_FIELDS = ['repository', 'detail', 'remarks'] as const
+
+type ErrorOptions = FailedCall & MessageParts & { cause?: unknown; errors?: readonly Diagnostic[] }
+
+/** How the errors of a call are named. */
+export interface CallName extends Subject {
   code: ErrorCode
   host?: string | undefined
 }
@@ -148,21 +166,50 @@ export class AdmissionError extends Error {
   declare readonly networkCode: FailedCall['networkCode']
   declare readonly mirror: FailedCall['mirror']
   declare readonly others: FailedCall['others']
+  declare readonly repository: MessageParts['repository']
+  declare readonly detail: MessageParts['detail']
+  declare readonly remarks: MessageParts['remarks']
 
-  constructor(
-    code: ErrorCode,
-    message: string,
-    options: FailedCall & { cause?: unknown; errors?: readonly Diagnostic[] } = {},
-  ) {
+  constructor(code: ErrorCode, message: string, options: ErrorOptions = {}) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause })
     this.code = code
     this.errors = options.errors ?? []
     const inherited: FailedCall = options.cause instanceof AdmissionError ? options.cause : {}
-    for (const name of CALL_FIELDS) {
-      const value = options[name] ?? inherited[name]
-      // The property is not enumerable, so that no printed or stored error gains a member.
-      if (value !== undefined) Object.defineProperty(this, name, { value })
-    }
+    // The properties are not enumerable, so that no printed or stored error gains a member.
+    const define = (name: string, value: unknown) =>
+      value === undefined || Object.defineProperty(this, name, { value })
+    for (const name of CALL_FIELDS) define(name, options[name] ?? inherited[name])
+    for (const name of PART_FIELDS) define(name, options[name])
+  }
+
+  /** Returns an error of this class with the message `SUBJECT: DETAIL`. */
+  static about(subject: Subject | string, code: ErrorCode, detail: string, options?: ErrorOptions) {
+    const { what, repository } =
+      typeof subject === 'string' ? ({ what: subject } as Subject) : subject
+    return new this(code, `${what}: ${detail}`, { repository, detail, ...options })
+  }
+
+  /** Like `about`, for a status. `said` starts with it. */
+  static answered(
+    subject: Subject | string,
+    code: ErrorCode,
+    said: string,
+    options?: ErrorOptions,
+  ) {
+    const detail = `the registry answered ${said}`
+    // biome-ignore lint/complexity/noThisInStatic: a subclass makes errors of its own class.
+    return this.about(subject, code, `answered ${said}`, { detail, ...options })
+  }
+
+  /** Returns an error with these remarks at the end of the message, and this one as its cause. */
+  append(remarks: readonly string[], code = this.code, options?: FailedCall): AdmissionError {
+    return new AdmissionError(code, [this.message, ...remarks].join('; '), {
+      cause: this,
+      repository: this.repository,
+      detail: this.detail,
+      remarks: [...(this.remarks ?? []), ...remarks],
+      ...options,
+    })
   }
 
   /** True when the same call may succeed a moment later (throttling, 5xx, timeout). */

@@ -5,9 +5,12 @@ import { getLeadMs, readAhead } from './read-ahead.ts'
 export const ANSWERED = 'the review is answered'
 
 /** The error of a call whose answer is no longer needed. */
-export function cancelled({ what, host }: Omit<CallName, 'code'>): AdmissionError {
-  const message = `${what}: cancelled, because its answer is no longer needed`
-  return new AdmissionError('DEADLINE_EXCEEDED', message, { host, reason: 'cancelled' })
+export function cancelled(call: Omit<CallName, 'code'>): AdmissionError {
+  const detail = 'cancelled, because its answer is no longer needed'
+  return AdmissionError.about(call, 'DEADLINE_EXCEEDED', detail, {
+    host: call.host,
+    reason: 'cancelled',
+  })
 }
 
 /** True if we have ended the signal's calls ourselves, so that no service is to blame. */
@@ -114,12 +117,15 @@ export async function wait(ms: number, signal: AbortSignal): Promise<void> {
   }
 }
 
-function deadlineExceeded({ what, host }: CallName): AdmissionError {
-  const message = `${what}: not answered before the deadline`
-  return new AdmissionError('DEADLINE_EXCEEDED', message, { host, reason: 'deadline' })
+function deadlineExceeded(call: CallName): AdmissionError {
+  const detail = 'not answered before the deadline'
+  return AdmissionError.about(call, 'DEADLINE_EXCEEDED', detail, {
+    host: call.host,
+    reason: 'deadline',
+  })
 }
 
-function noAnswer({ what, code, host }: CallName, timeoutMs: number): AdmissionError {
-  const message = `${what}: no answer in ${timeoutMs} ms`
-  return new AdmissionError(code, message, { host, reason: 'timeout' })
+function noAnswer(call: CallName, timeoutMs: number): AdmissionError {
+  const detail = `no answer in ${timeoutMs} ms`
+  return AdmissionError.about(call, call.code, detail, { host: call.host, reason: 'timeout' })
 }

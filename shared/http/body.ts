@@ -17,14 +17,14 @@ export async function readResponseBody(
   response: FetchResponse,
   maxBytes: number,
   reader: BodyReader,
-  { what, code, host }: CallName,
+  name: CallName,
 ): Promise<Bytes> {
   const announced = Number(response.headers.get('content-length') ?? 0)
   const body = announced > maxBytes ? undefined : await readUpTo(response, maxBytes, reader)
   if (body === undefined || body.length > maxBytes) {
     discard(response)
-    throw new AdmissionError(code, `${what}: more than ${maxBytes} bytes`, {
-      host,
+    throw AdmissionError.about(name, name.code, `more than ${maxBytes} bytes`, {
+      host: name.host,
       reason: 'too-large',
     })
   }

@@ -1,5 +1,5 @@
 import type { Bytes } from '../bytes.ts'
-import { AdmissionError, type CallName } from '../errors.ts'
+import { AdmissionError, type CallName, type Subject } from '../errors.ts'
 import {
   MAX_ERROR_BYTES,
   MAX_REDIRECTS,
@@ -19,6 +19,8 @@ export interface GuardedRequest {
   url: URL
   /** The start of its error messages. Defaults to the method, host and path. */
   what?: string
+  /** The repository whose content is at `url`, for its errors. */
+  repository?: Subject['repository']
   /** Makes the request a POST, of a form or of a body with headers. It is never redirected. */
   post?: URLSearchParams | { headers: Readonly<Record<string, string>>; body: string }
   /** Makes the request a HEAD. Some front ends fail on those alone, so its retry is a GET. */
@@ -161,15 +163,16 @@ async function tryOnce(
   options: GuardedFetchOptions,
 ): Promise<Attempt> {
   const name = nameOf(request, options)
-  const { what, code, host } = name
+  const { code, host } = name
   try {
     const response = await followRedirects(request, context, options, name)
     const { status } = response
     // 501 is final: it says that a call is not implemented, as old registries do of referrers.
     if ((status < 500 && status !== 429) || status === 501) return { response }
-    const error = new AdmissionError(
+    const error = AdmissionError.answered(
+      name,
       status === 429 ? options.codes.throttled : code,
-      `${what}: answered ${status}`,
+      String(status),
       { host, status },
     )
     if (options.fetch.mayRetry?.(response.url.href) === false) throw error
@@ -179,8 +182,8 @@ async function tryOnce(
     const networkCode = readNetworkError(cause).code
     const mayLackTls = code === 'REGISTRY_UNREACHABLE' && networkCode === 'EPROTO'
     const advice = mayLackTls ? `; ${PLAIN_HTTP_ADVICE}` : ''
-    const message = `${what}: connection failed${describeNetworkCode(cause)}${advice}`
-    const error = new AdmissionError(code, message, {
+    const detail = `connection failed${describeNetworkCode(cause)}${advice}`
+    const error = AdmissionError.about(name, code, detail, {
       cause,
       host,
       reason: 'connection-failed',
@@ -286,9 +289,9 @@ export function retryAfter(headers: FetchHeaders, now: number): number | undefin
 function nameOf(request: GuardedRequest, { codes }: GuardedFetchOptions): CallName {
   const { host, pathname } = request.url
   const { what = `${methodOf(request)} ${host}${pathname}`.slice(0, 500) } = request
-  return { what, code: codes.unreachable, host }
+  return { what, code: codes.unreachable, host, repository: request.repository }
 }
 
-function badRedirect({ what, code, host }: CallName, status: number, why: string): AdmissionError {
-  return new AdmissionError(code, `${what}: ${why}`, { host, status, reason: 'redirect' })
+function badRedirect(name: CallName, status: number, why: string): AdmissionError {
+  return AdmissionError.about(name, name.code, why, { host: name.host, status, reason: 'redirect' })
 }

@@ -1,4 +1,4 @@
-import type { AdmissionError } from '../errors.ts'
+import type { AdmissionError, Subject } from '../errors.ts'
 import type { GuardedResponse } from '../http/fetch.ts'
 import { getOwn, type JsonObject } from '../json.ts'
 import { MAX_ERROR_BYTES } from '../limits/registry.ts'
@@ -7,7 +7,7 @@ import { describeErrorCode, readError, UnprovenAbsence } from './errors.ts'
 import { brokenResponse, describeBody } from './intact.ts'
 import { isRefusal } from './login.ts'
 import { getMediaType } from './manifest.ts'
-import { formatRepository, type Repository } from './types.ts'
+import { formatRepository, type Repository, toSubject } from './types.ts'
 
 // A list of blocked images admits what has no signature, so "nothing is there" needs evidence: the
 // registry itself has said so, to a login that is meant for the repository. This file decides that,
@@ -35,7 +35,10 @@ const ABSENT = /^(?:(?:MANIFEST|NAME|BLOB)_UNKNOWN|NOT_FOUND|TAG_EXPIRED|404)$/
 const NOT_ACCEPTED = /accept header does not support|requested media type not found/i
 
 /** The error for a 404, unless the registry itself says by it that the content is not there. */
-export function checkNotFound(response: GuardedResponse, what: string): AdmissionError | undefined {
+export function checkNotFound(
+  response: GuardedResponse,
+  what: Subject | string,
+): AdmissionError | undefined {
   const error = readError(response)
   // The specification makes the body optional.
   if (error === undefined)
@@ -48,8 +51,8 @@ export function checkNotFound(response: GuardedResponse, what: string): Admissio
   const why = isRefusedType
     ? 'because it did not get the Accept header; let the proxy in front of it pass that header on'
     : 'which does not prove that the content is missing'
-  const message = `${what}: answered 404${describeErrorCode(response)}, ${why}`
-  return new UnprovenAbsence('REGISTRY_UNREACHABLE', message, { status: response.status })
+  const said = `404${describeErrorCode(response)}, ${why}`
+  return UnprovenAbsence.answered(what, 'REGISTRY_UNREACHABLE', said, { status: response.status })
 }
 
 /**
@@ -60,12 +63,16 @@ export function checkNotFound(response: GuardedResponse, what: string): Admissio
  */
 export function checkNoApi(
   response: GuardedResponse,
-  what: string,
+  what: Subject,
   advice: string,
 ): { error?: AdmissionError; isUnconfirmed?: boolean } {
   const { status, body, headers } = response
-  const fail = ({ message }: AdmissionError) => ({
-    error: new UnprovenAbsence('REGISTRY_UNREACHABLE', message + advice, { status }),
+  const fail = ({ code, message, repository, detail }: AdmissionError) => ({
+    error: new UnprovenAbsence(code, message + advice, {
+      status,
+      repository,
+      detail: detail + advice,
+    }),
   })
   if (status === 200) return fail(brokenResponse(response, what, 'list'))
   if (status > 404 || readError(response) !== undefined) return {}
@@ -105,8 +112,9 @@ export class AbsenceCheck {
     if (nothing === undefined) return value
     if (nothing.error !== undefined) throw nothing.error
     if (await this.#isMeant(repository, nothing.isAnonymous)) return value
-    const message = `${formatRepository(repository)}: the repository does not exist, or is hidden from this login; check its name, push something to it, or configure a login that may read it`
-    throw new UnprovenAbsence('REGISTRY_UNAUTHORIZED', message)
+    const detail =
+      'the repository does not exist, or is hidden from this login; check its name, push something to it, or configure a login that may read it'
+    throw UnprovenAbsence.about(toSubject(repository), 'REGISTRY_UNAUTHORIZED', detail)
   }
 
   /**
@@ -185,7 +193,7 @@ function hasApiHeader({ headers }: GuardedResponse): boolean {
   return headers.get('docker-distribution-api-version') !== null
 }
 
-function foreign(response: GuardedResponse, what: string): AdmissionError {
-  const message = `${what}: answered ${response.status} with ${describeBody(response)}, which is not a registry's answer; check the proxy in front of it`
-  return new UnprovenAbsence('REGISTRY_UNREACHABLE', message, { status: response.status })
+function foreign(response: GuardedResponse, what: Subject | string): AdmissionError {
+  const said = `${response.status} with ${describeBody(response)}, which is not a registry's answer; check the proxy in front of it`
+  return UnprovenAbsence.answered(what, 'REGISTRY_UNREACHABLE', said, { status: response.status })
 }

@@ -1,5 +1,5 @@
 import { assertDigest, type Bytes, isDigest } from '../bytes.ts'
-import { AdmissionError, type CallFailure } from '../errors.ts'
+import { AdmissionError, type CallFailure, type Subject } from '../errors.ts'
 import type { CallContext } from '../http/context.ts'
 import type { GuardedRequest, GuardedResponse } from '../http/fetch.ts'
 import { startEarly } from '../lazy.ts'
@@ -12,10 +12,10 @@ import { ACCEPT_MANIFESTS, descriptorInHeaders, readManifest } from './manifest.
 import { addTaggedResponse, askReferrersApi, fallbackTag } from './referrers.ts'
 import {
   type Descriptor,
-  formatRepository,
   type Manifest,
   type Referrers,
   type Repository,
+  toSubject,
 } from './types.ts'
 
 /** The calls of the distribution specification, under one login. It remembers no content. */
@@ -65,10 +65,10 @@ export class RegistryApi {
     { digest, size }: Descriptor,
     maxBytes: number,
   ): Promise<Bytes> {
-    const what = `${formatRepository(repository)}: blob ${digest.slice(0, 80)}`
-    if (!isDigest(digest)) throw invalid(`${what}: not a sha256 digest`)
+    const what = toSubject(repository, `blob ${digest.slice(0, 80)}`)
+    if (!isDigest(digest)) throw invalid(what, 'not a sha256 digest')
     if (!(size <= maxBytes)) {
-      throw new AdmissionError('REGISTRY_TOO_LARGE', `${what}: ${size} of ${maxBytes} bytes`)
+      throw AdmissionError.about(what, 'REGISTRY_TOO_LARGE', `${size} of ${maxBytes} bytes`)
     }
     const url = this.#connection.urlOf(repository, `blobs/${digest}`)
     // Only its hash tells a blob whose size was misstated by its publisher from a proxy's page.
@@ -76,20 +76,20 @@ export class RegistryApi {
     const look = () => this.#look(repository, request, what)
     const response = await this.#absence.find(repository, look).catch((cause: unknown) => {
       if (!(cause instanceof AdmissionError) || cause.code !== 'REGISTRY_TOO_LARGE') throw cause
-      const message = `${what}: the response is much larger than the declared ${size} bytes`
-      throw new AdmissionError('REGISTRY_DIGEST_MISMATCH', message, { cause })
+      const detail = `the response is much larger than the declared ${size} bytes`
+      throw AdmissionError.about(what, 'REGISTRY_DIGEST_MISMATCH', detail, { cause })
     })
     if (response === undefined) throw notFound(repository, `blob ${digest} does not exist`)
     await assertDigest(response.body, digest, what)
-    if (response.body.length !== size) throw invalid(`${what}: not ${size} bytes`)
+    if (response.body.length !== size) throw invalid(what, `not ${size} bytes`)
     return response.body
   }
 
   /** By the referrers API, or else by the fallback tag. */
   async referrers(repository: Repository, digest: string): Promise<Referrers> {
     if (!isDigest(digest)) {
-      const what = `${formatRepository(repository)}: referrers of ${digest.slice(0, 80)}`
-      throw invalid(`${what}: not a sha256 digest`)
+      const what = toSubject(repository, `referrers of ${digest.slice(0, 80)}`)
+      throw invalid(what, 'not a sha256 digest')
     }
     return this.#absence.find(repository, () => this.#lookForReferrers(repository, digest))
   }
@@ -146,7 +146,7 @@ export class RegistryApi {
   async #look(
     repository: Repository,
     request: GuardedRequest,
-    what: string,
+    what: Subject,
   ): Promise<Look<GuardedResponse | undefined>> {
     const response = await this.#connection.get(repository, request)
     const { status, isAnonymous } = response
@@ -157,7 +157,7 @@ export class RegistryApi {
     }
     // Any other status is a registry failure, and says nothing about the published content.
     const said = `${status}${describeErrorCode(response)}`
-    throw new AdmissionError('REGISTRY_UNREACHABLE', `${what}: answered ${said}`, {
+    throw AdmissionError.answered(what, 'REGISTRY_UNREACHABLE', said, {
       host: request.url.host,
       status,
     })
@@ -165,27 +165,25 @@ export class RegistryApi {
 
   #manifestRequest(repository: Repository, reference: string): GuardedRequest {
     if (!isDigest(reference) && !/^[A-Za-z0-9_][A-Za-z0-9_.-]{0,127}$/.test(reference)) {
-      throw invalid(`${manifestName(repository, reference)}: neither a tag nor a sha256 digest`)
+      throw invalid(manifestName(repository, reference), 'neither a tag nor a sha256 digest')
     }
     const url = this.#connection.urlOf(repository, `manifests/${reference}`)
     return { url, accept: ACCEPT_MANIFESTS, maxBytes: MAX_MANIFEST_BYTES }
   }
 }
 
-function manifestName(repository: Repository, reference: string): string {
-  return `${formatRepository(repository)}: manifest ${reference.slice(0, 200)}`
+function manifestName(repository: Repository, reference: string): Subject {
+  return toSubject(repository, `manifest ${reference.slice(0, 200)}`)
 }
 
-function invalid(message: string): AdmissionError {
-  return new AdmissionError('REGISTRY_RESPONSE_INVALID', message)
+function invalid(what: Subject, detail: string): AdmissionError {
+  return AdmissionError.about(what, 'REGISTRY_RESPONSE_INVALID', detail)
 }
 
 export function notFound(
   repository: Repository,
-  what: string,
+  detail: string,
   reason?: CallFailure,
 ): AdmissionError {
-  return new AdmissionError('REGISTRY_NOT_FOUND', `${formatRepository(repository)}: ${what}`, {
-    reason,
-  })
+  return AdmissionError.about(toSubject(repository), 'REGISTRY_NOT_FOUND', detail, { reason })
 }

@@ -103,13 +103,13 @@ class RequestCircuitBreaker implements CircuitBreaker {
     }
   }
 
-  #assertNotCutOff({ target, name: { what, code, host } }: BreakerCall<unknown>): void {
+  #assertNotCutOff({ target, name: call }: BreakerCall<unknown>): void {
     for (const name of [target.service, nameOf(target)]) {
       const waitedMs = this.#recall(this.#state.silent, name)
       if (waitedMs !== undefined) this.targets.set(name, waitedMs)
       if (this.targets.has(name)) {
-        const message = `${what}: not tried, because of a recent timeout`
-        throw new AdmissionError(code, message, { host, reason: 'skipped' })
+        const detail = 'not tried, because of a recent timeout'
+        throw AdmissionError.about(call, call.code, detail, { host: call.host, reason: 'skipped' })
       }
     }
   }

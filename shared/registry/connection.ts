@@ -12,7 +12,7 @@ import { adviseLogin, isRefusal } from './login.ts'
 import { ACCEPT_MANIFESTS } from './manifest.ts'
 import { isManifest, type RedirectedRegistries, type RedirectedResponse } from './redirected.ts'
 import { isDeliberate, toRefusal } from './refusal.ts'
-import { formatRepository, type Repository } from './types.ts'
+import { formatRepository, type Repository, toSubject } from './types.ts'
 
 export interface ConnectionOptions {
   fetch: GuardedFetch
@@ -76,7 +76,11 @@ export class Connection {
   /** Sends a request as it is, without logging in. */
   fetch(repository: Repository, request: GuardedRequest): Promise<GuardedResponse> {
     const target = targetOf(repository, request.url)
-    return this.#options.fetch({ ...request, target, registry: repository.host }, this.context)
+    const { host, pathname } = request.url
+    // A token service and the host of a redirect are named in full, since the image does not.
+    const isOwn = host === repository.host && pathname.startsWith(`/v2/${repository.repository}/`)
+    const own = { target, registry: repository.host, ...(isOwn && { repository }) }
+    return this.#options.fetch({ ...request, ...own }, this.context)
   }
 
   /** As `fetch`, and repeats the request with an anonymous token if a registry on another origin asks for one. */
@@ -112,18 +116,15 @@ export class Connection {
       throw toRefusal(repository, request, response, { credential, authorization })
     }
     if (!isRefused(response)) return response
-    const who = this.#isElsewhere(repository, response)
-      ? `no login follows its redirect to ${response.url.host}, which `
-      : ''
-    const message = `${formatRepository(repository)}: ${who}answered ${response.status}${describeErrorCode(response)}`
-    throw new AdmissionError(
-      'REGISTRY_UNAUTHORIZED',
-      message + (isWebPage(response) ? pageAdvice : ''),
-      {
-        host: request.url.host,
-        status: response.status,
-      },
-    )
+    const said = `${response.status}${describeErrorCode(response)}${isWebPage(response) ? pageAdvice : ''}`
+    const [subject, call] = [
+      toSubject(repository),
+      { host: request.url.host, status: response.status },
+    ]
+    if (!this.#isElsewhere(repository, response))
+      throw AdmissionError.answered(subject, 'REGISTRY_UNAUTHORIZED', said, call)
+    const detail = `no login follows its redirect to ${response.url.host}, which answered ${said}`
+    throw AdmissionError.about(subject, 'REGISTRY_UNAUTHORIZED', detail, call)
   }
 
   /** Sends a request, and logs in if it is refused. */

@@ -1,5 +1,5 @@
 import { assertDigest, isDigest } from '../bytes.ts'
-import { AdmissionError } from '../errors.ts'
+import { AdmissionError, type Subject } from '../errors.ts'
 import type { GuardedResponse } from '../http/fetch.ts'
 import type { JsonObject } from '../json.ts'
 import { parseJsonObject } from './json-object.ts'
@@ -14,7 +14,8 @@ export class UnconfirmedManifest extends AdmissionError {
   readonly manifest: Manifest
 
   constructor(mismatch: AdmissionError, manifest: Manifest) {
-    super(mismatch.code, mismatch.message)
+    const { code, message, repository, detail } = mismatch
+    super(code, message, { repository, detail })
     this.manifest = manifest
   }
 }
@@ -23,7 +24,10 @@ export class UnconfirmedManifest extends AdmissionError {
  * Throws unless the answer holds what is stored under a tag, whole. Only then may an error in it be
  * attributed to its publisher. Without a digest to compare, it has to be a manifest.
  */
-export async function assertIntact(response: GuardedResponse, what: string): Promise<void> {
+export async function assertIntact(
+  response: GuardedResponse,
+  what: Subject | string,
+): Promise<void> {
   const { body, headers } = response
   if (body.length === 0) throw brokenResponse(response, what, 'manifest')
   const digest = headers.get('docker-content-digest') ?? ''
@@ -55,12 +59,12 @@ export function tryParseObject({ body }: GuardedResponse): JsonObject | undefine
 /** The error for a 200 with the wrong content. The body is untrusted, so it is not quoted. */
 export function brokenResponse(
   response: GuardedResponse,
-  what: string,
+  what: Subject | string,
   expected: string,
 ): AdmissionError {
   const found = describeBody(response)
-  const message = `${what}: expected a ${expected}, got ${found}; the response is truncated or comes from a proxy`
-  return new AdmissionError('REGISTRY_UNREACHABLE', message)
+  const detail = `expected a ${expected}, got ${found}; the response is truncated or comes from a proxy`
+  return AdmissionError.about(what, 'REGISTRY_UNREACHABLE', detail)
 }
 
 export function describeBody(response: GuardedResponse): string {

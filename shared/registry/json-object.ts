@@ -1,5 +1,5 @@
 import { fromUtf8 } from '../bytes.ts'
-import { AdmissionError } from '../errors.ts'
+import { AdmissionError, type Subject } from '../errors.ts'
 import { isJsonObject, type JsonObject, type JsonValue } from '../json.ts'
 import { DOCUMENT_BYTES_PER_VALUE, MAX_DOCUMENT_VALUES } from '../limits/registry.ts'
 
@@ -15,12 +15,12 @@ const MIN_DOCUMENT_VALUES = 1000
 /** Throws `REGISTRY_RESPONSE_INVALID` unless the bytes are a JSON object within the limits. */
 export function parseJsonObject(
   bytes: Uint8Array,
-  what: string,
+  what: Subject | string,
   maxValues = getMaxValues(bytes),
 ): JsonObject {
   const value = parse(bytes, what, maxValues)
   if (isJsonObject(value)) return value
-  throw new AdmissionError('REGISTRY_RESPONSE_INVALID', `${what}: not a JSON object`)
+  throw AdmissionError.about(what, 'REGISTRY_RESPONSE_INVALID', 'not a JSON object')
 }
 
 /**
@@ -39,14 +39,14 @@ export function getMaxValues(bytes: Uint8Array): number {
   return Math.min(Math.max(byLength, MIN_DOCUMENT_VALUES), MAX_DOCUMENT_VALUES)
 }
 
-function parse(bytes: Uint8Array, what: string, maxValues: number): JsonValue {
+function parse(bytes: Uint8Array, what: Subject | string, maxValues: number): JsonValue {
   try {
     const text = fromUtf8(bytes)
     if (isTooComplex(text, maxValues)) throw new RangeError('nested too deeply, or too many values')
     // JSON.parse gives a subset of JsonValue: no bigint, no JsonDouble.
     return JSON.parse(text) as JsonValue
   } catch (cause) {
-    throw new AdmissionError('REGISTRY_RESPONSE_INVALID', `${what}: not readable as JSON`, {
+    throw AdmissionError.about(what, 'REGISTRY_RESPONSE_INVALID', 'not readable as JSON', {
       cause,
     })
   }

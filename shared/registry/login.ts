@@ -8,7 +8,7 @@ import type { RegistryCredential } from '../ports.ts'
 import type { Challenge, Demand } from './challenge.ts'
 import { mayLogInAt } from './realm.ts'
 import { fetchToken, type TokenRequest } from './token.ts'
-import { type Repository, toApiHost } from './types.ts'
+import { type Repository, toApiHost, toSubject } from './types.ts'
 
 export interface AuthOptions {
   fetch: GuardedFetch
@@ -105,20 +105,16 @@ export async function adviseLogin(
     return thrown
   const advice =
     'Docker Hub limits anonymous clients by their address, so add a login for docker.io to registries.credentials'
-  return new AdmissionError(thrown.code, `${thrown.message}; ${advice}`, { cause: thrown })
+  return thrown.append([advice])
 }
 
 export function basicHeader(credential: { username: string; password: string }): string {
   return `Basic ${toBase64(utf8(`${credential.username}:${credential.password}`))}`
 }
 
-export function unauthorized(
-  { host, repository }: Repository,
-  why: string,
-  reason?: CallFailure,
-): AdmissionError {
-  return new AdmissionError('REGISTRY_UNAUTHORIZED', `${host}/${repository}: ${why}`, {
-    host,
+export function unauthorized(where: Repository, why: string, reason?: CallFailure): AdmissionError {
+  return AdmissionError.about(toSubject(where), 'REGISTRY_UNAUTHORIZED', why, {
+    host: where.host,
     reason,
   })
 }
@@ -131,7 +127,5 @@ export function asLoginError(thrown: unknown, doing: string): AdmissionError {
   const error = toAdmissionError(thrown, doing)
   const isAboutContent =
     error.code === 'REGISTRY_RESPONSE_INVALID' || error.code === 'REGISTRY_TOO_LARGE'
-  return isAboutContent
-    ? new AdmissionError('REGISTRY_UNAUTHORIZED', error.message, { cause: error })
-    : error
+  return isAboutContent ? error.append([], 'REGISTRY_UNAUTHORIZED') : error
 }

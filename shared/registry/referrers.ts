@@ -1,4 +1,4 @@
-import { AdmissionError, type ErrorCode } from '../errors.ts'
+import { AdmissionError, type ErrorCode, type Subject } from '../errors.ts'
 import type { GuardedRequest, GuardedResponse } from '../http/fetch.ts'
 import { getOwn, type JsonObject } from '../json.ts'
 import { MAX_MANIFEST_BYTES } from '../limits/registry.ts'
@@ -78,7 +78,7 @@ export async function askReferrersApi(
   const url = connection.urlOf(repository, `referrers/${digest}`)
   const get = (request: GuardedRequest) =>
     connection.get(repository, request, { pageAdvice: advice, expected: UNSUPPORTED_STATUSES })
-  const read = (page: GuardedResponse | undefined) => readPages(page, url, get, advice)
+  const read = (page: GuardedResponse | undefined) => readPages(page, url, repository, get, advice)
   const first = await unlessTooLarge(get({ ...toRequest(url), staysOnOrigin: true }))
   const fetch: Get = (request) => connection.fetchFollowing(repository, request)
   const listing = await (first?.leavesTo === undefined
@@ -92,10 +92,11 @@ export async function askReferrersApi(
 async function readPages(
   first: GuardedResponse | undefined,
   url: URL,
+  repository: Repository,
   get: Get,
   advice: string,
 ): Promise<Listing> {
-  const what = `GET ${url.host}${url.pathname}`
+  const what = { what: `GET ${url.host}${url.pathname}`, repository }
   // Signers take a list with another content type for the lack of an API.
   const needsTag =
     first !== undefined && getMediaType(first.headers.get('content-type')) !== OCI_INDEX
@@ -108,7 +109,7 @@ async function readPages(
     for (const each of readPage(response, what, advice)) found.set(each.digest, each)
     const next = nextPage(response.headers.get('link'), page)
     if (next === undefined) return { referrers: atMost(found, false), needsTag }
-    if (next.origin !== url.origin) throw unreadable(`${what}: the next page is on another origin`)
+    if (next.origin !== url.origin) throw unreadable(what, 'the next page is on another origin')
     if (pages === MAX_REFERRER_PAGES || found.size >= MAX_REFERRERS) break
     page = next
     response = await unlessTooLarge(get(toRequest(page)))
@@ -165,7 +166,7 @@ export function addTagged(listed: Referrers, index: JsonObject = {}): Referrers 
 export async function addTaggedResponse(
   listed: Referrers,
   tagged: GuardedResponse,
-  what: string,
+  what: Subject,
 ): Promise<Referrers> {
   const error = await assertIntact(tagged, what).catch((thrown: unknown) => {
     if (thrown instanceof UnconfirmedManifest) return thrown
@@ -196,10 +197,10 @@ async function unlessTooLarge<T>(answer: Promise<T>): Promise<T | undefined> {
   }
 }
 
-function readPage(response: GuardedResponse, what: string, advice: string): readonly Descriptor[] {
+function readPage(response: GuardedResponse, what: Subject, advice: string): readonly Descriptor[] {
   if (response.status !== 200) {
     const end = isWebPage(response) ? advice : describeErrorCode(response)
-    throw unreadable(`${what}: answered ${response.status}${end}`)
+    throw AdmissionError.answered(what, 'REGISTRY_UNREACHABLE', `${response.status}${end}`)
   }
   const listed = parseList(response)
   if (listed !== undefined) return listed
@@ -215,8 +216,8 @@ function parseList(response: GuardedResponse): readonly Descriptor[] | undefined
   return isEmpty || Array.isArray(entries) ? readDescriptors(index) : undefined
 }
 
-function unreadable(message: string): AdmissionError {
-  return new AdmissionError('REGISTRY_UNREACHABLE', message)
+function unreadable(what: Subject, detail: string): AdmissionError {
+  return AdmissionError.about(what, 'REGISTRY_UNREACHABLE', detail)
 }
 
 /**

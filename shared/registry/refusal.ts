@@ -4,7 +4,7 @@ import { getOwn } from '../json.ts'
 import type { RegistryCredential } from '../ports.ts'
 import { quote } from '../truncate.ts'
 import { describeErrorCode, readError } from './errors.ts'
-import { formatRepository, type Repository } from './types.ts'
+import { type Repository, toSubject } from './types.ts'
 
 // A registry may withhold one image and serve all others, as Harbor does with one that its project
 // policy blocks. That is no outage, and no evidence of what is published either.
@@ -57,8 +57,8 @@ export function toRefusal(
   const { status, url } = response
   // A host that the registry redirects to does not speak for it.
   const reason = url.origin === request.url.origin ? readReason(response, login) : undefined
-  const said = `answered ${status}${describeErrorCode(response)}${reason ? `: ${reason}` : ''}`
-  return new AdmissionError('REGISTRY_REFUSED', `${formatRepository(repository)}: ${said}`, {
+  const said = `${status}${describeErrorCode(response)}${reason ? `: ${reason}` : ''}`
+  return AdmissionError.answered(toSubject(repository), 'REGISTRY_REFUSED', said, {
     host: request.url.host,
     status,
   })

@@ -1,5 +1,5 @@
 import type { Bytes } from '../bytes.ts'
-import type { AdmissionError } from '../errors.ts'
+import type { AdmissionError, Subject } from '../errors.ts'
 import type { CallContext } from '../http/context.ts'
 import type { ImageReference } from '../image/types.ts'
 import type { JsonValue } from '../json.ts'
@@ -38,6 +38,11 @@ export interface Repository {
 
 export function formatRepository({ host, repository }: Repository): string {
   return `${host}/${repository}`
+}
+
+/** The subject of an error about a repository, or about a part of it such as `manifest 1.0`. */
+export function toSubject(repository: Repository, part?: string): Subject {
+  return { what: `${formatRepository(repository)}${part ? `: ${part}` : ''}`, repository }
 }
 
 /** A registry's host as the URLs of its API have it. */

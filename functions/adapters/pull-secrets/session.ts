@@ -151,7 +151,6 @@ class RepositoryLogins {
     const tried = this.#logins.slice(0, MAX_TRIED_LOGINS).map(({ secret }) => secret)
     const names = [...new Set(tried)].map((name) => `${namespace}/${name}`)
     const parts = [
-      error?.message,
       ...(names.length > 0 ? [`pull secrets tried: ${names.join(', ')}`] : []),
       ...(names.length + skipped.length === 0 ? ['no pull secret is for this repository'] : []),
       ...(this.#logins.length > tried.length ? [`only ${MAX_TRIED_LOGINS} logins are tried`] : []),
@@ -160,6 +159,6 @@ class RepositoryLogins {
     ]
     // "Not found" is no answer while a Secret is unread.
     const code = (failure ?? error)?.code ?? 'REGISTRY_UNAUTHORIZED'
-    return new AdmissionError(code, parts.join('; '), { cause: error })
+    return error?.append(parts, code) ?? new AdmissionError(code, parts.join('; '))
   }
 }

@@ -1,6 +1,7 @@
 import { type AdmissionError, classifyError, toPublicError } from '../../errors.ts'
 import { MAX_LISTED_ERRORS } from '../../limits/review.ts'
 import { shortenImages } from '../../policy/denial-message.ts'
+import { type Repository, toApiHost } from '../../registry/types.ts'
 import { truncate, truncateMiddle } from '../../truncate.ts'
 import type { Finding } from '../finding.ts'
 import { type FailureCause, type ImageFailure, isNotFound } from './failure.ts'
@@ -149,23 +150,16 @@ function isRejection({ cause }: Group): boolean {
 
 /** An error's message without the name of the call, where that only repeats the image's name. */
 function describeError(error: AdmissionError, image: string): string {
-  const { message } = toPublicError(error)
-  const [, host, called, named, rest = message] = REGISTRY_CALL.exec(message) ?? []
-  const repository = (called ?? named)?.replace(/^library\//, '')
-  const isOwn = repository !== undefined && image.includes(repository) && isSameHost(host, image)
-  if (!isOwn) return withoutDigests(message)
-  const detail = isNotFound(classifyError(error)) ? rest.replace(NOT_FOUND, '') : rest
-  return withoutDigests(detail.replace(/^answered /, 'the registry $&'))
+  const { message, repository, detail, remarks = [] } = toPublicError(error)
+  if (repository === undefined || !isOfImage(repository, image)) return withoutDigests(message)
+  // The summary says "not found" in its own words.
+  const parts = isNotFound(classifyError(error)) ? remarks : [detail, ...remarks]
+  return withoutDigests(parts.join('; '))
 }
 
-/** `GET HOST/v2/REPOSITORY/manifests/TAG: `, or `HOST/REPOSITORY: ` with or without what was read. */
-const REGISTRY_CALL =
-  /^(?:GET |HEAD )?([^\s/]+)\/(?:v2\/(\S+?)\/(?:manifests|blobs|referrers)\/\S+|([^\s:]+)(?:: (?:manifest|blob) \S+)?): (.*)$/s
-
-const NOT_FOUND = /^(?:tag|digest) \S+ not found(?:; |$)/
-
-function isSameHost(host: string | undefined, image: string): boolean {
-  return image.startsWith(`${host}/`) || host === 'registry-1.docker.io'
+function isOfImage({ host, repository }: Repository, image: string): boolean {
+  const isSameHost = image.startsWith(`${host}/`) || host === toApiHost('docker.io')
+  return isSameHost && image.includes(repository.replace(/^library\//, ''))
 }
 
 function advise(failures: readonly ImageFailure[], causes: readonly FailureCause[]): string[] {

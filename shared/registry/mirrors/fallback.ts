@@ -113,8 +113,7 @@ function combine(
     const message = errors[at]?.message
     return message === origin.message ? [] : `mirror ${host}: ${message}`
   })
-  return new AdmissionError(origin.code, [origin.message, ...others].join('; '), {
-    cause: origin,
+  return origin.append(others, origin.code, {
     others: errors.slice(0, mirrors.length),
   })
 }
