@@ -1,7 +1,7 @@
 import type { Host } from '../cel/types.ts'
 import { unreachable } from '../errors.ts'
 import { MAX_SETTLE_ROUNDS } from '../limits/cel.ts'
-import { type EvaluationResult, evaluate, POLICY_ERROR } from '../policy/evaluate.ts'
+import { type EvaluationResult, evaluate, failure } from '../policy/evaluate.ts'
 import type { PartialExemption } from '../policy/exemption.ts'
 import { getImages } from '../policy/images.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
@@ -46,8 +46,8 @@ export async function evaluateAll(
   }
   return policies.map((prepared) => {
     const found = findings.get(prepared)
-    const endless = `${POLICY_ERROR}: image function calls are nested more than ${MAX_SETTLE_ROUNDS} levels deep`
-    return found ?? finding(prepared, 'error', endless)
+    const message = `image function calls are nested more than ${MAX_SETTLE_ROUNDS} levels deep`
+    return found ?? finding(prepared, 'error', failure({ message }).message)
   })
 }
 
@@ -82,13 +82,8 @@ function evaluateOnce(
   if (high.status === 'pending') return undefined
   if (high.status === low.status) return certain()
   const answer = toHostError([...without.seen, ...withThem.seen])
-  const message = `${POLICY_ERROR}: ${answer.message}`
-  const found = failed(
-    prepared,
-    { status: 'error', message, fault: { kind: 'host', answer } },
-    view,
-    callCache,
-  )
+  const error = failure({ message: answer.message, fault: { kind: 'host', answer } })
+  const found = failed(prepared, error, view, callCache)
   return {
     ...found,
     images: low.status === 'fail' ? low.images : [],
@@ -116,7 +111,9 @@ function failed(
   const isUnverified = learned.some(
     ({ settled }) => settled.status === 'inconclusive' && found.causes?.includes(settled.error),
   )
-  const message = isUnverified ? found.message.replace(`${POLICY_ERROR}: `, '') : found.message
+  const { message } = isUnverified
+    ? errorFinding(prepared, { ...result, message: result.detail ?? result.message })
+    : found
   return { ...found, message: prependCauses(outages, message), learned }
 }
 

@@ -83,7 +83,10 @@ export interface Finding extends Pick<EvaluationError, 'stage' | 'fault'> {
   excuse?: Excuse
 }
 
-export function errorFinding(prepared: PreparedPolicy, error: EvaluationError): Finding {
+export function errorFinding(
+  prepared: PreparedPolicy,
+  { detail: _, ...error }: EvaluationError,
+): Finding {
   const causes = listHostErrors(error.fault).flatMap((each) => each.causes ?? [])
   const message = prependCauses(causes.map(describeNotFound), error.message)
   return { ...finding(prepared, 'error', message), ...error, message, causes }

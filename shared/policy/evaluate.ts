@@ -176,7 +176,7 @@ function evaluateValidating(
 }
 
 /** How Kyverno begins an error of a policy, and one of a ValidatingPolicy outside its validations. */
-export const POLICY_ERROR = 'failed to evaluate policy'
+const POLICY_ERROR = 'failed to evaluate policy'
 const CONTEXT_ERROR = 'failed to load context'
 
 const NO_EXCEPTIONS: PartialExemption['variable'] = { allowedImages: [], allowedValues: [] }
@@ -332,5 +332,5 @@ export function failure({
   stage,
   fault,
 }: Omit<EvaluationError, 'status'>): EvaluationError {
-  return { status: 'error', message: `${POLICY_ERROR}: ${message}`, stage, fault }
+  return { status: 'error', message: `${POLICY_ERROR}: ${message}`, detail: message, stage, fault }
 }

@@ -362,6 +362,8 @@ export type ImagesResult =
 export interface EvaluationError extends Faulted {
   status: 'error'
   message: string
+  /** The message without Kyverno's prefix, if it has that. */
+  detail?: string | undefined
   /** Absent for a step that no caller tells from the others. */
   stage?: 'namespaceSelector' | 'auditAnnotations' | undefined
 }

@@ -122,6 +122,7 @@ describe('imagesOf', () => {
     const result = await run({}, { object })
     expect(result).toEqual({
       status: 'error',
+      detail: expect.any(String),
       message: expect.stringContaining(
         'failed to evaluate policy: images cannot be read: /spec/containers/0/image',
       ),
@@ -133,6 +134,7 @@ describe('imagesOf', () => {
     const object = { ...pod('a:1'), many: Array.from({ length: 1000 }, (_, i) => `i${i}`) }
     expect(await run({ images }, { object })).toEqual({
       status: 'error',
+      detail: expect.any(String),
       message: 'failed to evaluate policy: 1001 images; the limit is 1000',
     })
   })
@@ -159,6 +161,7 @@ describe('verifyDigest', () => {
   test('what is no reference is an error', async () => {
     expect(await run(ON, { object: pod('A B') })).toEqual({
       status: 'error',
+      detail: expect.any(String),
       message: expect.stringMatching(
         /^failed to evaluate policy: failed to parse image reference A B: /,
       ),

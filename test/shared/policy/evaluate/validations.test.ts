@@ -68,6 +68,7 @@ describe('validations', () => {
     const validations = [{ expression: 'object.list.all(a, object.list.all(b, a + b >= 0))' }]
     expect(await run({ validations }, { object })).toEqual({
       status: 'error',
+      detail: expect.any(String),
       message: 'failed to evaluate policy: operation cancelled: actual cost limit exceeded',
     })
   })
@@ -81,6 +82,7 @@ describe('validations', () => {
     expect(one).toMatchObject({ status: 'pass' })
     expect(await run({ validations }, { object })).toEqual({
       status: 'error',
+      detail: expect.any(String),
       message: expect.stringContaining('running out of cost budget'),
       fault: { kind: 'budget' },
     })
@@ -92,6 +94,7 @@ describe('validations', () => {
     expect(await run({ variables, validations: [yes] })).toMatchObject({ status: 'pass' })
     expect(await run({ variables, validations: [{ expression: 'variables.bad == 1' }] })).toEqual({
       status: 'error',
+      detail: expect.any(String),
       message: expect.stringContaining('no such key: nothing'),
       fault: { kind: 'nested', causes: [{ kind: 'missing-key' }] },
     })

@@ -98,6 +98,11 @@ describe('the variables of an expression', () => {
     },
   ])('$name is an error', async ({ expression, message, fault }) => {
     const result = await run({ validations: [{ expression }] })
-    expect(result).toEqual({ status: 'error', message: expect.stringMatching(message), fault })
+    expect(result).toEqual({
+      status: 'error',
+      detail: expect.any(String),
+      message: expect.stringMatching(message),
+      fault,
+    })
   })
 })

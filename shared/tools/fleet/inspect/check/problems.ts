@@ -88,9 +88,6 @@ function describeSealOrSecretFinding(
       )
 }
 
-/** Kyverno's prefix for a policy's errors. It is removed, because our message says the same. */
-const POLICY_ERROR_PREFIX = /^failed to evaluate policy: /
-
 function describePolicyFinding(
   finding: CheckFinding,
   first: Evidence,
@@ -99,8 +96,7 @@ function describePolicyFinding(
 ): [type: ProblemType, message: string, fix: string] {
   const { type, state, registry, evidence } = finding
   const name = `${isImagePolicy(policy) ? 'policy' : policy.kind} ${policyKey(policy)}`
-  const error = first.message?.replace(POLICY_ERROR_PREFIX, '')
-  const why = error ?? first.code ?? '`countersign audit` shows the error'
+  const why = first.message ?? first.code ?? '`countersign audit` shows the error'
   const pod = isRunning(first.answer.pod) ? `Pod ${first.answer.pod.name}` : 'the test Pod'
   const advice = adviseOnError(first, policy, subject)
   const who = nameFunctions(finding)
