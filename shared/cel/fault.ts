@@ -10,7 +10,7 @@ export interface HostError {
 
 /**
  * What went wrong in an evaluation, for the errors that some caller treats in a way of its own. Only
- * the message of a host's error can hold a value that the expression has read.
+ * `host` and `worded` can hold a value that the expression has read.
  */
 export type CelFault =
   /** A map or an object lacks the key that was read. */
@@ -27,6 +27,8 @@ export type CelFault =
   | { kind: 'uncompiled' }
   /** The host answered a call with an error. */
   | { kind: 'host'; answer: HostError }
+  /** The model of the API server has put the error in that server's words. */
+  | { kind: 'worded'; message: string; plain: string }
   /** The error reports other errors, such as that of a variable. */
   | { kind: 'nested'; causes: readonly CelFault[] }
 
@@ -57,4 +59,10 @@ export function hasFault(fault: CelFault | undefined, kind: CelFault['kind']): b
 export function listHostErrors(fault: CelFault | undefined): HostError[] {
   if (fault?.kind === 'nested') return fault.causes.flatMap(listHostErrors)
   return fault?.kind === 'host' ? [fault.answer] : []
+}
+
+/** Exchanges the API server's words for the plain ones, in a text that quotes the fault's errors. */
+export function withPlainWords(text: string, fault: CelFault | undefined): string {
+  if (fault?.kind === 'nested') return fault.causes.reduce(withPlainWords, text)
+  return fault?.kind === 'worded' ? text.replace(fault.message, () => fault.plain) : text
 }

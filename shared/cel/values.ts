@@ -40,10 +40,17 @@ export class CelError {
   readonly fault: CelFault | undefined
   /** The arguments of a call that no overload takes. */
   declare operands?: readonly CelValue[]
+  /** The policy's variable whose error this one reports. */
+  declare variable?: { name: string; error: ErrorParts }
   constructor(message: string, fault?: CelFault) {
     this.message = message
     this.fault = fault
   }
+}
+
+/** What a `CelError` and the result of a failed run have in common. */
+export type ErrorParts = { message: string } & {
+  [Name in 'fault' | 'operands' | 'variable']?: CelError[Name] | undefined
 }
 
 /** A uint, 0 … 2^64 - 1. */

@@ -56,6 +56,7 @@ export function createSecretFilter(policy: CompiledPolicy): WithholdSecrets {
           message,
           fault: answer ? { kind: 'host', answer } : keepOutage(result.fault, message),
           operands: undefined,
+          variable: undefined,
         }
       },
     }

@@ -20,6 +20,7 @@ export type RunResult =
       cost: number
       fault?: CelError['fault']
       operands?: CelError['operands']
+      variable?: CelError['variable']
     }
 
 /** Words the error that an expression ends in. */
@@ -74,6 +75,7 @@ export class Program {
         cost: frame.cost,
         fault: value.fault,
         operands: value.operands,
+        variable: value.variable,
       }
     } catch (thrown) {
       if (nested && thrown instanceof BudgetStop) throw thrown

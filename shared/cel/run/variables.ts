@@ -1,5 +1,5 @@
 import { nestFaults } from '../fault.ts'
-import { CelError, type CelResult, type CelValue } from '../values.ts'
+import { CelError, type CelResult, type CelValue, type ErrorParts } from '../values.ts'
 import type { Activation, Frame } from './frame.ts'
 import type { Program } from './program.ts'
 import { LazyMap } from './qualify.ts'
@@ -13,7 +13,7 @@ export interface NamedProgram {
 /** Words the error of a variable that does not compile, or whose evaluation has failed. */
 export type DescribeVariable = (name: string, cause: string, what: 'compile' | 'evaluate') => string
 
-const describeVariable: DescribeVariable = (name, cause) => `variable ${name}: ${cause}`
+export const describeVariable = (name: string, cause: string) => `variable ${name}: ${cause}`
 
 interface Memo {
   result: CelResult
@@ -56,17 +56,19 @@ export class Variables extends LazyMap {
 
   #evaluate({ name, program }: NamedProgram, parent: Frame): Memo {
     if ('error' in program) {
-      const message = this.#describe(name, program.error, 'compile')
-      const result = new CelError(message, nestFaults([{ fault: { kind: 'uncompiled' } }]))
-      return this.#keep(name, { result, pending: false })
+      const error = { message: program.error, fault: { kind: 'uncompiled' } } as const
+      return this.#keep(name, { result: this.#fail(name, error, 'compile'), pending: false })
     }
     const outcome = program.evaluateFor(parent, this.#activation)
     this.cost += outcome.cost
-    const result =
-      outcome.kind === 'value'
-        ? outcome.value
-        : new CelError(this.#describe(name, outcome.message, 'evaluate'), nestFaults([outcome]))
+    const result = outcome.kind === 'value' ? outcome.value : this.#fail(name, outcome, 'evaluate')
     return this.#keep(name, { result, pending: outcome.pending })
+  }
+
+  #fail(name: string, error: ErrorParts, what: 'compile' | 'evaluate'): CelError {
+    const result = new CelError(this.#describe(name, error.message, what), nestFaults([error]))
+    result.variable = { name, error }
+    return result
   }
 
   #keep(name: string, memo: Memo): Memo {

@@ -77,7 +77,7 @@ export interface TraceStep {
   reason: string
   /** Why it was skipped, where an output treats that in a way of its own. */
   mismatch?: Mismatch | undefined
-  /** Why an expression of a mutating policy failed. Not for display. */
+  /** Why an expression of a policy failed. Not for display. */
   fault?: CelFault | undefined
   /** Simulated time since the request began. Only calls take time. */
   startMs: number

@@ -57,6 +57,8 @@ export interface ScanFinding {
   checkPlace?: InputPlace | undefined
   /** In the API server's words. For `unknown`, what is missing and how to give it. */
   message: string
+  /** The message with an expression's error in plain words, if that makes a difference. */
+  plainMessage?: string
   /** The failing kind, if a controller creates it from the object: `Pod` for a Deployment. */
   via?: string | undefined
   /** The location of the first field, or else of the object. */
@@ -68,6 +70,8 @@ export interface ScanFinding {
 export interface SkippedPolicy {
   policy: string
   reason: string
+  /** The reason with an expression's error in plain words, if that makes a difference. */
+  plainReason?: string
   /** The match condition that is false, if that is the reason. */
   condition?: string | undefined
   /** Present if the policy would apply but for the object's namespace, or a PolicyException. */

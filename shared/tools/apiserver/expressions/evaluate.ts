@@ -1,3 +1,4 @@
+import { nestFaults } from '../../../cel/fault.ts'
 import { toTagged } from '../../../cel/library/tagged.ts'
 import { formatValue } from '../../../cel/library/value-text.ts'
 import {
@@ -19,6 +20,7 @@ import {
   mapEntries,
   Optional,
 } from '../../../cel/values.ts'
+import { describeError } from '../../../policy/error-wording.ts'
 import { truncate } from '../../../truncate.ts'
 import type { ChainContext } from '../context.ts'
 import type { InputObject, InputPlace } from '../source.ts'
@@ -143,8 +145,10 @@ function isOutOfBudget(result: RunResult, budget: Budget): boolean {
 
 function getResult({ source }: AdmissionExpression, result: RunResult): CelResult {
   if (result.kind === 'value') return result.value
-  const message = `expression '${source}' resulted in error: ${serverWording(result)}`
-  return new CelError(message, result.fault)
+  const cause = serverWording(result)
+  const start = `expression '${source}' resulted in error: `
+  const [message, plain] = [start + cause, start + describeError({ ...result, message: cause })]
+  return new CelError(message, nestFaults([result, { fault: { kind: 'worded', message, plain } }]))
 }
 
 /** An expression's value in the trace, characters: two lines of a terminal. */

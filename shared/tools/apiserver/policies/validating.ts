@@ -1,4 +1,5 @@
 import { utf8 } from '../../../bytes.ts'
+import type { Faulted } from '../../../cel/fault.ts'
 import { goJsonInOrder, type JsonObject } from '../../../json.ts'
 import { MAX_POLICY_ANNOTATION_BYTES } from '../../../limits/api-server.ts'
 import {
@@ -143,7 +144,7 @@ class ValidatingPass {
   #act(
     invocation: PolicyInvocation,
     { unmet, failures }: PolicyFindings,
-  ): { outcome: StepOutcome; reason: string; warnings?: string[] } {
+  ): Faulted & { outcome: StepOutcome; reason: string; warnings?: string[] } {
     const { label, policy, binding } = invocation
     if (unmet !== undefined)
       return { outcome: 'skipped', reason: `match condition ${unmet} is false` }
@@ -159,7 +160,8 @@ class ValidatingPass {
       return { outcome: 'warned', reason, warnings }
     }
     const reason = explain(denying) + this.deny(label, denying.message, denying.reason)
-    return { outcome: denying.type === 'false' ? 'denied' : 'failed', reason, warnings }
+    if (denying.type === 'false') return { outcome: 'denied', reason, warnings }
+    return { outcome: 'failed', reason, warnings, fault: denying.fault }
   }
 
   #warnAndAudit({ label, binding }: PolicyInvocation, failures: PolicyFailure[]): string[] {

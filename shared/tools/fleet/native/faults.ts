@@ -1,6 +1,6 @@
+import { withPlainWords } from '../../../cel/fault.ts'
 import { getName, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
-import { toPlainWords } from '../../apiserver/expressions/plain-words.ts'
 import type { StepReport } from '../../apiserver/trace.ts'
 import { MUTATING_KIND, type NativeKind, VALIDATING_KIND } from './read.ts'
 
@@ -75,7 +75,11 @@ export class FaultCollector {
           ...(isUnread && { isUnread }),
         })
     } else if (step.outcome === 'denied' || step.outcome === 'failed')
-      this.faults.push({ isRefusal: true, policy, message: toPlainWords(step.reason) })
+      this.faults.push({
+        isRefusal: true,
+        policy,
+        message: withPlainWords(step.reason, step.fault),
+      })
   }
 
   #findDoubt(step: StepReport, { unread, error, readsUser }: KnownPolicy): string | undefined {

@@ -1,4 +1,5 @@
 import { fromBase64, toBase64, utf8 } from '../../../bytes.ts'
+import { withPlainWords } from '../../../cel/fault.ts'
 import { fieldAt, getName, objectAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject, JsonValue } from '../../../json.ts'
 import type { ScanManifest } from '../input.ts'
@@ -33,17 +34,30 @@ export function placeFindings(
 ): ScanFinding[] {
   const { object } = manifest
   const mask =
-    object.kind === 'Secret' && all.length > 0 ? createSecretMask(object, stored) : undefined
+    object.kind === 'Secret' && all.length > 0 ? createSecretMask(object, stored) : String
   return all.map(({ finding, via }) => {
     const { verdict, policy, binding, param, check, checkPlace } = finding
-    const message = mask ? mask(finding.message) : finding.message
+    const message = mask(finding.message)
+    const plainMessage = mask(withPlainWords(finding.message, finding.fault))
     const fields = finding.fields.map(({ path, fix }) => {
       const value = getValue(object, path)
       const isAbsent = value === undefined || undefined
       return { path, fix, place: manifest.locate(path), isAbsent, image: asImage(path, value) }
     })
     const place = fields[0]?.place ?? manifest.locate([])
-    return { verdict, policy, binding, param, check, checkPlace, message, via, place, fields }
+    const placed = {
+      verdict,
+      policy,
+      binding,
+      param,
+      check,
+      checkPlace,
+      message,
+      via,
+      place,
+      fields,
+    }
+    return plainMessage === message ? placed : { ...placed, plainMessage }
   })
 }
 

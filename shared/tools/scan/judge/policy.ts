@@ -1,3 +1,4 @@
+import { withPlainWords } from '../../../cel/fault.ts'
 import type { JsonObject } from '../../../json.ts'
 import type { RequestAttributes } from '../../apiserver/context.ts'
 import type { ExpressionInput } from '../../apiserver/expressions/activation.ts'
@@ -101,7 +102,13 @@ export class PolicyJudge {
     return failures.map((failure) => {
       if (isCounted(failure, policy)) return this.#finding(invocation, failure, input)
       const reason = underFailurePolicy(policy, `${failure.name}: ${failure.message}`)
-      return { verdict: 'skip', policy: policy.name, reason }
+      const plainReason = withPlainWords(reason, failure.fault)
+      return {
+        verdict: 'skip',
+        policy: policy.name,
+        reason,
+        ...(plainReason !== reason && { plainReason }),
+      }
     })
   }
 

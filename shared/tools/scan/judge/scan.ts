@@ -244,10 +244,12 @@ function applyDoubt(
   if (unknownValues?.doubt === undefined) return { findings, passed }
   const { reason, isCertain, keepsPasses } = unknownValues.doubt
   const revised = findings.map((finding): ScanFinding => {
-    const { verdict, fields, message } = finding
+    const { verdict, fields, message, plainMessage } = finding
     const holds = fields.some(({ path, isAbsent }) => !isAbsent && isCertain(path))
     if (verdict !== 'fail' || holds) return finding
-    return { ...finding, verdict: 'unknown', message: `${reason}. As rendered: ${message}` }
+    const start = `${reason}. As rendered: `
+    const plain = plainMessage && { plainMessage: start + plainMessage }
+    return { ...finding, verdict: 'unknown', message: start + message, ...plain }
   })
   if (keepsPasses) return { findings: revised, passed }
   const unknown = { verdict: 'unknown', check: 'values', message: reason, fields: [] } as const

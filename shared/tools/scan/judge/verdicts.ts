@@ -85,10 +85,11 @@ const skips = new WeakMap<SkippedPolicy, SkippedPolicy>()
 function getSkip(judgement: SkippedPolicy): SkippedPolicy {
   const known = skips.get(judgement)
   if (known !== undefined) return known
-  const { policy, reason, condition, leftOutBy } = judgement
+  const { policy, reason, plainReason, condition, leftOutBy } = judgement
   const skip = {
     policy,
     reason,
+    ...(plainReason !== undefined && { plainReason }),
     ...(condition !== undefined && { condition }),
     ...(leftOutBy && { leftOutBy }),
   }

@@ -1,4 +1,3 @@
-import { toPlainWords } from '../../apiserver/expressions/plain-words.ts'
 import type { ScannedObject, ScanReport } from '../report.ts'
 import type { ReportSettings } from './common/settings.ts'
 
@@ -37,17 +36,23 @@ export async function renderReport(
   settings: ReportSettings,
 ): Promise<Iterable<string>> {
   // JSON keeps the API server's messages word for word.
-  const objects = format === 'json' ? report.objects : report.objects.map(withPlainWords)
+  const objects = format === 'json' ? report.objects : report.objects.map(usePlainWords)
   return (await RENDERERS[format]())({ ...report, objects }, settings)
 }
 
-function withPlainWords(object: ScannedObject): ScannedObject {
+function usePlainWords(object: ScannedObject): ScannedObject {
   const { findings, skipped } = object
-  const texts = [...findings.map(({ message }) => message), ...skipped.map(({ reason }) => reason)]
-  if (texts.every((text) => toPlainWords(text) === text)) return object
+  if (!findings.some((each) => each.plainMessage) && !skipped.some((each) => each.plainReason))
+    return object
   return {
     ...object,
-    findings: findings.map((each) => ({ ...each, message: toPlainWords(each.message) })),
-    skipped: skipped.map((each) => ({ ...each, reason: toPlainWords(each.reason) })),
+    findings: findings.map(({ plainMessage, ...each }) => ({
+      ...each,
+      message: plainMessage ?? each.message,
+    })),
+    skipped: skipped.map(({ plainReason, ...each }) => ({
+      ...each,
+      reason: plainReason ?? each.reason,
+    })),
   }
 }

@@ -54,7 +54,7 @@ describe('variables', () => {
   test('keep their errors, which say which variable failed', () => {
     const { program, programs } = composed('variables.bad == 1', { bad: 'object.missing' })
     const variables = new Variables(programs, { object: {} })
-    expect(program.evaluate({ variables })).toEqual({
+    expect(program.evaluate({ variables })).toMatchObject({
       kind: 'error',
       code: 'evaluation',
       message: 'variable bad: no such key: missing',

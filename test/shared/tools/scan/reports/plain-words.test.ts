@@ -8,8 +8,9 @@ const failing = (expression: string) =>
 
 test.each([
   ['object.missing == 1', 'no such key: missing', 'no such key: missing'],
-  ['object.metadata > 1', 'no such overload: _>_', 'a value has the wrong type'],
-  ['object.kind.all(c, true)', "got 'types.String', expected", 'a value has the wrong type'],
+  ['object.metadata > 1', 'no such overload: _>_', 'cannot apply'],
+  ['object.kind.all(c, true)', "got 'types.String', expected", 'cannot loop over string'],
+  ['object.kind || false', 'no such overload', 'a value has the wrong type'],
 ])("only JSON has the API server's words for an error in %s", async (expression, server, plain) => {
   const scan = await failing(expression)
   for (const format of REPORT_FORMATS) {
