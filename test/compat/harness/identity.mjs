@@ -17,8 +17,10 @@ const MEMBERS = [
   'path',
 ]
 
-/** Returns `name=value` for each identifying member. An item that is no finding has none. */
+/** Returns `name=value` for each identifying member of a finding or a printed manifest. */
 export function identify(listName, item) {
+  if (listName === 'kept' && item?.metadata?.name && item.kind)
+    return [`kind=${item.kind}`, `name=${item.metadata.name}`]
   if (!FINDINGS.test(listName)) return []
   // SARIF has the file and the object in its locations.
   const { physicalLocation, logicalLocations } = item?.locations?.[0] ?? {}
