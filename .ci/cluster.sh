@@ -53,8 +53,8 @@ on_older() {
   COUNTERSIGN_CASES=$cases KUBEBUILDER_ASSETS=$programs/kubernetes/$1/bin:$programs/bin suite 1200 "test:cluster@$1" "${files[@]/%/.test.ts}"
 }
 
-# The files that depend on the version of Kubernetes: admission, sync, status, and the verified list with its conditions.
-by_version=(verdicts updates sync status verified-list not-passing digest-map)
+# The files that depend on the version of Kubernetes: admission, sync, status, the verified list with its conditions, and the library's lists.
+by_version=(verdicts updates sync status verified-list not-passing digest-map library-lists)
 
 # The model of the API server has the types and the wording of 1.34.
 job_kubernetes-1.34() { on_older 1.34 "${by_version[@]}" kinds simulate-objects simulate-webhooks; }

@@ -3,6 +3,7 @@ import pLimit from 'p-limit'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { findLibrary } from '#cli/common/library/libraries.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
+import { createParams } from '#shared/tools/controls/params.ts'
 import type { ScanReport } from '#shared/tools/scan/report.ts'
 import {
   deployment,
@@ -240,8 +241,7 @@ describe.skipIf(MISSING.length > 0)('the built-in library in an API server', () 
     expect(answers.map((each) => readPolicies(each).length)).toEqual(
       GOOD_PRACTICE_ROWS.map(([, , failures]) => Object.keys(failures).length),
     )
-    const { stdout } = await plane.kubectl('get -n kube-system cm countersign-library -o json')
-    const params = `--policies=${workspace.write('params.json', stdout)}`
+    const params = `--policies=${workspace.write('params.json', JSON.stringify(createParams(PARAMS)))}`
     // From 1.35 on a scan keeps image volumes, and up to 1.36 it can default a Pod's own resources.
     expect(await scan(manifests, 'good-practices', params, '--kubernetes=1.35')).toEqual(
       answers.map(readWarnings),

@@ -3,11 +3,11 @@ import { badInput } from '#cli/common/errors.ts'
 import { repeatable } from '#cli/common/flags.ts'
 import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
 import { type BuiltinLibrary, findLibrary, LIBRARIES } from '#cli/common/library/libraries.ts'
-import { getPolicyName, listParams, renderLibrary } from '#cli/common/library/manifests.ts'
+import { listParams, renderLibrary } from '#cli/common/library/manifests.ts'
 import { BUILTIN_PREFIX } from '#cli/common/library/source.ts'
 import { NAMESPACE_NAME_LABEL } from '#shared/policy/selector.ts'
 import type { LabelSelector } from '#shared/policy/types.ts'
-import type { Control } from '#shared/tools/controls/control.ts'
+import { type Control, getPolicyName } from '#shared/tools/controls/control.ts'
 import { SAFE_NAMESPACES } from '#shared/tools/webhook/selectors.ts'
 
 interface LibraryFlags {
@@ -63,7 +63,7 @@ function printLibrary(io: Io, name: string, flags: LibraryFlags): ExitCode {
   const actions = parseActions(flags.action ?? DEFAULT_ACTIONS)
   const params = parseParams(flags.param ?? [], controls)
   const namespaceSelector = createSelector(flags)
-  io.out(renderLibrary({ ...library, controls }, { actions, params, namespaceSelector }))
+  io.out(renderLibrary({ ...library, controls }, { actions, lists: params, namespaceSelector }))
   const note = (text: string) => io.err(`countersign library: ${text}\n`)
   if (flags.action === undefined)
     note('the bindings only warn and audit; use --action Deny to enforce the policies')

@@ -3,35 +3,37 @@ import {
   type Control,
   type ControlCheck,
   type ControlParam,
+  getPolicyName,
   LIBRARY_LABEL,
 } from '#shared/tools/controls/control.ts'
+import {
+  createParams,
+  LIST_VARIABLE,
+  PARAM_KIND,
+  PARAM_REF,
+  toParamItems,
+  toWrittenItems,
+} from '#shared/tools/controls/params.ts'
 import { POD_VARIABLES } from '#shared/tools/controls/pods.ts'
 import { kubernetesYaml } from '#shared/tools/kubernetes-yaml.ts'
 import { SAFE_NAMESPACES } from '#shared/tools/webhook/selectors.ts'
 import type { BuiltinLibrary } from './libraries.ts'
 
-/** How a library is bound. The policies themselves are the same under all settings. */
 export interface LibrarySettings {
   actions: readonly string[]
   namespaceSelector: LabelSelector | undefined
-  params: ReadonlyMap<string, string>
+  /** The lists to write into the policies. Without them, the policies read a ConfigMap. */
+  lists: ReadonlyMap<string, string> | undefined
 }
 
 /** What `scan --library builtin:NAME` uses. */
 export const SCAN_SETTINGS: LibrarySettings = {
   actions: ['Deny'],
   namespaceSelector: SAFE_NAMESPACES,
-  params: new Map(),
+  lists: undefined,
 }
 
 const API_VERSION = 'admissionregistration.k8s.io/v1'
-
-/** Every cluster has this namespace, and only its administrators can write to it. */
-const PARAMS = { name: 'countersign-library', namespace: 'kube-system' }
-
-export function getPolicyName({ name }: Control): string {
-  return `countersign-${name}`
-}
 
 export function listParams(controls: readonly Control[]): ControlParam[] {
   return controls.flatMap(({ param }) => param ?? [])
@@ -40,31 +42,27 @@ export function listParams(controls: readonly Control[]): ControlParam[] {
 /** Renders params, policies and bindings, in an order in which each finds what it refers to. */
 export function renderLibrary(library: BuiltinLibrary, settings: LibrarySettings): string {
   const { controls } = library
-  const data = listParams(controls).map(({ key }) => [key, settings.params.get(key) ?? ''])
-  const params = {
-    apiVersion: 'v1',
-    kind: 'ConfigMap',
-    metadata: { ...PARAMS },
-    data: Object.fromEntries(data),
-  }
+  const keys = settings.lists ? [] : listParams(controls).map(({ key }) => key)
   return [
-    ...(data.length > 0 ? [params] : []),
-    ...controls.map(createPolicy),
+    ...(keys.length > 0 ? [createParams(Object.fromEntries(keys.map((key) => [key, ''])))] : []),
+    ...controls.map((control) => createPolicy(control, settings)),
     ...controls.map((control) => createBinding(control, library.name, settings)),
   ]
     .map((manifest) => `---\n${kubernetesYaml(manifest)}`)
     .join('')
 }
 
-function createPolicy(control: Control): object {
+function createPolicy(control: Control, { lists }: LibrarySettings): object {
   const { id, severity, rule, remedy, target, param, check } = control
+  const items =
+    param && (lists ? toWrittenItems(lists.get(param.key) ?? '') : toParamItems(param.key))
   const conditions = {
-    ...(param?.isRequired && { [`param-${param.key}-is-set`]: `size(${readParam(param)}) > 0` }),
+    ...(param?.isRequired && { [`param-${param.key}-is-set`]: `size(${items}) > 0` }),
     // An object that is already in breach can still be scaled, labelled and deleted.
     'object-is-new-or-changed': `oldObject == null || ${target.isChanged}`,
     ...control.conditions,
   }
-  const variables = [...listPodVariables(check), ...(param ? [['listed', readParam(param)]] : [])]
+  const variables = [...listPodVariables(check), ...(items ? [[LIST_VARIABLE, items]] : [])]
   return {
     apiVersion: API_VERSION,
     kind: 'ValidatingAdmissionPolicy',
@@ -78,7 +76,7 @@ function createPolicy(control: Control): object {
     },
     spec: {
       failurePolicy: 'Fail',
-      ...(param && { paramKind: { apiVersion: 'v1', kind: 'ConfigMap' } }),
+      ...(param && !lists && { paramKind: PARAM_KIND }),
       matchConstraints: {
         resourceRules: Object.entries(target.resources).map(([group, resources]) => ({
           apiGroups: [group],
@@ -96,11 +94,6 @@ function createPolicy(control: Control): object {
 
 function toNamedExpression([name, expression]: readonly string[]): object {
   return { name, expression }
-}
-
-/** Items are separated by commas or line breaks. A slash at the end of a registry is dropped. */
-function readParam({ key }: ControlParam): string {
-  return `params.?data[?'${key}'].orValue('').findAll('[^,\\\\s]([^,\\\\n]*[^,/\\\\s])?')`
 }
 
 /** Lists the variables that a check reads, directly or through other variables. */
@@ -123,9 +116,7 @@ function createValidation({ expression, containers }: ControlCheck, message: str
 
 /** Each library has its own bindings, so a cluster can deny by one and warn by another. */
 function createBinding(control: Control, library: string, settings: LibrarySettings): object {
-  const { actions, namespaceSelector } = settings
-  // With Deny here, missing params refuse a request even under a binding that only warns.
-  const parameterNotFoundAction = actions.includes('Deny') ? 'Deny' : 'Allow'
+  const { actions, namespaceSelector, lists } = settings
   return {
     apiVersion: API_VERSION,
     kind: 'ValidatingAdmissionPolicyBinding',
@@ -136,7 +127,7 @@ function createBinding(control: Control, library: string, settings: LibrarySetti
     spec: {
       policyName: getPolicyName(control),
       validationActions: actions,
-      ...(control.param && { paramRef: { ...PARAMS, parameterNotFoundAction } }),
+      ...(control.param && !lists && { paramRef: PARAM_REF }),
       ...(namespaceSelector && { matchResources: { namespaceSelector } }),
     },
   }

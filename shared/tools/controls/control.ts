@@ -12,7 +12,7 @@ export interface ControlCheck {
   containers?: string
 }
 
-/** A key of the ConfigMap that holds the params. Its value is a list, and is empty by default. */
+/** A list that `--param` or the ConfigMap of a scan sets. It is empty by default. */
 export interface ControlParam {
   key: string
   description: string
@@ -36,6 +36,10 @@ export interface Control {
   /** The check reads its items as `variables.listed`. */
   param?: ControlParam
   check: ControlCheck
+}
+
+export function getPolicyName({ name }: Control): string {
+  return `countersign-${name}`
 }
 
 /** Writes a CEL list of plain strings. */

@@ -4,7 +4,7 @@ import type { ClusterState } from '../../apiserver/context.ts'
 import { type BoundPolicy, bindPolicies } from '../../apiserver/policies/bind.ts'
 import type { InputObject } from '../../apiserver/source.ts'
 import type { ScanDiagnostics } from '../diagnostics.ts'
-import type { GivenObject } from './gather.ts'
+import type { GivenObject } from './given.ts'
 import { BINDING, getKind, isAdmissionRule, POLICY } from './kinds.ts'
 
 /** A policy under one binding, or under none. */

@@ -6,14 +6,9 @@ import { isUnsupportedPolicy } from '../../apiserver/unsupported-policies.ts'
 import type { ScanDiagnostics } from '../diagnostics.ts'
 import type { ScanFile, ScanInput } from '../input.ts'
 import { readManifests } from '../read/manifests.ts'
+import type { GivenObject } from './given.ts'
 import { CLUSTER_KINDS, getKind, isAdmissionRule, isOfKinds, isRule, RBAC_KINDS } from './kinds.ts'
-
-/** An object that makes up the cluster, and the part of the input that it is from. */
-export interface GivenObject extends InputObject {
-  from: 'libraries' | 'policies' | 'files'
-  /** For a scanned object, the result of `getApply`. */
-  apply?: string
-}
+import { withLibraryParams } from './library-params.ts'
 
 /** What one source renders is one apply, with its name. All plain files are the apply without one. */
 export function getApply({ rendered }: ScanFile): string {
@@ -44,7 +39,7 @@ export function gatherCluster(input: ScanInput, diagnostics: ScanDiagnostics): G
     listObjects(input[from] ?? [], diagnostics).map((each) => ({ ...each, from })),
   )
   const scanned = getScanned(input.files, CLUSTER_KINDS, (each) => !isUnsupportedPolicy(each))
-  const known = [...held, ...scanned]
+  const known = withLibraryParams([...held, ...scanned])
   return [...known, ...readByPolicies(input.files, known)]
 }
 

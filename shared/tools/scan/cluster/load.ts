@@ -20,7 +20,8 @@ import { AssumedKinds } from './assumed-kinds.ts'
 import { applyPolicies } from './bindings.ts'
 import { reportCaveats } from './caveats.ts'
 import { createDefinition } from './custom-kinds.ts'
-import { createSentTest, type GivenObject, gatherCluster, getParamKinds } from './gather.ts'
+import { createSentTest, gatherCluster, getParamKinds } from './gather.ts'
+import { type GivenObject, isLive } from './given.ts'
 import {
   DEFINITION,
   getGroup,
@@ -33,7 +34,7 @@ import {
   RBAC_KINDS,
   WEBHOOK_KINDS,
 } from './kinds.ts'
-import { isLive, withoutNameConflicts } from './name-conflicts.ts'
+import { withoutNameConflicts } from './name-conflicts.ts'
 import { reportStaticNames } from './static-names.ts'
 import { reportUnsupported } from './unsupported.ts'
 import { ClusterViews, checkFields } from './views.ts'

@@ -17,7 +17,8 @@ import { grouped, groupsOf, type NonEmpty } from '../../grouped.ts'
 import { getControl } from '../describe.ts'
 import type { ScanDiagnostics } from '../diagnostics.ts'
 import type { ScanFile, ScanInput } from '../input.ts'
-import { createParamTest, type GivenObject, getApply, getScanned } from './gather.ts'
+import { createParamTest, getApply, getScanned } from './gather.ts'
+import { type GivenObject, isLive } from './given.ts'
 import { CLUSTER_KINDS, getKind, isAdmissionRule, POLICY } from './kinds.ts'
 
 /** Kustomize and Helm put a namespace on these too, which the API server ignores. */
@@ -185,11 +186,6 @@ function getSubject(input: InputObject): string {
 function describeLocation({ locate }: InputObject): string {
   const place = locate?.('metadata.name')
   return `${place?.file}:${place?.line}`
-}
-
-/** True for an object as `kubectl get` prints it, among those that describe the cluster. */
-export function isLive({ object, from }: GivenObject): boolean {
-  return from === 'policies' && stringAt(object, 'metadata', 'uid') !== ''
 }
 
 /** Applies a manifest over the cluster's object, which keeps its status and its other labels. */

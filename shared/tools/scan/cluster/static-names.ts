@@ -4,7 +4,7 @@ import type { ClusterState } from '../../apiserver/context.ts'
 import { fieldErrorText } from '../../apiserver/status.ts'
 import { getNewestMinor } from '../../apiserver/versions.ts'
 import type { ScanDiagnostics } from '../diagnostics.ts'
-import type { GivenObject } from './gather.ts'
+import type { GivenObject } from './given.ts'
 import { getKind, isAdmissionRule } from './kinds.ts'
 
 /**

@@ -16,7 +16,8 @@ import {
   withConflictingPolicies,
 } from './applies.ts'
 import { applyPolicies, type PolicyInForce } from './bindings.ts'
-import { createParamTest, createSentTest, type GivenObject } from './gather.ts'
+import { createParamTest, createSentTest } from './gather.ts'
+import type { GivenObject } from './given.ts'
 import { DEFINITION, getKind, isAdmissionRule } from './kinds.ts'
 import type { ResolvedObjects } from './name-conflicts.ts'
 

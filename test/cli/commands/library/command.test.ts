@@ -12,7 +12,7 @@ test('without a name it lists the libraries', async () => {
   expect([code, out.match(/^\S+/gm)]).toEqual([0, ['baseline', 'restricted', 'good-practices']])
 })
 
-test.each(['baseline', 'restricted', 'good-practices'])(
+test.each(['baseline', 'restricted'])(
   'with --action Deny, %s is what a scan uses',
   async (name) => {
     const { out } = await print(`builtin:${name} --action Deny`)
@@ -20,7 +20,12 @@ test.each(['baseline', 'restricted', 'good-practices'])(
   },
 )
 
-test('by default nothing is denied, even without the params, and it says so', async () => {
+test('what a cluster gets has no params, which an API server may stop following', async () => {
+  const { out } = await print('good-practices --action Deny --param clusterAdmins=User:a')
+  expect(out).not.toMatch(/ConfigMap|paramKind|paramRef|params\./)
+})
+
+test('by default nothing is denied, and it says so', async () => {
   const { out, err } = await print('good-practices --param requiredLabels=team')
   const bindings = parseAllDocuments(out).filter((each) => each.hasIn(['spec', 'policyName']))
   expect(bindings).toHaveLength(15)
@@ -66,12 +71,12 @@ test.each(['restricted', 'good-practices'])(
   '%s matches every request that changes what it reads',
   async (name) => {
     const { out } = await print(name)
-    /** What lint says of the library as ValidatingPolicies, which have no params. */
+    /** What lint says of the library as ValidatingPolicies. */
     async function lint(text: string) {
-      const policies = parseAllDocuments(text.replaceAll('params.?', 'dyn({}).?'))
+      const policies = parseAllDocuments(text)
         .map((each) => each.toJS())
         .filter(({ kind }) => kind === 'ValidatingAdmissionPolicy')
-        .map(({ metadata, spec: { paramKind, ...spec } }) => ({
+        .map(({ metadata, spec }) => ({
           apiVersion: 'policies.kyverno.io/v1',
           kind: 'ValidatingPolicy',
           metadata,

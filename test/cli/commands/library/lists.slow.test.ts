@@ -1,0 +1,67 @@
+import { expect, test } from 'vitest'
+import { parseAllDocuments } from 'yaml'
+import type { ScanReport } from '#shared/tools/scan/report.ts'
+import { scratch } from '../simulate/scratch.ts'
+import { pod } from './good-practice-rows.ts'
+
+const HOSTS = ['a.example.com', 'b.example.com']
+const APP = HOSTS.map((host) => ({
+  ...pod({ image: `${host}/web:1` }),
+  metadata: { name: host.slice(0, 1) },
+}))
+const BUILTIN = '--library builtin:good-practices'
+
+async function print(host: string): Promise<string> {
+  const line = `library good-practices --action Deny --param allowedRegistries=${host}`
+  return (await scratch({}).run(line)).out
+}
+
+const params = (allowedRegistries: string) => ({
+  apiVersion: 'v1',
+  kind: 'ConfigMap',
+  metadata: { name: 'countersign-library', namespace: 'kube-system' },
+  data: { allowedRegistries },
+})
+
+/** The printed library allows `a`. The ConfigMap, also the one left in the cluster, allows `b`. */
+async function scan(flags: string): Promise<ScanReport> {
+  const printed = await print('a.example.com')
+  const live = [...parseAllDocuments(printed).map((each) => each.toJS()), params('b.example.com')]
+  const folder = scratch({
+    'app.yaml': APP,
+    'printed.yaml': printed,
+    'other.yaml': await print('b.example.com'),
+    'params.yaml': [params('b.example.com')],
+    'dump.yaml': live.map((each) => ({ ...each, metadata: { ...each.metadata, uid: 'u' } })),
+  })
+  const { out } = await folder.run(`scan @app.yaml ${flags} --only GP-01 --no-project -o json`)
+  return JSON.parse(out)
+}
+
+test.each([
+  ['a printed library has its own', '--library @printed.yaml', 'b'],
+  ['a printed library among the policies has its own', '-p @printed.yaml', 'b'],
+  ['a ConfigMap sets that of a built-in library', `${BUILTIN} -p @params.yaml`, 'a'],
+  ['a ConfigMap sets that of a printed library', '--library @printed.yaml -p @params.yaml', 'a'],
+  ['a scanned ConfigMap sets it too', '@params.yaml --library @printed.yaml', 'a'],
+  ['a printed library sets that of the built-in one', `${BUILTIN} -p @printed.yaml`, 'b'],
+  ['a scanned library sets that of the built-in one', `@printed.yaml ${BUILTIN}`, 'b'],
+  ["a cluster's policy ignores a ConfigMap that is left", '-p @dump.yaml', 'b'],
+  ["a cluster's policy replaces the built-in one", `${BUILTIN} -p @dump.yaml`, 'b'],
+  ["a scanned library replaces the cluster's", '@other.yaml -p @dump.yaml', 'a'],
+])('of the lists in a scan, %s', async (_, flags, denied) => {
+  const { objects, faults, counts } = await scan(flags)
+  const failed = objects.filter(({ findings }) => findings.some((each) => each.verdict === 'fail'))
+  expect([failed.map(({ name }) => name), faults, counts.unknown]).toEqual([[denied], [], 0])
+})
+
+test.each([
+  ["a scanned library and the user's ConfigMap", `@printed.yaml ${BUILTIN} -p @params.yaml`],
+  ['two printed libraries', '-p @printed.yaml -p @other.yaml'],
+])('%s with different lists end a scan with 2', async (_, flags) => {
+  const { exitCode, faults } = await scan(flags)
+  expect([exitCode, faults[0]?.message]).toEqual([
+    2,
+    expect.stringContaining('"countersign-library" differs'),
+  ])
+})
