@@ -7,7 +7,7 @@ const CONNECTED = ['attach', 'exec', 'portforward', 'proxy']
 const OTHER_KINDS = ['binding', 'eviction', 'scale', 'token']
 
 /** Subresources that are sent with their parent as the object. The resource itself is ''. */
-const SAME_KIND = ['', 'approval', 'ephemeralcontainers', 'finalize', 'resize', 'status']
+const SAME_KIND = ['', 'approval', 'dynamic', 'ephemeralcontainers', 'finalize', 'resize', 'status']
 
 /** Resources that are requests, and are never stored or labelled, by API group. */
 const NOT_STORED = new Map([

@@ -26,7 +26,12 @@ const RECENT_MINOR = 29
 
 const VERSION = /^v\d+((alpha|beta)\d+)?$/
 
-const TARGETS = BUILT_IN_RESOURCES.map((resource) => ({
+/** Kubernetes 1.38 adds containers to a running Pod through this. The table lacks what is alpha. */
+const DYNAMIC_PODS = BUILT_IN_RESOURCES.filter(
+  (each) => nameOf(each) === 'pods/ephemeralcontainers',
+).map((each) => ({ ...each, subresource: 'dynamic' }))
+
+const TARGETS = [...BUILT_IN_RESOURCES, ...DYNAMIC_PODS].map((resource) => ({
   resource,
   target: { ...resource, operation: '*' } satisfies RuleTarget,
 }))

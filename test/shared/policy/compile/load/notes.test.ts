@@ -85,6 +85,18 @@ describe('notes', () => {
       spec: rule({ apiGroups: ['shop.example'], resources: ['*'] }),
       notes: [],
     },
+    {
+      name: 'the containers that Kubernetes 1.38 can add to a Pod',
+      spec: rule({ resources: ['pods', 'pods/ephemeralcontainers', 'pods/dynamic'] }),
+      notes: [],
+    },
+    {
+      name: 'pods/dynamic without its operation',
+      spec: rule({ operations: ['CREATE'], resources: ['pods/dynamic'] }),
+      notes: [
+        '"pods/dynamic" matches no request: its requests have the operation UPDATE: add that to operations',
+      ],
+    },
     { name: 'every subresource', spec: rule({ resources: ['pods/*'] }), notes: [] },
     {
       name: 'everything',
