@@ -8,6 +8,7 @@ import { KUBECONFIG_OPTION } from '#cli/common/kubeconfig.ts'
 import { chooseWaitForLag } from '#cli/common/lag.ts'
 import { formatOption, print } from '#cli/common/output/print.ts'
 import { readFleetStatus, STATUS_TIMEOUT_MS } from '#cli/common/status/fleet.ts'
+import { LAG_MS } from '#shared/tools/fleet/inspect/functions/ask-again.ts'
 import { renderText } from './text.ts'
 
 /** Longer than anybody waits, and short enough for a timer. Milliseconds. */
@@ -17,7 +18,7 @@ interface Flags {
   config: string
   cluster?: string[]
   kubeconfig?: string
-  timeout: string
+  timeout?: string
   output: Format
 }
 
@@ -29,19 +30,21 @@ export function statusCommand(cli: Cli): Command {
     .option(...KUBECONFIG_OPTION)
     .option(
       '--timeout <duration>',
-      'how long to wait for each cluster',
-      `${STATUS_TIMEOUT_MS / 1000}s`,
+      `how long to wait for each cluster (default: ${STATUS_TIMEOUT_MS / 1000}s, and ${(STATUS_TIMEOUT_MS + LAG_MS) / 1000}s with a Worker)`,
     )
     .addOption(formatOption())
     .addHelpText('after', HELP)
     .action(cli.action('status', (flags: Flags) => run(cli.io, flags)))
 }
 
+function readTimeout(text: string): number {
+  const ms = parseTimeout(text)
+  if (ms !== undefined && ms <= MAX_TIMEOUT_MS) return ms
+  throw badInput(`--timeout ${text}: expected a duration such as 10s, of at most 1h`)
+}
+
 async function run(io: Io, flags: Flags): Promise<ExitCode> {
-  const { timeout } = flags
-  const timeoutMs = parseTimeout(timeout)
-  if (timeoutMs === undefined || timeoutMs > MAX_TIMEOUT_MS)
-    throw badInput(`--timeout ${timeout}: expected a duration such as 10s, of at most 1h`)
+  const givenMs = flags.timeout === undefined ? undefined : readTimeout(flags.timeout)
   const { deployment, rootWarnings, skipped } = await loadDeployment(
     flags.config,
     onStderr(io, 'status'),
@@ -49,13 +52,14 @@ async function run(io: Io, flags: Flags): Promise<ExitCode> {
   const clusters = findClusters(deployment.config, flags.cluster, flags.config)
   if (clusters.length === 0) throw badInput(`${flags.config} has no cluster`)
   io.status?.(`asking ${clusters.length === 1 ? 'the cluster' : `${clusters.length} clusters`}`)
+  // The rest of a given timeout is left for examining the cluster.
+  const waitForLag = chooseWaitForLag(io, deployment.config, flags.config, givenMs && givenMs / 3)
   const report = await readFleetStatus(io, deployment, clusters, {
     ...flags,
-    timeoutMs,
+    timeoutMs: givenMs ?? STATUS_TIMEOUT_MS + (waitForLag ? LAG_MS : 0),
     rootWarnings,
     skipped,
-    // The rest of the timeout is left for examining the cluster.
-    waitForLag: chooseWaitForLag(io, deployment.config, flags.config, timeoutMs / 3),
+    waitForLag,
   })
   io.status?.('')
   refuseInterrupted(io.signal)

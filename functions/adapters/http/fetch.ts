@@ -124,7 +124,8 @@ export function createNodeFetch(
       if (router) request.proxySignal = init.signal
       const checkStatus = isTls ? undefined : router?.forward(request)
       const canRepeat = request.method === 'GET' || request.method === 'HEAD'
-      const maxIdleMs = canRepeat ? IDLE_CONNECTION_MS : IDLE_CONNECTION_FOR_WRITES_MS
+      const usualIdleMs = canRepeat ? IDLE_CONNECTION_MS : IDLE_CONNECTION_FOR_WRITES_MS
+      const maxIdleMs = init.needsNewConnection ? 0 : usualIdleMs
       const response = await exchange(pool, request, init, maxIdleMs, canRepeat)
       const refusal = checkStatus?.(response.status)
       if (refusal === undefined) return response

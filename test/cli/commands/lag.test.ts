@@ -24,7 +24,7 @@ describe('the wait of sync and status for Cloudflare', () => {
   })
 
   test.each([
-    ['lasts 20 seconds, however many clusters ask', undefined, 10, 1],
+    ['lasts 45 seconds, however many clusters ask', undefined, 22, 1],
     ['is shorter under a short timeout', 5000, 2, 1],
     ['is left out if no pause fits', 1000, 0, 0],
   ])('%s', async (_, maxMs, pauses, notices) => {

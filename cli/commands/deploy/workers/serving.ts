@@ -6,13 +6,7 @@ import { fieldAt, textAt } from '#shared/json/fields.ts'
 import { parseJson, stringifyJson } from '#shared/json.ts'
 import { MAX_WEBHOOK_REPLY_BYTES } from '#shared/limits/webhook.ts'
 import { wait } from '#shared/timeout.ts'
-import {
-  ADDRESS_PATIENCE_MS,
-  describeFailure,
-  fetchPlainly,
-  PAUSE_MS,
-  type WorkerVersion,
-} from './edge.ts'
+import { ADDRESS_PATIENCE_MS, describeFailure, fetchPlainly, type WorkerVersion } from './edge.ts'
 
 // Cloudflare's API accepts a deployment before its data centres follow it, and for a while the old
 // and the new version may answer in turn. The clusters send no override, so none is sent here.
@@ -21,6 +15,8 @@ import {
 const ROUNDS = 3
 /** Calls that are under way together have a connection each, and so reach several machines. */
 const CALLS_AT_ONCE = 4
+/** Rounds without a pause would see only one moment of the change. Milliseconds. */
+export const ROUND_PAUSE_MS = 2000
 
 /** Cloudflare has given the version all traffic, but it was not seen to get the calls in time. */
 export class NotServingYet extends CommandError {}
@@ -40,7 +36,7 @@ export async function waitUntilServing(io: Io, version: WorkerVersion, key: stri
       )
     }
     if (isFirst) io.err(`Waiting up to ${seconds} seconds for version ${id} to get the calls.\n`)
-    await wait(PAUSE_MS, io.signal).catch(() => undefined)
+    await wait(ROUND_PAUSE_MS, io.signal).catch(() => undefined)
   }
   throw new CommandError(
     `interrupted: version ${id} is deployed with all traffic, but the clusters may still reach an earlier version. Deploy again before you sync`,
@@ -51,6 +47,8 @@ export async function waitUntilServing(io: Io, version: WorkerVersion, key: stri
 async function findMiss(io: Io, endpoint: string, key: string): Promise<string | undefined> {
   const call = () => ask(io, endpoint, key).catch(describeFailure)
   for (let round = 0; round < ROUNDS; round++) {
+    if (round > 0) await wait(ROUND_PAUSE_MS, io.signal).catch(() => undefined)
+    if (io.signal.aborted) return 'interrupted'
     const misses = await Promise.all(Array.from({ length: CALLS_AT_ONCE }, call))
     const why = misses.find((each) => each !== undefined)
     if (why !== undefined) return why
@@ -63,6 +61,8 @@ async function ask(io: Io, endpoint: string, key: string): Promise<string | unde
   const response = await fetchPlainly(io)(endpoint + CHECK_PATH, {
     method: 'POST',
     headers: { authorization: `Bearer ${key}`, 'content-type': 'application/json' },
+    // A kept connection would lead every round to the same machine.
+    needsNewConnection: true,
     body: stringifyJson({ countersign: 'trusted' }),
   })
   const reader = { signal: io.signal, onBytes: () => undefined }

@@ -1,5 +1,5 @@
 import { onTestFinished, vi } from 'vitest'
-import { PAUSE_MS } from '#cli/commands/deploy/workers/edge.ts'
+import { ROUND_PAUSE_MS } from '#cli/commands/deploy/workers/serving.ts'
 import { overrideFetch } from '#functions/adapters/network-node.ts'
 import { formatCheckResults } from '#shared/admission/dry-run/checks.ts'
 import { VERSION_HEADER, VERSION_OVERRIDE_HEADER } from '#shared/deployment/worker-version.ts'
@@ -30,7 +30,7 @@ const RESPONSES: Record<string, () => Response> = {
 export function useLaggingEdge(pattern: string) {
   const left = [...pattern]
   vi.useFakeTimers({ toFake: ['Date'] })
-  skipPauses(PAUSE_MS)
+  skipPauses(ROUND_PAUSE_MS)
   overrideFetch(async (_, { headers = {} }) => {
     if (VERSION_OVERRIDE_HEADER in headers) return RESPONSES.n!()
     vi.setSystemTime(Date.now() + 1000)

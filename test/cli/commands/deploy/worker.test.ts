@@ -1,9 +1,11 @@
-import { expect, test } from 'vitest'
-import { waitUntilServing } from '#cli/commands/deploy/workers/serving.ts'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { ROUND_PAUSE_MS, waitUntilServing } from '#cli/commands/deploy/workers/serving.ts'
 import { retryWhileRateLimited } from '#cli/commands/deploy/workers/tokens.ts'
 import { CHECK_BURST, type CheckDebts, tryCountCheck } from '#functions/check/rate-limit.ts'
 import { formatCheckResults } from '#shared/admission/dry-run/checks.ts'
 import { recorder } from '#test/cli/harness.ts'
+import { skipPauses } from '#test/fakes/timers.ts'
+import { listen } from './setup.ts'
 import { useLaggingEdge } from './worker-setup.ts'
 
 // The suite `infra` runs wrangler and workerd.
@@ -62,6 +64,21 @@ test.each([
   await expect(waitUntilServing(recorder().io, VERSION, 'key')).rejects.toThrow(
     new RegExp(`is deployed with all traffic, but after 120 seconds .*${why}`),
   )
+})
+
+test('the rounds have a pause between them, and each call has a new connection', async () => {
+  const sockets = new Set<unknown>()
+  const pausesBefore: number[] = []
+  skipPauses(ROUND_PAUSE_MS)
+  const timers = vi.spyOn(globalThis, 'setTimeout')
+  onTestFinished(() => timers.mockRestore())
+  const endpoint = await listen(({ socket }, response) => {
+    sockets.add(socket)
+    pausesBefore.push(timers.mock.calls.filter(([, ms]) => ms === ROUND_PAUSE_MS).length)
+    response.end('{"trusted":[]}')
+  })
+  await waitUntilServing(recorder().io, { ...VERSION, endpoint }, 'key')
+  expect([sockets.size, pausesBefore.join('')]).toEqual([12, '000011112222'])
 })
 
 test('an interrupted wait says that the version is deployed', async () => {

@@ -5,8 +5,11 @@ import type { FunctionsComparison } from './through-cluster.ts'
 // Cloudflare's data centres follow a deployment one by one. `deploy` has waited for the one that it
 // reaches, but another machine or an API server may still get the earlier version's answer.
 
-/** How long a data centre may be behind the one that `deploy` has reached, milliseconds. */
-export const LAG_MS = 20_000
+/**
+ * How long a data centre may be behind the one that `deploy` has reached, milliseconds. It is about
+ * twice the longest lag that has been seen.
+ */
+export const LAG_MS = 45_000
 
 /** Pauses and returns true, or returns false at once if the time for asking again is over. */
 export type WaitForLag = () => Promise<boolean>
