@@ -21,10 +21,16 @@ const HEADER_NAME = text(
   /^(?!(?:[Hh]ost|[Cc]onnection|[Tt]ransfer-[Ee]ncoding|[Cc]ontent-[A-Za-z]+)$)[A-Za-z0-9-]{1,64}$/,
   'expected a header name other than Host, Connection, Transfer-Encoding and Content-…',
 )
-const BUS = text(
-  /^(arn:aws[a-z-]*:events:[a-z0-9-]+:[0-9]{12}:event-bus\/)?[A-Za-z0-9._/-]{1,256}$/,
-  'expected the name or the ARN of an event bus',
-)
+const BUS_HINT = 'expected the name or the ARN of an event bus'
+/** The classic API, which the sink calls, does not serve these buses. */
+const BUS_V2_HINT =
+  'an event-busv2 has an API of its own, which Countersign does not call: name a classic event bus, and give it a rule that forwards to this one'
+const BUS = z
+  .string()
+  .regex(/^(arn:aws[a-z-]*:events:[a-z0-9-]+:[0-9]{12}:event-bus\/)?[A-Za-z0-9._/-]{1,256}$/, {
+    error: ({ input }) => (String(input).includes(':event-busv2/') ? BUS_V2_HINT : BUS_HINT),
+  })
+  .meta({ patternErrorMessage: BUS_HINT })
 const SOURCE = text(
   /^(?!aws\.)[A-Za-z0-9._/-]{1,256}$/,
   'expected letters, digits, ., _, / and -, not starting with aws.',
@@ -55,7 +61,7 @@ const SINK = z.strictObject({
     .exactOptional()
     .describe('http: request headers, such as Authorization.'),
   bus: BUS.exactOptional().describe(
-    'eventbridge: name or ARN of the event bus. The function needs events:PutEvents.',
+    'eventbridge: name or ARN of a classic event bus. The function needs events:PutEvents.',
   ),
   region: AWS_REGION.exactOptional().describe(
     'eventbridge: region of the bus. Defaults to the region of the ARN, kms.region or the function.',

@@ -59,6 +59,11 @@ describe('the config of events', () => {
     expect(errorsOf([sink])).toEqual(paths)
   })
 
+  test('refuses a bus that the classic API does not serve, and says how to reach it', () => {
+    const bus = `arn:aws:events:eu-west-1:111122223333:event-busv2/audit/${'a'.repeat(25)}`
+    expect(() => configWith([{ kind: 'eventbridge', bus }])).toThrow(/rule that forwards/)
+  })
+
   test('refuses statuses and phases that do not exist', () => {
     expect(errorsOf([], { include: ['passed'], phases: ['audit'] })).toEqual([
       'events.include[0]',
