@@ -1,5 +1,7 @@
 import { S3 } from '@aws-sdk/client-s3'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { checkEventBuses } from '#cli/commands/deploy/event-buses.ts'
+import { parseConfig } from '#cli/config/parse.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { nodeFetch } from '#functions/adapters/network-node.ts'
 import type { Platform } from '#functions/adapters/ports.ts'
@@ -7,6 +9,8 @@ import { createRegistryCredentials } from '#functions/adapters/registry-credenti
 import { createEventBridgeSink } from '#functions/events/eventbridge.ts'
 import { fetchBundle } from '#functions/policy-bundle/source/fetch.ts'
 import { utf8 } from '#shared/bytes.ts'
+import { minimal } from '#test/cli/config/parse-setup.ts'
+import { recorder } from '#test/cli/harness.ts'
 import { isMissing } from '#test/cluster/parts/programs.ts'
 import { AWS_ENV, Workspace } from '#test/cluster/parts/workspace.ts'
 import { eventWith } from '#test/fakes/sink.ts'
@@ -57,6 +61,15 @@ describe.skipIf(isMissing('moto_server'))('ECR, EventBridge and S3 on moto', () 
       )
     await expect(put('default')).resolves.toBeUndefined()
     await expect(put('nobody')).rejects.toMatchObject({ isTransient: false })
+  })
+
+  test('deploy warns only of the event bus that does not exist', async () => {
+    const sinks = ['default', 'nobody'].map((bus) => ({ kind: 'eventbridge', bus }))
+    const { io, ran } = recorder({ env: { ...AWS_ENV, AWS_ENDPOINT_URL: url } })
+    const functionArn = 'arn:aws:lambda:eu-central-1:123456789012:function:validate'
+    const config = parseConfig({ ...minimal, events: { sinks } })
+    await checkEventBuses({ io, config }, { functionArn })
+    expect(ran.err).toMatch(/^warning: event bus \S+\/nobody does not exist.*\n$/)
   })
 
   test('S3 gives a policy bundle, says when it is unchanged, and says when it is gone', async () => {

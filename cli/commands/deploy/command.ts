@@ -14,6 +14,7 @@ import { deployAws } from './aws.ts'
 import { CheckFailed } from './check.ts'
 import { deployCloudflare } from './cloudflare.ts'
 import { isOfOtherDeployment, planEndpoint } from './endpoint.ts'
+import { checkEventBuses } from './event-buses.ts'
 import type { Deployed, Job } from './job.ts'
 import { deployServer } from './server.ts'
 import { deployTerraform } from './terraform.ts'
@@ -111,6 +112,8 @@ async function deploy(io: Io, args: readonly string[], flags: Flags): Promise<Ex
   const { endpoint } = first
   let { isUnconfirmed } = first
   if (first.isDryRun) return 0
+  // On Lambda, the target has done this in the account of its functions.
+  if (target === 'cloudflare' || target === 'server') await checkEventBuses(job)
   if (await record(endpoint, 'they are deployed once more')) {
     isUnconfirmed = (await TARGETS[target]({ ...job, config, isRepeat: true })).isUnconfirmed
     if (!isUnconfirmed)

@@ -1,6 +1,7 @@
 import { CommandError } from '#cli/common/errors.ts'
 import { quoteForShell } from '#cli/common/output/shell.ts'
 import { deployChecked } from '../check.ts'
+import { checkEventBuses } from '../event-buses.ts'
 import { withFolderLock } from '../folder-lock.ts'
 import type { Deployed, Job } from '../job.ts'
 import type { LambdaFunction } from './functions.ts'
@@ -29,6 +30,7 @@ export function deployToLambda<Listed extends LambdaFunction>(
       throw thrown
     }
     const endpoint = await template.readEndpoint()
+    await checkEventBuses(job, { profile: template.profile, functionArn: rollout.getArn() })
     if (rollout.bypass === undefined) return { endpoint }
     if (mustPassCheck) throw new CommandError(rollout.bypass)
     job.io.err(`warning: ${rollout.bypass}\n`)

@@ -55,6 +55,11 @@ export class LambdaRollout<Listed extends LambdaFunction> implements Rollout {
     this.#build = this.#mustPassCheck ? 'open' : 'settled'
   }
 
+  /** The ARN of one of the functions, once they are listed. */
+  getArn(): string | undefined {
+    return this.#functions?.[0]?.arn
+  }
+
   async findServing(): Promise<Version | undefined> {
     this.#functions = await this.#template.listFunctions()
     let routes = await readAliases(this.#api, this.#functions)

@@ -10,6 +10,7 @@ import { saveConfig } from '#cli/config/edit.ts'
 import { readYaml } from '#cli/files/yaml.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { HELM_SAYS } from '#test/sentences/deploy.ts'
+import { listen } from './setup.ts'
 import { useLaggingEdge } from './worker-setup.ts'
 
 // The tools are scripts here. The suites `infra` and `cluster` run the real ones.
@@ -275,6 +276,21 @@ describe('deploy --target cloudflare', () => {
   ])('with the addresses %j and the arguments %j', async (targets, args, expected) => {
     const { deploy } = await createProject('--target cloudflare', { wrangler: report(...targets) })
     expect(await deploy(...args)).toMatchObject(expected)
+  })
+
+  test('warns once of an event bus that does not exist', async () => {
+    const { deploy, set, login } = await createProject('--target cloudflare', {
+      wrangler: report(DEV),
+    })
+    await set({ sinks: [{ kind: 'eventbridge', bus: 'audti', region: 'eu-west-1' }] }, 'events')
+    login.AWS_ENDPOINT_URL_EVENTBRIDGE = await listen((_, response) =>
+      response.writeHead(400).end('{"__type":"ResourceNotFoundException"}'),
+    )
+    const { code, err } = await deploy()
+    expect([code, err.match(/.*event bus.*?,/g)], err).toEqual([
+      0,
+      [expect.stringContaining('warning: event bus audti does not exist in eu-west-1 for your')],
+    ])
   })
 
   /** A project with a controller, whose edge answers as `pattern` says. */

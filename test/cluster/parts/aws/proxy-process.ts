@@ -100,7 +100,7 @@ async function toAccess({ service, region, incoming, body }: ApiRequest): Promis
     case 'ssm':
       return on((await account.call(service, 'GetParameter', { Name: input.Name })).Parameter.ARN)
     case 'events': {
-      const [{ EventBusName: Name }] = input.Entries
+      const Name = input.Name ?? input.Entries[0].EventBusName
       return on((await account.call(service, 'DescribeEventBus', { Name })).Arn)
     }
     case 'ecr':
