@@ -157,12 +157,8 @@ function createChecks(
     const kind = each.type || each.predicateType || ''
     const message = `no attestation ${kind} as required`
     const sets = [...(each.attestors ?? []), ...older]
-    if (sets.length === 0 || kind === '' || hasVariables(kind)) {
-      return {
-        message,
-        demand: failClosed(origin, 'an attestation needs a type and attestors: set both'),
-      }
-    }
+    const lack = explainIncomplete(kind, sets, signers)
+    if (lack !== undefined) return { message, demand: failClosed(origin, lack) }
     if (type !== 'Notary' && !/[:/]/.test(kind)) {
       return {
         message,
@@ -190,6 +186,22 @@ function createChecks(
     ? [{ message: 'denied', demand: failClosed(at.at('validate'), 'write validate.deny in CEL') }]
     : []
   return [...(signers.length > 0 ? [signed] : []), ...attested, ...denied]
+}
+
+/** Why an attestation does not say what to verify. `signers` are those of the image's signature. */
+function explainIncomplete(
+  type: string,
+  own: readonly KyvernoAttestorSet[],
+  signers: readonly KyvernoAttestorSet[],
+): string | undefined {
+  if (type === '') return 'this attestation has no type: set it'
+  if (hasVariables(type)) return "variables are not substituted: write the attestation's type"
+  if (own.length > 0) return undefined
+  const risk = "this attestation has no attestors of its own, so Kyverno accepts anybody's"
+  // The rule's attestors need not have signed the attestation, so they cannot stand in for its own.
+  return signers.length === 0
+    ? `${risk}: add its signer under its attestors`
+    : `${risk}. Since Kyverno 1.9, the attestors beside attestations verify only the image's signature. If they sign the attestation, copy them into it, or move them there if the image has no signature`
 }
 
 function acceptsNewest({ newestAttestation }: MigrationSettings, at: Origin): boolean {

@@ -175,3 +175,28 @@ testVariants<[string, object, string[]]>(
 )('%s fails closed', async (_, document, images) => {
   expect(await admitted([document])).toEqual({ code: 1, images })
 })
+
+const OF_A = [{ entries: [keys('a')] }]
+
+test.each<[string, object, RegExp]>([
+  [
+    'attestors only beside it',
+    { attestations: [{ type: SCAN }] },
+    /Since Kyverno 1\.9.* copy them/,
+  ],
+  ['no attestors at all', { attestors: [], attestations: [{ type: SCAN }] }, /add its signer/],
+  ['no type', { attestations: [{ attestors: OF_A }] }, /has no type/],
+  ['a variable as its type', { attestations: [{ type: '{{ a }}', attestors: OF_A }] }, /variables/],
+])('an attestation with %s fails closed, and says why', async (_, verification, reason) => {
+  const { code, notes } = await migrated([clusterPolicy(verification)])
+  expect([code, notes]).toMatchObject([
+    1,
+    [{ level: 'closed', message: expect.stringMatching(reason) }],
+  ])
+})
+
+test('a rule is translated once its attestors are copied into the attestation', async () => {
+  const attestations = [{ type: SCAN, attestors: OF_A }]
+  const { code, notes } = await migrated([clusterPolicy({ attestors: OF_A, attestations })])
+  expect([code, notes]).toEqual([0, []])
+})
