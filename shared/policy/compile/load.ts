@@ -82,6 +82,9 @@ class Loader {
   readonly #names = new Map<string, string>()
   /** Every policy of every document, also those with errors. */
   readonly #named: NamedPolicy[] = []
+  /** True after an error that hides a document's kind and name. It may be any policy. */
+  #hasUnreadDocument = false
+  #hasInvalidPolicy = false
 
   constructor(options: LoadOptions & ExceptionLimit) {
     this.#options = options
@@ -101,7 +104,9 @@ class Loader {
         ),
     )
     const policies = all.filter(({ admission }) => admission !== false)
-    for (const policy of policies) this.#addCoverageNotes(policy, policies)
+    // A policy that failed to load may close the gap that a warning would name.
+    const isComplete = !this.#hasUnreadDocument && !this.#hasInvalidPolicy
+    if (isComplete) for (const policy of policies) this.#addCoverageNotes(policy, policies)
     return {
       policies: policies.map(toSharedShape),
       background: all.filter(({ admission }) => admission === false),
@@ -134,6 +139,7 @@ class Loader {
   async #documents(name: string, text: string): Promise<void> {
     const { documents, errors } = readDocuments(text)
     for (const error of errors) this.#errors.push(fileError(name, error))
+    this.#hasUnreadDocument ||= errors.length > 0
     for (const document of documents) {
       const found = new Diagnostics()
       for (const object of listObjects(document, found)) {
@@ -164,7 +170,7 @@ class Loader {
     else if (found.errors.count === 0) {
       const skipped = describeSkipped(value, this.#options)
       if (skipped !== undefined) this.#skipped.push(skipped)
-    }
+    } else this.#hasUnreadDocument = true
     this.#report(file, document, found.errors.found)
     this.#report(file, document, found.notes.found, this.#warnings)
   }
@@ -187,6 +193,7 @@ class Loader {
       )
     }
     const policies = await compilePolicy(object, kind, source, this.#options, found)
+    this.#hasInvalidPolicy ||= found.errors.count > 0
     if (found.errors.count > 0) return
     this.#policies.push(...policies)
     for (const policy of policies) this.#sources.set(policyId(policy), { file, object })
@@ -246,7 +253,7 @@ class Loader {
         'the config accepts exceptions with any metadata.namespace; to accept only some namespaces, set exceptions.namespaces in the config'
       addNote(notes, [...path, 'metadata'], message)
     }
-    addTargetNotes(exception, this.#named, options, path, notes)
+    if (!this.#hasUnreadDocument) addTargetNotes(exception, this.#named, options, path, notes)
     addExceptionFieldNotes(exception, this.#policies, path, notes)
     this.#report(file, document, notes.found, this.#warnings)
   }
