@@ -1,6 +1,6 @@
 import path from 'node:path'
 import { readConfig, readPolicySettings } from '#cli/config/files.ts'
-import { type ReportNote, toDiagnostic } from '#cli/config/policy-files.ts'
+import { formatNote, type ReportNote, toDiagnostic } from '#cli/config/policy-files.ts'
 import type { PolicySettings } from '#cli/config/policy-settings.ts'
 import { countErrors } from '#cli/files/read.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
@@ -93,7 +93,7 @@ function withRelativeSources(
 
 /** Prints a command's warnings about files on standard error, where they spoil no piped output. */
 export function onStderr(io: Io, command: string): ReportNote {
-  return ({ file, message }) => io.err(`countersign ${command}: ${file} ${message}\n`)
+  return (note) => io.err(`countersign ${command}: ${formatNote(note)}\n`)
 }
 
 /**

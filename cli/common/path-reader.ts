@@ -2,12 +2,17 @@ import { createReadStream } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import path from 'node:path'
 import { text as textOf } from 'node:stream/consumers'
+import { formatNote } from '#cli/config/policy-files.ts'
+import { resolveRealPath } from '#cli/files/paths.ts'
 import type { TextFile } from '#cli/files/read.ts'
 import { listFiles, type WalkOptions } from '#cli/files/walk.ts'
 import { KIB } from '#shared/limits/units.ts'
+import type { PolicyError } from '#shared/policy/types.ts'
 import { badInput } from './errors.ts'
 import { MANIFEST_NAME, readInput, refuseStdinTwice } from './input.ts'
 import type { Io } from './io.ts'
+import { examineGiven } from './policy-folder/given.ts'
+import { acceptFolder } from './policy-folder/load.ts'
 
 /** The first line of what `--record` writes. */
 export const RECORDING_HEADER = '# Replay with: countersign simulate --answers\n'
@@ -22,6 +27,7 @@ export class PathReader {
   readonly #io: Io
   readonly #skipped = new Set<string>()
   readonly #misnamed = new Set<string>()
+  readonly #warnings = new Set<string>()
 
   /** Folders skip the `named` files: in `-f pod.yaml .`, the Pod is not stored yet. */
   constructor(io: Io, named: readonly (string | undefined)[]) {
@@ -30,42 +36,52 @@ export class PathReader {
     this.inputs = new Set(named.flatMap((file) => (file ? [path.resolve(file)] : [])))
   }
 
-  /** Notes about the files that were skipped. */
+  /** Notes about the files that were skipped, and the warnings about policies. */
   get notes(): string[] {
     const reasons = {
       'they are not manifests': this.#skipped,
       'only .yaml, .yml and .json files are read from a folder': this.#misnamed,
     }
-    return Object.entries(reasons).flatMap(([reason, files]) =>
+    const skipped = Object.entries(reasons).flatMap(([reason, files]) =>
       files.size > 0 ? `left out, since ${reason}: ${[...files].join(', ')}` : [],
     )
+    return [...skipped, ...this.#warnings]
   }
 
-  /** Throws `CONFIG_INVALID`. */
-  async *read(paths: readonly string[]): AsyncGenerator<TextFile> {
+  /**
+   * Yields the manifests, without the policies that a cluster would not get. Throws `CONFIG_INVALID`,
+   * and under `refusesUnrendered` also `POLICY_INVALID`.
+   */
+  async *read(paths: readonly string[], refusesUnrendered = false): AsyncGenerator<TextFile> {
+    const isRead = (real: string) => [...this.inputs].some((each) => resolveRealPath(each) === real)
+    const tell = (note: PolicyError) => this.#warnings.add(formatNote(note))
     for (const each of paths) {
       const isFolder = (await stat(each).catch(() => undefined))?.isDirectory()
-      if (isFolder) yield* this.#folder(each)
-      else yield await readInput(this.#io, each)
+      const read = isFolder ? await this.#readFolder(each) : [await readInput(this.#io, each)]
+      const where = isFolder ? each : (read[0]?.file ?? each)
+      const examined = await examineGiven(where, read, { refusesUnrendered, isRead })
+      const isLoaded = examined ? acceptFolder(where, examined, tell) : () => true
+      for (const input of read) {
+        if (isFolder && !isManifest(input)) this.#skipped.add(input.file)
+        else if (isLoaded(input.file)) yield input
+      }
     }
   }
 
-  async *#folder(folder: string): AsyncGenerator<TextFile> {
+  async #readFolder(folder: string): Promise<TextFile[]> {
     const files = await listFiles(folder, WALK)
     if (!files.some((file) => MANIFEST_NAME.test(file)))
       throw badInput(`${folder} has no .yaml, .yml or .json file`)
+    const read: TextFile[] = []
     for (const file of files.filter((each) => !this.inputs.has(path.resolve(each)))) {
-      if (MANIFEST_NAME.test(file)) yield* this.#ifManifest(file)
-      else if (await startsLikeManifest(file)) this.#misnamed.add(file)
+      if (MANIFEST_NAME.test(file)) {
+        const input = await readInput(this.#io, file)
+        if (input.text.startsWith(RECORDING_HEADER)) continue
+        this.inputs.add(path.resolve(file))
+        read.push(input)
+      } else if (await startsLikeManifest(file)) this.#misnamed.add(file)
     }
-  }
-
-  async *#ifManifest(file: string): AsyncGenerator<TextFile> {
-    const input = await readInput(this.#io, file)
-    if (input.text.startsWith(RECORDING_HEADER)) return
-    this.inputs.add(path.resolve(file))
-    if (isManifest(input)) yield input
-    else this.#skipped.add(file)
+    return read
   }
 }
 

@@ -23,6 +23,11 @@ export interface PolicyFolder {
 /** Shows the user a warning about a file of the policy folder. */
 export type ReportNote = (note: PolicyError) => void
 
+/** A warning as a sentence that starts with its place. */
+export function formatNote(note: PolicyError): string {
+  return `${toDiagnostic(note).path} ${note.message}`
+}
+
 /** The files of `readPolicyFolder`. Its warnings come first, since they may explain an error. */
 export async function readPolicyFiles(where: string, tell: ReportNote): Promise<TextFile[]> {
   const { files, notes } = await readPolicyFolder(where)

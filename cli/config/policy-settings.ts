@@ -30,6 +30,7 @@ export function getPolicyOptions(config: Config, trust: TrustStore, now: number)
     ignoreOtherKinds: config.ignoreOtherKinds ?? false,
     missingOptIns: OPT_IN_KEYS.filter((key) => config.ignoreOtherKinds && !config[key]),
     checksKustomization: hasDefault(config.defaults, 'checkKustomization'),
+    refusesUnrendered: hasDefault(config.defaults, 'refuseUnrendered'),
     httpInNamespacedPolicies: config.http?.namespacedPolicies ?? false,
     isForImageReviews: (key) =>
       config.clusters.some(

@@ -9,6 +9,7 @@ import type { Io } from '#cli/common/io.ts'
 import type { DiskWatch } from '#cli/common/watch.ts'
 import { isNoPolicyByName } from '#cli/config/left-out.ts'
 import { type DiskPath, isWithin, resolveRealPath, statIfThere } from '#cli/files/paths.ts'
+import type { TextFile } from '#cli/files/read.ts'
 import { hasManifests, isStrayFile, isToolFile, KUSTOMIZATION } from '#cli/files/tool-files.ts'
 import type { ScanFile, SkippedRelease } from '#shared/tools/scan/input.ts'
 import { ChartFinder, type ChartOption } from './charts.ts'
@@ -65,6 +66,7 @@ export class SourceGatherer {
   readonly #chartParts = new Set<string>()
   /** By real path. */
   readonly #claims = new Map<string, { role: Role; root: SourceRoot }>()
+  readonly #read: { role: Role; root: SourceRoot; read: TextFile[] }[] = []
 
   constructor(io: Io, settings: Settings) {
     const { exclude, reserved, outputs, values, watch } = settings
@@ -86,10 +88,21 @@ export class SourceGatherer {
     }
     for (const part of parts.toSorted((a, b) => getPrecision(b.root) - getPrecision(a.root))) {
       const { root, role } = part
-      part.found = root.type === 'stream' ? await this.#piped(root) : this.#stored(root, role)
+      part.found = root.type === 'stream' ? await this.#piped(root, role) : this.#stored(root, role)
     }
     const of = (role: Role) => parts.flatMap((part) => (part.role === role ? part.found : []))
     return { files: of('files'), policies: of('policies'), old: of('old') }
+  }
+
+  /** Every file that was read for a role, by its folder. The files of a glob stand alone. */
+  listRead(role: Role): { where: string; read: TextFile[] }[] {
+    return this.#read
+      .filter((each) => each.role === role)
+      .flatMap(({ root, read }) =>
+        root.type === 'folder'
+          ? [{ where: root.name || '.', read }]
+          : read.map((each) => ({ where: each.file, read: [each] })),
+      )
   }
 
   /** Reads the hidden folders that `gather` has skipped, if they turn out to be applied. */
@@ -151,21 +164,24 @@ export class SourceGatherer {
     if (!this.repositories.includes(repository)) this.repositories.push(repository)
   }
 
-  async #piped(root: SourceRoot): Promise<SourceFile[]> {
+  async #piped(root: SourceRoot, role: Role): Promise<SourceFile[]> {
     const text = await this.#reader.stream(root)
-    return text === undefined || this.#isEmpty(root, text)
-      ? []
-      : [{ name: root.name, text, isPiped: true }]
+    if (text === undefined || this.#isEmpty(root, text)) return []
+    this.#read.push({ role, root, read: [{ file: root.name, text }] })
+    return [{ name: root.name, text, isPiped: true }]
   }
 
   #stored(root: SourceRoot, role: Role): SourceFile[] {
     this.#watch?.file(root.absolute)
     if (role === 'files') this.#addFolder(root)
+    const read: TextFile[] = []
+    this.#read.push({ role, root, read })
     return this.#filesOf(root, role).flatMap((file) => {
       if (!this.#claimManifest(file, root, role)) return []
       if (file.real !== file.absolute) this.#watch?.file(file.real)
       const text = this.#reader.file(file)
       if (text === undefined) return []
+      read.push({ file: file.name, text })
       if (role === 'files' && isKustomization(file.name, text)) {
         this.kustomizations.push(file)
         if (isToolFile('kustomization.yaml', text)) return []

@@ -1,8 +1,8 @@
 /** The value of `defaults` that `init` writes. */
-export const NEWEST_DEFAULTS = '0.7'
+export const NEWEST_DEFAULTS = '0.8'
 
 /** The values of the config's `defaults`, oldest first. A value freezes with its release. */
-export const DEFAULTS_VERSIONS = [NEWEST_DEFAULTS] as const
+export const DEFAULTS_VERSIONS = ['0.7', NEWEST_DEFAULTS] as const
 
 export type DefaultsVersion = (typeof DEFAULTS_VERSIONS)[number]
 
@@ -26,6 +26,8 @@ const SINCE = {
   dropsSuppliedDigests: '0.7',
   /** A sync does not write webhooks that only Argo CD or Flux manages. */
   leaveGitOpsWebhooks: '0.7',
+  /** Policies with variables are refused, and so is any given folder that kustomize would change. */
+  refuseUnrendered: '0.8',
 } as const satisfies Record<string, DefaultsVersion>
 
 type Default = keyof typeof SINCE

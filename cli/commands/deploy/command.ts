@@ -1,12 +1,15 @@
 import path from 'node:path'
 import { Command, Option } from 'commander'
 import { configOption } from '#cli/common/config-option.ts'
-import { readDeployment } from '#cli/common/deployment.ts'
+import { onStderr, readDeployment } from '#cli/common/deployment.ts'
 import { CommandError } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
 import { findPlaceholders } from '#cli/common/placeholder.ts'
+import { selectPolicyFiles } from '#cli/common/policy-folder/load.ts'
 import { saveConfig } from '#cli/config/edit.ts'
 import { readConfig } from '#cli/config/files.ts'
+import { statIfThere } from '#cli/files/paths.ts'
+import { resolveFrom } from '#cli/files/resolve.ts'
 import { readYaml } from '#cli/files/yaml.ts'
 import type { Config } from '#shared/deployment/config.ts'
 import { isStaticCluster, listStaticSteps } from '#shared/tools/fleet/inspect/static-webhooks.ts'
@@ -83,6 +86,10 @@ async function deploy(io: Io, args: readonly string[], flags: Flags): Promise<Ex
   // Not every target runs a build, and no tool should start for policies that will be refused.
   if (read.exceptionLimit.maxExceptionDays !== undefined)
     await readDeployment(configFile, { checksMaxDays: true })
+  // A tool may hide what its build prints. The chart's values are made in this process.
+  const policies = resolveFrom(read.folder, read.config.policies)
+  if (target !== 'server' && statIfThere(policies))
+    await selectPolicyFiles(policies, read.policyOptions, onStderr(io, 'deploy'))
   let { config } = read
   const tools = new Tools(io, folder)
   const job: Job = { io, tools, configFile, folder, config, ...takeForce(args, config, flags) }

@@ -1,7 +1,6 @@
-import type { Deployment } from '#shared/deployment/deployment.ts'
 import type { Diagnostic } from '#shared/errors.ts'
 import { counted } from '#shared/numbers.ts'
-import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
+import { policyKey } from '#shared/policy/types.ts'
 import { groupsOf } from '#shared/tools/grouped.ts'
 import { joinFirst } from '#shared/tools/listing.ts'
 import {
@@ -10,7 +9,7 @@ import {
   MAX_CALLS_PER_POD,
   type SplitCause,
 } from '#shared/tools/webhook/calls.ts'
-import { listWebhookSetups, TARGET } from './setups.ts'
+import { listWebhookSetups, type Subject, TARGET } from './setups.ts'
 
 /** The warning names at most this many policies for each cause. */
 const MAX_NAMES = 3
@@ -65,18 +64,13 @@ const CAUSES: Readonly<Record<SplitCause, { field: string; reason: string; fix: 
 }
 
 /** Warns if a new Pod would cost many calls of the functions, in the cluster where it costs most. */
-export async function warnAboutManyCalls(
-  policies: readonly CompiledPolicy[],
-  deployment: Deployment | undefined,
-): Promise<Diagnostic[]> {
-  const costs = deployment
-    ? await Promise.all(
-        listWebhookSetups(deployment).map(async (each) => ({
-          where: ` in cluster ${each.cluster}`,
-          calls: await listPodCalls(each.policies, each.options),
-        })),
-      )
-    : [{ where: '', calls: await listPodCalls(policies, { target: TARGET }) }]
+export async function warnAboutManyCalls(subject: Subject): Promise<Diagnostic[]> {
+  const costs = await Promise.all(
+    listWebhookSetups(subject, { target: TARGET }).map(async (each) => ({
+      where: each.cluster === undefined ? '' : ` in cluster ${each.cluster}`,
+      calls: await listPodCalls(each.policies, each.options),
+    })),
+  )
   const [most] = costs.sort((a, b) => b.calls.length - a.calls.length)
   if (most === undefined || most.calls.length <= MAX_CALLS_PER_POD) return []
   const byCause = groupsOf(most.calls, ({ cause }) => cause)

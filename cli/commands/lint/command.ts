@@ -55,8 +55,7 @@ async function lint(
 ): Promise<ExitCode> {
   const result = await lintPaths(paths, config, isNearest)
   for (const { path, message } of result.notes) io.err(`note: ${path}: ${message}\n`)
-  if (result.notes.some(({ message }) => message.includes('docs/')))
-    io.err(`${describeManualFolder()}\n`)
+  if (result.namesManual) io.err(`${describeManualFolder()}\n`)
   const diagnostics = strict ? result.diagnostics.map(asError) : result.diagnostics
   const errors = diagnostics.filter(({ severity }) => severity === 'error').length
   const counts = { errors, warnings: diagnostics.length - errors }
@@ -165,8 +164,8 @@ unless --config is used with paths other than its policy folder.
 Warnings are about valid but suspicious things: globs and resources that match nothing, fields that
 do not exist or have no effect, gaps in what a policy covers, and mutations that break a pinned
 image. Notes never fail the command. A field gets a note if Countersign enforces it and Kyverno
-ignores it. A config gets one if it lacks \`defaults\` or \`pin\`. Without \`defaults: "0.7"\`, the
-warnings that are new in that version are notes too, so that an upgrade does not fail --strict.
+ignores it. A config gets one if it lacks \`pin\` or the newest \`defaults\`. Without any \`defaults\`,
+the warnings that are new in 0.7 are notes too, so that an upgrade does not fail --strict.
 
 A folder with a config in it is checked as a project: the config, its policies, and its test files.
 Deployment templates and other files outside the policy folder are skipped.

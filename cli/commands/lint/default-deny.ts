@@ -1,5 +1,4 @@
 import { loadRegex } from '#shared/cel/regex/load.ts'
-import type { Deployment } from '#shared/deployment/deployment.ts'
 import type { Diagnostic } from '#shared/errors.ts'
 import { listNeeds } from '#shared/policy/analysis/list-needs.ts'
 import { mayTakeEvidence } from '#shared/policy/analysis/own-evidence.ts'
@@ -22,7 +21,7 @@ import { groupPolicySources } from '#shared/tools/webhook/sources.ts'
 import type { WebhookOptions } from '#shared/tools/webhook/types.ts'
 import { seesEveryImage } from '#shared/tools/webhook/verified-list/filter/plan.ts'
 import { getScopeKey } from '#shared/tools/webhook/verified-list/lists.ts'
-import { listWebhookSetups, TARGET, type WebhookSetup } from './setups.ts'
+import { listWebhookSetups, type Subject, TARGET, type WebhookSetup } from './setups.ts'
 
 /** Policies without a config are taken to be for a new project. */
 const NEW_PROJECT: WebhookOptions = { target: TARGET, sharedWebhooks: true, trialUntilDeny: true }
@@ -36,15 +35,12 @@ interface Cause {
 }
 
 /** Warns of each signer's policy whose verifications a default-deny policy cannot count, or will not once it denies. */
-export async function warnAboutDefaultDeny(
-  policies: readonly CompiledPolicy[],
-  deployment: Deployment | undefined,
-): Promise<Diagnostic[]> {
-  const setups = deployment ? listWebhookSetups(deployment) : [{ policies, options: NEW_PROJECT }]
+export async function warnAboutDefaultDeny(subject: Subject): Promise<Diagnostic[]> {
+  const setups = listWebhookSetups(subject, NEW_PROJECT)
   return distinct((await Promise.all(setups.map(warnInSetup))).flat())
 }
 
-async function warnInSetup({ policies, options }: Omit<WebhookSetup, 'cluster'>) {
+async function warnInSetup({ policies, options }: WebhookSetup) {
   const { sources } = groupPolicySources(policies)
   const environment = webhookEnvironment(options.minor, await loadRegex())
   const prepared = await prepareAsDenying(sources, environment, options)

@@ -1,12 +1,10 @@
-import path from 'node:path'
 import { joinField } from '#cli/common/output/print.ts'
 import { findPlaceholders } from '#cli/common/placeholder.ts'
-import { examineFolder } from '#cli/common/policy-folder/load.ts'
+import { compileFiles, isRefusal } from '#cli/common/policy-folder/load.ts'
 import { type ConfigFiles, readConfig, readPolicySettings } from '#cli/config/files.ts'
 import { toDiagnostic as locatePolicyError, readPolicyFolder } from '#cli/config/policy-files.ts'
 import type { PolicySettings } from '#cli/config/policy-settings.ts'
 import { loadTrust } from '#cli/config/trust/store.ts'
-import { isWithin } from '#cli/files/paths.ts'
 import type { TextFile } from '#cli/files/read.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
 import { locateDiagnostic, readYaml } from '#cli/files/yaml.ts'
@@ -15,7 +13,6 @@ import { createDeployment } from '#shared/deployment/create.ts'
 import { hasDefault, NEWEST_DEFAULTS } from '#shared/deployment/defaults.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
-import { loadPolicies } from '#shared/policy/compile/load.ts'
 import { isDefaultDeny } from '#shared/policy/default-deny.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import {
@@ -24,8 +21,10 @@ import {
   type PolicyError,
   policyId,
 } from '#shared/policy/types.ts'
+import { type ExaminedFolder, selectLinted } from './folders.ts'
 import { findKyvernoNotes } from './kyverno-notes.ts'
 import { findMistakes } from './mistakes/find.ts'
+import type { Subject } from './setups.ts'
 
 export interface LintDiagnostic extends Omit<PolicyError, 'code'> {
   severity: 'error' | 'warning'
@@ -42,15 +41,19 @@ export interface LintResult {
    * that only Kyverno ignores, and with a config that an older version wrote.
    */
   notes: readonly Diagnostic[]
+  /** True if a note refers to a page of the manual. */
+  namesManual: boolean
 }
 
 /**
  * Lints the config and the policy documents under `paths`, by default the config's policy folder.
+ * `walked` has the other folders that they were found in.
  * Throws `CONFIG_INVALID` or `POLICY_INVALID` if the input cannot be read at all.
  */
 export async function lintFiles(
   paths: readonly string[],
   named: string | undefined,
+  walked: readonly ExaminedFolder[] = [],
 ): Promise<LintResult> {
   if (named === undefined && paths.length === 0) {
     const message =
@@ -63,54 +66,64 @@ export async function lintFiles(
   const folders = paths.length > 0 ? paths : getFolders(config?.read, fallback)
   const { files: given, unread } = await readFiles(folders, fallback !== undefined)
   const options = config?.read?.policyOptions ?? fallback?.options ?? (await defaultLoadOptions())
-  const own = await applyPolicyFolder(given, getFolders(config?.read, fallback)[0], options)
-  const { files } = own
-  const loaded = await loadPolicies(
-    files.map(({ file, text }) => ({ name: file, text })),
-    { ...options, ...config?.read?.exceptionLimit },
-  )
+  const [ownFolder] = getFolders(config?.read, fallback)
+  const { files, differences, variables } = await selectLinted(given, ownFolder, walked, options)
+  const loaded = await compileFiles(files, variables, {
+    ...options,
+    ...config?.read?.exceptionLimit,
+  })
+  const refusals = [...differences.filter(isRefusal), ...loaded.errors]
   const kyverno = findKyvernoNotes(files)
   const { deployment, errors } =
     paths.length > 0 || named === undefined
       ? { errors: [] }
-      : await lintDeployment(named, config?.read, loaded)
+      : await lintDeployment(named, config?.read, { ...loaded, errors: refusals })
   // A released config may run with `--strict`, so what later versions find must not fail it.
   const newFindings = [
     ...(await lintConditions(loaded)),
     ...(await findMistakes(loaded, files, config?.read?.config)),
-    ...own.tolerated.map(locatePolicyError),
+    ...differences.filter((each) => !isRefusal(each)).map(locatePolicyError),
   ]
+  // Beside an error, the policies or the config are incomplete, and so are the webhooks.
+  const isSound = refusals.length + errors.length + (config?.diagnostics.length ?? 0) === 0
+  const subject: Subject = deployment ?? {
+    ...loaded,
+    config: config?.read?.config,
+    isPartial: true,
+  }
   const warnsOfNew = hasDefault(config?.read?.config.defaults, 'newLintWarnings')
   const diagnostics = [
     ...(warnsOfNew ? newFindings.map((each) => toDiagnostic(each, 'warning', 'POLICY_NOTE')) : []),
     ...(config?.diagnostics ?? []),
     ...unread,
-    ...[...own.errors, ...loaded.errors].map(
-      (error): LintDiagnostic => ({ severity: 'error', ...error }),
-    ),
-    ...[...loaded.warnings, ...kyverno.warnings].map(
+    ...refusals.map((error): LintDiagnostic => ({ severity: 'error', ...error })),
+    ...[...loaded.variables, ...loaded.warnings, ...kyverno.warnings].map(
       (note): LintDiagnostic => ({ severity: 'warning', ...note }),
     ),
     ...(await lintMutations(loaded)),
     ...errors,
-    ...(await lintCalls(loaded, deployment)),
-    ...(await lintDefaultDeny(loaded, deployment)),
-    // Must follow `loadPolicies`: the notes concern the trusted roots that the policies used.
+    ...(isSound ? [...(await lintCalls(subject)), ...(await lintDefaultDeny(subject))] : []),
+    // Must follow `compileFiles`: the notes concern the trusted roots that the policies used.
     ...(config?.read?.trust.notes() ?? []).map((note) =>
       toDiagnostic(note, 'warning', 'CONFIG_NOTE'),
     ),
   ]
   const policies = new Set(loaded.policies.map(policyId))
-  const configNotes =
-    named !== undefined && config?.read && paths.length === 0
-      ? [...findPlaceholders(config.read.config), ...findAbsentKeys(named, config.read.config)]
-      : []
+  const whole = paths.length === 0 ? config?.read?.config : undefined
+  const absent = whole && named !== undefined ? findAbsentKeys(named, whole) : []
   const notes = [
-    ...configNotes,
+    ...(whole ? findPlaceholders(whole) : []),
+    ...absent,
     ...kyverno.notes.map(locatePolicyError).map(joinField),
     ...(warnsOfNew ? [] : newFindings.map(joinField)),
   ]
-  return { files, policies, diagnostics: inOrder(diagnostics), notes }
+  return {
+    files,
+    policies,
+    diagnostics: inOrder(diagnostics),
+    notes,
+    namesManual: absent.length > 0,
+  }
 }
 
 /** The code that generates webhooks is loaded only for a project with a match condition. */
@@ -136,23 +149,17 @@ async function lintMutations({ policies }: LoadedPolicies): Promise<LintDiagnost
  * Warns if a Pod would cause many webhook calls. Two policies never do, so most projects skip
  * loading the code that generates webhooks.
  */
-async function lintCalls(
-  { policies }: LoadedPolicies,
-  deployment: Deployment | undefined,
-): Promise<LintDiagnostic[]> {
-  if (new Set(policies.map(policyId)).size <= 2) return []
+async function lintCalls(subject: Subject): Promise<LintDiagnostic[]> {
+  if (new Set(subject.policies.map(policyId)).size <= 2) return []
   const { warnAboutManyCalls } = await import('./calls.ts')
-  const notes = await warnAboutManyCalls(policies, deployment)
+  const notes = await warnAboutManyCalls(subject)
   return notes.map((note) => toDiagnostic(note, 'warning', 'POLICY_NOTE'))
 }
 
-async function lintDefaultDeny(
-  { policies }: LoadedPolicies,
-  deployment: Deployment | undefined,
-): Promise<LintDiagnostic[]> {
-  if (!policies.some(isDefaultDeny)) return []
+async function lintDefaultDeny(subject: Subject): Promise<LintDiagnostic[]> {
+  if (!subject.policies.some(isDefaultDeny)) return []
   const { warnAboutDefaultDeny } = await import('./default-deny.ts')
-  const notes = await warnAboutDefaultDeny(policies, deployment)
+  const notes = await warnAboutDefaultDeny(subject)
   return notes.map((note) => toDiagnostic(note, 'warning', 'POLICY_NOTE'))
 }
 
@@ -257,7 +264,7 @@ function findAbsentKeys(file: string, { defaults, clusters }: Config): Diagnosti
   const effects: string[] = []
   if (defaults !== NEWEST_DEFAULTS)
     effects.push(
-      `without \`defaults: "${NEWEST_DEFAULTS}"\`, keys that are not set have older defaults, which are less safe`,
+      `without \`defaults: "${NEWEST_DEFAULTS}"\`, older defaults apply, which are less safe`,
     )
   if (clusters.some(({ pin }) => pin === undefined))
     effects.push(
@@ -267,29 +274,4 @@ function findAbsentKeys(file: string, { defaults, clusters }: Config): Diagnosti
   const next =
     'Before you add a line, read docs/guides/upgrading.md#settings-that-an-older-project-lacks'
   return [{ path: file, message: `${effects.join('; ')}. ${next}` }]
-}
-
-/**
- * Drops the files that `build` would not load from the config's policy folder. The whole folder
- * decides that, even if only a part of it is linted.
- */
-async function applyPolicyFolder(
-  files: readonly TextFile[],
-  folder: string | undefined,
-  options: LoadOptions,
-): Promise<{ files: readonly TextFile[]; errors: PolicyError[]; tolerated: PolicyError[] }> {
-  const unchanged = { files, errors: [], tolerated: [] }
-  if (folder === undefined) return unchanged
-  if (!files.some(({ file }) => isWithin(path.resolve(file), path.resolve(folder))))
-    return unchanged
-  const whole = await readPolicyFolder(folder).catch((thrown) => {
-    // The check of the config's references reports a folder that cannot be read.
-    if (!(thrown instanceof AdmissionError)) throw thrown
-  })
-  if (whole === undefined) return unchanged
-  const { setAside, unapplied, errors, tolerated } = await examineFolder(folder, whole, options)
-  // Patches and the other objects of a test would only add errors to the refusal.
-  const names = [...setAside, ...(errors.length > 0 ? unapplied : [])]
-  const dropped = new Set(names.map((file) => path.resolve(file)))
-  return { files: files.filter(({ file }) => !dropped.has(path.resolve(file))), errors, tolerated }
 }

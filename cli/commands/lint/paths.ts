@@ -1,6 +1,5 @@
 import { stat } from 'node:fs/promises'
 import path from 'node:path'
-import { examineFolder } from '#cli/common/policy-folder/load.ts'
 import { readTests } from '#cli/common/test-file.ts'
 import { readPolicySettings } from '#cli/config/files.ts'
 import { fileNote, POLICY_NAME, warnAboutSkippedFiles } from '#cli/config/left-out.ts'
@@ -23,6 +22,7 @@ import {
   lintReferences,
   toDiagnostic,
 } from './diagnostics.ts'
+import { examineWalked, type WalkedFolder } from './folders.ts'
 
 const OUTSIDE = "is not deployed: it is outside the config's policy folder"
 
@@ -38,7 +38,7 @@ export async function lintPaths(
 ): Promise<LintResult> {
   if (paths.length === 0) return lintFiles(paths, named)
   const settings = named === undefined ? undefined : await readPolicySettings(named)
-  const { configs, tests, policies, outside, unread } = await classifyPaths(
+  const { configs, tests, folders, unread, ...sorted } = await classifyPaths(
     paths,
     settings?.policies,
   )
@@ -47,8 +47,15 @@ export async function lintPaths(
   // Tests and drafts may reuse the name of a policy, so they are not loaded with the deployed ones.
   const own = configs.length === 1 ? configs[0] : undefined
   const config = isNearest ? (own ?? named) : (named ?? own)
-  for (const group of [...byTest(policies, tests), ...outside.map((file) => [file])]) {
-    results.push(await lintFiles(group, config))
+  const inForce = config === undefined ? undefined : await readPolicySettings(config)
+  const walked = await Promise.all(
+    folders.map((each) => examineWalked(each, inForce?.options ?? {})),
+  )
+  // Chainsaw's tests and assertions look like policies.
+  const isLinted = (file: string) => !walked.some(({ dropped }) => dropped.has(path.resolve(file)))
+  const outside = sorted.outside.filter(isLinted)
+  for (const group of [...byTest(sorted.policies, tests), ...outside.map((file) => [file])]) {
+    results.push(await lintFiles(group, config, walked))
   }
   const notes = [
     ...outside.map((file) => fileNote(file, OUTSIDE)),
@@ -73,7 +80,13 @@ export async function lintPaths(
     files: [...files.values()],
     policies: new Set(results.flatMap((each) => [...each.policies])),
     diagnostics: inOrder(diagnostics),
-    notes: results.flatMap((each) => each.notes),
+    // Each group of a folder's files repeats the notes about that folder.
+    notes: [
+      ...new Map(
+        results.flatMap((each) => each.notes).map((each) => [JSON.stringify(each), each]),
+      ).values(),
+    ],
+    namesManual: results.some((each) => each.namesManual),
   }
 }
 
@@ -116,6 +129,8 @@ interface SortedPaths {
   outside: string[]
   /** Files that are skipped because of their names. */
   unread: string[]
+  /** The folders that `policies` and `outside` were found in, without the configs' own. */
+  folders: WalkedFolder[]
 }
 
 type Role = 'config' | 'test' | 'tool' | 'policy' | 'other'
@@ -136,7 +151,14 @@ async function classifyPaths(
   paths: readonly string[],
   policyFolder: string | undefined,
 ): Promise<SortedPaths> {
-  const sorted: SortedPaths = { configs: [], tests: [], policies: [], outside: [], unread: [] }
+  const sorted: SortedPaths = {
+    configs: [],
+    tests: [],
+    policies: [],
+    outside: [],
+    unread: [],
+    folders: [],
+  }
   for (const each of paths) {
     const found = await stat(each).catch(() => undefined)
     if (found === undefined || (policyFolder !== undefined && isBelow(each, policyFolder))) {
@@ -184,10 +206,15 @@ async function sortFolder(folder: string, into: SortedPaths): Promise<void> {
       found.policies.push(file)
   }
   if (found.policies.length + found.outside.length === 0) return
-  // Chainsaw's tests and assertions look like policies.
-  const { setAside } = await examineFolder(folder, { files, others: [] }, {})
-  for (const role of ['policies', 'outside'] as const)
-    into[role].push(...found[role].filter((file) => !setAside.has(file)))
+  const isLoose = (file: string) => !deployed.some((each) => isBelow(file, each))
+  into.folders.push({
+    folder,
+    files: files.filter(({ file }) => isLoose(file)),
+    others: all.filter((file) => !roles.has(file) && isLoose(file)),
+    isProject: configs.length > 0,
+  })
+  into.policies.push(...found.policies)
+  into.outside.push(...found.outside)
 }
 
 function detectRole(file: string, name: string, text: string): Role {

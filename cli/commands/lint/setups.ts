@@ -1,4 +1,5 @@
 import { nodeHash } from '#functions/adapters/hash-node.ts'
+import type { Config } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { groupsOf } from '#shared/tools/grouped.ts'
@@ -10,13 +11,31 @@ export const TARGET = { kind: 'url', base: '' } as const
 
 /** What the webhooks of a cluster are generated from. */
 export interface WebhookSetup {
-  cluster: string
+  /** Absent for policies that are checked apart from the clusters of a config. */
+  cluster?: string
   policies: readonly CompiledPolicy[]
   options: WebhookOptions
 }
 
-/** Lists one setup for each group of clusters whose policies are divided into the same webhooks. */
-export function listWebhookSetups(deployment: Deployment): WebhookSetup[] {
+/** A project, or only some policies with the config that they are meant for, if there is one. */
+export type Subject =
+  | Deployment
+  | { policies: readonly CompiledPolicy[]; config?: Config | undefined; isPartial: true }
+
+/**
+ * Lists one setup for each group of clusters whose policies are divided into the same webhooks.
+ * Policies without a config get the options of `fallback`.
+ */
+export function listWebhookSetups(subject: Subject, fallback: WebhookOptions): WebhookSetup[] {
+  if (!('isPartial' in subject)) return listOfClusters(subject)
+  const [first] = subject.config?.clusters ?? []
+  const { sharedWebhooks, trialUntilDeny } = first ?? fallback
+  return [
+    { policies: subject.policies, options: { target: TARGET, sharedWebhooks, trialUntilDeny } },
+  ]
+}
+
+function listOfClusters(deployment: Deployment): WebhookSetup[] {
   const alike = groupsOf(deployment.config.clusters, (each) =>
     JSON.stringify([
       each.policies,

@@ -14,6 +14,7 @@ import { listSources } from '#shared/tools/scan/rendered.ts'
 import { parseMinor } from '#shared/tools/webhook/version.ts'
 import type { GatheredInput, ScanJob } from './job.ts'
 import type { ScanProject } from './options.ts'
+import { checkScannedPolicies, selectGivenPolicies } from './policies.ts'
 
 /** Reads all that a scan needs. Throws `CONFIG_INVALID` if an output would replace any of it. */
 export async function readScanInput(
@@ -48,11 +49,15 @@ export async function readScanInput(
     refusesOutsideLinks: flags.render === true,
   })
   const found = await io.killable(() => gatherer.gather({ files: paths, policies, old }))
+  const refusesUnrendered = project.refusesUnrendered === true
+  const given = await selectGivenPolicies(gatherer, found.policies, refusesUnrendered)
   const libraries = await io.killable(() => getLibraries(job))
   const minor = settings.minor ?? parseMinor(project.kubernetes)
   // Rendering is not killable, because it has temporary folders to remove.
   const rendered = await renderSources(job, gatherer, found, { watch, minor })
-  const { files, unrendered, releases, unlistedHosts, notices = [] } = rendered
+  const { unrendered, releases, unlistedHosts, notices = [] } = rendered
+  const scanned = await checkScannedPolicies(gatherer, rendered.files, refusesUnrendered)
+  const { files } = scanned
   refuseInterrupted(io.signal)
   const sources = [gatherer.kustomizations, listSources(files)].flat()
   const read = [...Object.values(found), sources, project.policies, libraries.files].flat()
@@ -65,7 +70,7 @@ export async function readScanInput(
     releases,
     unlistedHosts,
     skippedFiles: gatherer.skippedFiles,
-    policies: [...project.policies, ...found.policies],
+    policies: [...project.policies, ...given.files],
     mixedFiles: project.isMixed ? project.policies.map(({ name }) => name) : [],
     old: flags.old && found.old,
     libraries: libraries.files,
@@ -74,9 +79,11 @@ export async function readScanInput(
       file === STDIN ? undefined : `leave such files out with --exclude or in ${IGNORE_FILE}`,
     isForBaseline: flags.writeBaseline !== undefined,
     minor,
-    errors: omissions.errors(),
+    errors: [...omissions.errors(), ...scanned.errors],
     notices: [
       ...project.notices,
+      ...given.notices,
+      ...scanned.notices,
       ...libraries.notices,
       ...notices,
       ...omissions.notices(flags.verbose === true),

@@ -25,6 +25,8 @@ export interface ScanProject {
   policies: ScanFile[]
   /** The config has `ignoreOtherKinds`, so that folder may hold policies of other systems. */
   isMixed?: boolean
+  /** From the config's `defaults`. */
+  refusesUnrendered?: boolean
   kubernetes?: string
   /** The project's own files and folders, absolute: they are watched, but are not manifests. */
   paths: string[]

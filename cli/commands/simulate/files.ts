@@ -1,6 +1,7 @@
 import { badInput, throwIfErrors } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import { PathReader } from '#cli/common/path-reader.ts'
+import { readPolicySettings } from '#cli/config/files.ts'
 import type { TextFile } from '#cli/files/read.ts'
 import { getName, stringAt } from '#shared/json/fields.ts'
 import { CONFIGURING_GROUPS } from '#shared/tools/apiserver/api-version.ts'
@@ -24,7 +25,9 @@ export async function readGiven(
   const named = [...filename, ...old, ...paths, ...held, answers, patch, body, ca]
   const reader = new PathReader(io, named)
   const errors: InputError[] = []
-  const read = (names: readonly string[]) => getObjects(reader.read(names), errors)
+  const settings = options.config ? await readPolicySettings(options.config) : undefined
+  const read = (names: readonly string[]) =>
+    getObjects(reader.read(names, settings?.options.refusesUnrendered), errors)
   const [manifests, stored, ofPaths] = [await read(filename), await read(old), await read(paths)]
   const given = { manifests, old: stored, cluster: [...ofPaths, ...(await read(held))] }
   throwIfErrors(errors)

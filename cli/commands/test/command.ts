@@ -6,10 +6,10 @@ import { createLayoutFetch } from '#cli/common/local/layouts.ts'
 import { outputFileOption, writeOutput } from '#cli/common/output/file.ts'
 import { formatOption, listErrors } from '#cli/common/output/print.ts'
 import { getSafeIo } from '#cli/common/output/terminal.ts'
+import type { FolderOptions } from '#cli/common/policy-folder/select.ts'
 import { findTests, TEST_FILE, type TestDocument } from '#cli/common/test-file.ts'
 import { type ConfigFiles, readConfig } from '#cli/config/files.ts'
 import { loadTrust } from '#cli/config/trust/store.ts'
-import type { LoadOptions } from '#shared/policy/document/options.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import type { Inputs } from './inputs.ts'
 import { createRecordingFetch } from './record.ts'
@@ -88,11 +88,12 @@ async function test(io: Io, paths: readonly string[], options: TestOptions): Pro
 }
 
 /** Without a config, keys and trusted roots are those that `countersign verify` would use. */
-async function defaultLoadOptions(env: Io['env']): Promise<LoadOptions> {
+async function defaultLoadOptions(env: Io['env']): Promise<FolderOptions> {
   const trust = await loadTrust([], '', Date.now())
   const { region, vault } = readKmsSettings(env)
   return {
     ...trust.options,
+    isOutsideProject: true,
     ...(region !== undefined && { kmsRegion: region }),
     ...(vault !== undefined && { kmsVault: vault }),
   }

@@ -2,6 +2,7 @@ import path from 'node:path'
 import { anyCaseObject } from '#cli/common/any-case.ts'
 import { CommandError } from '#cli/common/errors.ts'
 import { selectPolicyFiles } from '#cli/common/policy-folder/load.ts'
+import type { FolderOptions } from '#cli/common/policy-folder/select.ts'
 import {
   OPERATIONS,
   readShaped,
@@ -9,13 +10,12 @@ import {
   type TestOperation,
   valuesFields,
 } from '#cli/common/test-file.ts'
-import { readPolicyFiles } from '#cli/config/policy-files.ts'
+import { formatNote, readPolicyFiles } from '#cli/config/policy-files.ts'
 import { readText } from '#cli/files/read.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
 import type { UserInfo } from '#shared/admission/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { getOwn, isJsonObject, isRecord, type JsonObject, type JsonValue } from '#shared/json.ts'
-import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { anything, listOf, mapOf, optional, required, text } from '#shared/policy/document/shape.ts'
 import { parseJsonOrYaml } from '#shared/yaml.ts'
 
@@ -87,17 +87,19 @@ const clusterFile = anyCaseObject({
 export async function readInputs(
   test: TestDocument,
   warn: Warn,
-  load: LoadOptions = {},
+  load: FolderOptions = {},
 ): Promise<Inputs> {
   const folder = path.dirname(test.file)
   const at = (name: string) => resolveFrom(folder, name)
-  const texts = await Promise.all(
-    [...test.policies, ...(test.exceptions ?? [])].map((name) =>
-      selectPolicyFiles(at(name), { ...load, ignoreOtherKinds: true }, ({ file, message }) =>
-        warn(`${file} ${message}`),
-      ),
-    ),
-  )
+  const select = (name: string, options: FolderOptions) =>
+    selectPolicyFiles(at(name), { ...options, ignoreOtherKinds: true }, (note) =>
+      warn(formatNote(note)),
+    )
+  const texts = await Promise.all([
+    ...test.policies.map((name) => select(name, load)),
+    // The test asks for these exceptions, whether or not a cluster gets them.
+    ...(test.exceptions ?? []).map((name) => select(name, { ...load, isOutsideProject: false })),
+  ])
   const resources = await Promise.all(
     (test.resources ?? []).map((name) => readObjects(at(name), warn)),
   )

@@ -1,5 +1,6 @@
 import path from 'node:path'
 import { CommandError } from '#cli/common/errors.ts'
+import { compileFiles } from '#cli/common/policy-folder/load.ts'
 import { saveConfig } from '#cli/config/edit.ts'
 import { checkConfig } from '#cli/config/files.ts'
 import { readPolicyFolder } from '#cli/config/policy-files.ts'
@@ -11,7 +12,6 @@ import { readYaml } from '#cli/files/yaml.ts'
 import { fromUtf8 } from '#shared/bytes.ts'
 import type { Config } from '#shared/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { loadPolicies } from '#shared/policy/compile/load.ts'
 
 export interface TargetOptions {
   config?: string
@@ -82,9 +82,11 @@ async function usesPublicGood(config: Config, folder: string): Promise<boolean> 
   const anyRoot = fromUtf8(loadPublicGoodSeed().trustedRoot)
   const options = { trustedRoot: (mirror?: string) => note(mirror) ?? anyRoot, tufRootHash: note }
   try {
+    // Every file counts, so that a folder which is refused for now still gets its root.
     const { files } = await readPolicyFolder(resolveFrom(folder, config.policies))
-    await loadPolicies(
-      files.map(({ file, text }) => ({ name: file, text })),
+    await compileFiles(
+      files,
+      [],
       getPolicyOptions(config, { options, notes: () => [] }, Date.now()),
     )
   } catch (thrown) {

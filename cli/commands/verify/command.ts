@@ -7,7 +7,7 @@ import { escapePlain } from '#cli/common/output/terminal.ts'
 import { plainHttpOption } from '#cli/common/plain-http.ts'
 import { loadPolicyFolder } from '#cli/common/policy-folder/load.ts'
 import { RenamedOption } from '#cli/common/renamed-option.ts'
-import type { ReportNote } from '#cli/config/policy-files.ts'
+import { formatNote, type ReportNote } from '#cli/config/policy-files.ts'
 import { parseReference } from '#shared/image/reference.ts'
 import { advisePattern } from '#shared/policy/analysis/identity-wildcards.ts'
 import { cosignAttestor } from '#shared/policy/compile/cosign.ts'
@@ -132,7 +132,7 @@ async function chosenDemands(
     kmsEndpoints: kms.endpoints ?? [],
     ...defined({ kmsRegion: kms.region, kmsVault: kms.vault }),
   }
-  const tell: ReportNote = ({ file, message }) => warn(`${file} ${message}`)
+  const tell: ReportNote = (note) => warn(formatNote(note))
   const { policies, warnings } = await loadPolicyFolder(where, settings, tell)
   // Warnings without a line are about files that bring no policy. The others are for `lint`.
   for (const note of warnings) if (note.line === 0) tell(note)

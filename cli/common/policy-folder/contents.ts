@@ -1,11 +1,19 @@
 import path from 'node:path'
 import { HAS_POLICY } from '#cli/common/gitops/mentions.ts'
 import type { TextFile } from '#cli/files/read.ts'
-import { stringAt } from '#shared/json/fields.ts'
+import { objectsAt, stringAt } from '#shared/json/fields.ts'
 import { isRecord, type JsonObject } from '#shared/json.ts'
 import { isPolicyKind, isTypo, POLICY_GROUP } from '#shared/policy/document/kinds.ts'
 import { listObjects, readDocuments } from '#shared/policy/document/read.ts'
 import { Diagnostics, own } from '#shared/policy/document/shape.ts'
+import { ADMISSION_GROUP } from '#shared/tools/apiserver/api-version.ts'
+
+/** The names of the files that show a folder to be more than a list of policies. */
+export const GITOPS_NAME =
+  /(kustomization|kyverno-test|countersign-test|artifacthub-\w+)(\.ya?ml)?$/i
+
+/** Matches every text that has a variable of Flux or envsubst, or a placeholder of Helm. */
+export const MAY_HAVE_VARIABLE = /\$[{A-Za-z_]|\{\{/
 
 /** A file of a policy folder, with what it holds. */
 export interface FolderFile extends TextFile {
@@ -65,10 +73,27 @@ export function mayHavePolicy({ objects, hasSyntaxError, text }: FolderFile): bo
   })
 }
 
+/**
+ * True for a policy or an exception that Countersign runs. Outside a project, `scan` and `simulate`
+ * evaluate the API server's own policies and their bindings too.
+ */
+export function isEvaluated(object: JsonObject, isOutsideProject = false): boolean {
+  const [group, kind] = [getGroup(object), stringAt(object, 'kind')]
+  if (isAssertion(object)) return false
+  if (group === ADMISSION_GROUP) return isOutsideProject && kind.includes('AdmissionPolicy')
+  return group === POLICY_GROUP && (kind === 'PolicyException' || isPolicyKind(kind))
+}
+
 /** The kinds of the file's policies and exceptions that Countersign runs. */
 export function listOwnKinds({ objects }: FolderFile): string[] {
-  return objects
-    .filter((object) => getGroup(object) === POLICY_GROUP && !isAssertion(object))
-    .map((object) => stringAt(object, 'kind'))
-    .filter((kind) => kind === 'PolicyException' || isPolicyKind(kind))
+  return objects.filter((each) => isEvaluated(each)).map((each) => stringAt(each, 'kind'))
+}
+
+/** False for an exception from the API server's policies alone, which is only there for `scan`. */
+export function hasClusterException({ objects }: FolderFile): boolean {
+  return objects.some(
+    (each) =>
+      each.kind === 'PolicyException' &&
+      objectsAt(each, 'spec', 'policyRefs').some((ref) => isPolicyKind(stringAt(ref, 'kind'))),
+  )
 }

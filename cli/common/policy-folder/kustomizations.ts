@@ -4,7 +4,7 @@ import { joinYamlOutputs, quoteForShell } from '#cli/common/output/shell.ts'
 import { fileNote } from '#cli/config/left-out.ts'
 import { isWithin, resolveRealPath, toDiskPath } from '#cli/files/paths.ts'
 import type { PolicyError } from '#shared/policy/types.ts'
-import { type FolderFile, listOwnKinds } from './contents.ts'
+import { type FolderFile, hasClusterException, isEvaluated, listOwnKinds } from './contents.ts'
 import { type FolderTest, namesFile } from './tests.ts'
 
 // Countersign reads files, and does not run kustomize. This file finds where the two would differ.
@@ -19,6 +19,13 @@ interface PolicyFile extends FolderFile {
   real: string
 }
 
+interface Surroundings {
+  kustomizations: readonly string[]
+  tests: readonly FolderTest[]
+  isOutsideProject?: boolean
+  isRead?: (real: string) => boolean
+}
+
 export interface Comparison {
   /** What a cluster would get from the files but not from kustomize, or the other way round. */
   differences: PolicyError[]
@@ -30,18 +37,22 @@ export interface Comparison {
 export function compareWithKustomizations(
   folder: string,
   files: readonly FolderFile[],
-  kustomizations: readonly string[],
-  tests: readonly FolderTest[],
+  { kustomizations, tests, isOutsideProject, isRead }: Surroundings,
 ): Comparison {
   const roots = findRoots(kustomizations)
   const all = files.map((each) => Object.assign(each, { real: resolveRealPath(each.file) }))
   const patches = all.filter(({ real }) => roots.some(({ build }) => build.patches.has(real)))
-  const policies = all.filter((each) => listOwnKinds(each).length > 0 && !patches.includes(each))
+  const policies = all.filter(
+    (each) => hasPolicy(each, isOutsideProject) && !patches.includes(each),
+  )
   const isListed = ({ real }: PolicyFile) => roots.some(({ build }) => build.files.has(real))
+  // Outside a project, the folder may be a whole repository, whose tests name its real exceptions.
+  const claims = (test: FolderTest, file: PolicyFile) =>
+    namesFile(test, file) && (!isOutsideProject || isWithin(file.absolute, getFolder(test.file)))
   const unapplied = [...patches]
   const ofFiles = policies.flatMap((each) => {
     const test = listOwnKinds(each).includes('PolicyException')
-      ? tests.find((one) => namesFile(one, each))
+      ? tests.find((one) => claims(one, each))
       : undefined
     if (test !== undefined && !isListed(each)) {
       if (listOwnKinds(each).every((kind) => kind === 'PolicyException')) unapplied.push(each)
@@ -51,16 +62,32 @@ export function compareWithKustomizations(
     return root === undefined ? [] : describeOmitted(each, root)
   })
   const loaded = new Set(all.map(({ real }) => real))
-  const ofRoots = roots.flatMap((root) => describeChanges(root, policies, loaded))
+  const isLoaded = (real: string) => loaded.has(real) || isRead?.(real) === true
+  // Outside a project, the folder may be a whole repository with the kustomizations of its apps.
+  const concerned = roots.filter(
+    ({ file, build }) =>
+      !isOutsideProject ||
+      build.policies.size > 0 ||
+      policies.some(
+        (each) => build.files.has(each.real) || isWithin(each.absolute, getFolder(file)),
+      ),
+  )
+  const ofRoots = concerned.flatMap((root) => describeChanges(root, policies, isLoaded))
   const differences = [...ofFiles, ...ofRoots]
-  if (differences.length === 0 || roots.length === 0) return { differences, unapplied }
+  const last = differences.at(-1)
+  if (last === undefined || concerned.length === 0) return { differences, unapplied }
   const loose = policies.filter(
     (each) => !isListed(each) && !ofFiles.some(({ file }) => file === each.file),
   )
-  return {
-    differences: [...differences, fileNote(folder, adviseRendering(roots, loose))],
-    unapplied,
-  }
+  const message = `${last.message}. The folder ${folder} ${adviseRendering(concerned, loose)}`
+  return { differences: [...differences.slice(0, -1), { ...last, message }], unapplied }
+}
+
+/** No cluster is meant to get an exception that only a scan can apply. */
+function hasPolicy(file: FolderFile, isOutsideProject = false): boolean {
+  const kinds = file.objects.filter((each) => isEvaluated(each, isOutsideProject))
+  if (!isOutsideProject) return kinds.length > 0
+  return hasClusterException(file) || kinds.some(({ kind }) => kind !== 'PolicyException')
 }
 
 /** Whatever lies below a kustomization is applied only through it. */
@@ -107,18 +134,18 @@ function describeTestException({ file }: FolderFile, test: FolderTest): PolicyEr
 function describeOmitted({ file }: FolderFile, root: Root): PolicyError {
   return fileNote(
     file,
-    `is left out by ${root.file}, but Countersign loads every policy and exception of the folder: list it there if clusters should get it, or else move it out of the policy folder`,
+    `is left out by ${root.file}, but lies among the policies: list it there if clusters should get it, or else move it out of the policy folder`,
   )
 }
 
 function describeChanges(
   { file, build }: Root,
   policies: readonly PolicyFile[],
-  loaded: ReadonlySet<string>,
+  isLoaded: (real: string) => boolean,
 ): PolicyError[] {
   const changes = policies.flatMap(({ real }) => build.changed.get(real) ?? [])
   const unread = [...build.policies]
-    .filter((real) => !loaded.has(real))
+    .filter((real) => !isLoaded(real))
     .map((real) => `it lists ${toDiskPath(real).name}`)
   return [
     ...[...new Set([...build.changes, ...changes])].map(

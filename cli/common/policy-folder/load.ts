@@ -8,28 +8,81 @@ import { countErrors, type TextFile } from '#cli/files/read.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { ExceptionLimit } from '#shared/policy/compile/exception-limit.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
-import type { LoadOptions } from '#shared/policy/document/options.ts'
 import type { LoadedPolicies, PolicyError } from '#shared/policy/types.ts'
-import type { Selection } from './select.ts'
+import { GITOPS_NAME, MAY_HAVE_VARIABLE } from './contents.ts'
+import type { FolderOptions, Selection } from './select.ts'
 
 // Every command gets the files of a policy folder here, so that all agree on what it holds.
 
-const GITOPS_NAME = /(kustomization|kyverno-test|countersign-test|artifacthub-\w+)(\.ya?ml)?$/i
 const TEST_VERSION = /\b(cli|chainsaw)\.kyverno\.io\//
 
-/** Sorts the files that were read from a folder or file. */
+const AS_IT_IS: Selection = {
+  setAside: new Set(),
+  unapplied: new Set(),
+  withheld: new Set(),
+  differences: [],
+}
+
+/** What a cluster would get from a folder, and where the files cannot tell. */
+export interface Examination extends Selection {
+  /** The variables that a GitOps tool would fill in. */
+  variables: PolicyError[]
+}
+
+/**
+ * Finds what keeps the files of a folder, or one file, from being what a cluster would get. `all`
+ * also has the files that the caller has left out of `files` because they concern no policy.
+ */
 export async function examineFolder(
   where: string,
   { files, others }: Pick<PolicyFolder, 'files' | 'others'>,
-  options: LoadOptions,
-): Promise<Selection> {
+  options: FolderOptions,
+  all: readonly TextFile[] = files,
+): Promise<Examination> {
   const isGitOps =
     files.some(({ file, text }) => GITOPS_NAME.test(file) || TEST_VERSION.test(text)) ||
     others.some((file) => GITOPS_NAME.test(file))
   // A plain folder is not parsed twice, and a file that is named by itself is read as it is.
-  if (!isGitOps || files[0]?.file === where)
-    return { setAside: new Set(), unapplied: new Set(), errors: [], tolerated: [] }
-  return (await import('./select.ts')).selectFiles(where, files, others, options)
+  const selection =
+    isGitOps && files[0]?.file !== where
+      ? (await import('./select.ts')).selectFiles(where, files, others, options)
+      : AS_IT_IS
+  const { setAside, unapplied, withheld } = selection
+  const applied = all.filter(
+    ({ file }) => ![setAside, unapplied, withheld].some((names) => names.has(file)),
+  )
+  if (!files.some(({ text }) => MAY_HAVE_VARIABLE.test(text)))
+    return { ...selection, variables: [] }
+  const { findVariables } = await import('./variables.ts')
+  const found = findVariables(where, applied, options.isOutsideProject)
+  return { ...selection, variables: options.refusesUnrendered ? found.map(asError) : found }
+}
+
+/** A finding refuses the folder unless it is a note. */
+export function isRefusal({ code }: PolicyError): boolean {
+  return code !== 'POLICY_NOTE'
+}
+
+function asError(finding: PolicyError): PolicyError {
+  return { ...finding, code: 'POLICY_UNSUPPORTED' }
+}
+
+/**
+ * Tells the warnings of an examination, and returns a test for the files to load. Throws
+ * `POLICY_INVALID` if the folder is refused.
+ */
+export function acceptFolder(
+  where: string,
+  { setAside, withheld, differences, variables }: Examination,
+  tell: ReportNote,
+): (file: string) => boolean {
+  const findings = [...differences, ...variables]
+  for (const each of findings.filter((one) => !isRefusal(one))) {
+    const effect = withheld.has(each.file) ? '. The file is not applied here' : ''
+    tell({ ...each, message: each.message + effect })
+  }
+  refuseErrors(where, findings.filter(isRefusal))
+  return (file) => !setAside.has(file) && !withheld.has(file)
 }
 
 /**
@@ -38,14 +91,13 @@ export async function examineFolder(
  */
 export async function selectPolicyFiles(
   where: string,
-  options: LoadOptions,
+  options: FolderOptions,
   tell: ReportNote,
 ): Promise<TextFile[]> {
   const read = await readPolicyFolder(where)
   for (const note of read.notes) tell(note)
-  const { setAside, errors } = await examineFolder(where, read, options)
-  refuseErrors(where, errors)
-  return read.files.filter(({ file }) => !setAside.has(file))
+  const isLoaded = acceptFolder(where, await examineFolder(where, read, options), tell)
+  return read.files.filter(({ file }) => isLoaded(file))
 }
 
 /**
@@ -54,14 +106,51 @@ export async function selectPolicyFiles(
  */
 export async function loadPolicyFolder(
   where: string,
-  options: LoadOptions & ExceptionLimit,
+  options: FolderOptions & ExceptionLimit,
   tell: ReportNote,
 ): Promise<LoadedPolicies> {
-  const files = await selectPolicyFiles(where, options, tell)
-  const named = files.map(({ file, text }) => ({ name: file, text }))
-  const loaded = await loadPolicies(named, options)
+  const read = await readPolicyFolder(where)
+  for (const note of read.notes) tell(note)
+  const examined = await examineFolder(where, read, options)
+  const isEarly = [...examined.differences, ...examined.variables].some(isRefusal)
+  const isLoaded = acceptFolder(where, isEarly ? examined : { ...examined, variables: [] }, tell)
+  const { variables, ...loaded } = await compileFiles(
+    read.files.filter(({ file }) => isLoaded(file)),
+    examined.variables,
+    options,
+  )
+  for (const each of variables) tell(each)
   refuseErrors(where, loaded.errors)
   return loaded
+}
+
+/**
+ * Compiles the files of an examined folder. A variable is reported in place of whatever else it
+ * causes in its field. If that is an error, the variable is among `errors` and not `variables`.
+ */
+export async function compileFiles(
+  files: readonly TextFile[],
+  variables: readonly PolicyError[],
+  options: FolderOptions & ExceptionLimit,
+): Promise<LoadedPolicies & { variables: PolicyError[] }> {
+  const named = files.map(({ file, text }) => ({ name: file, text }))
+  const loaded = await loadPolicies(named, options)
+  const causes = (variable: PolicyError, other: PolicyError) =>
+    variable.file === other.file && variable.path === other.path
+  const isFatal = (each: PolicyError) =>
+    isRefusal(each) || loaded.errors.some((error) => causes(each, error))
+  return {
+    ...loaded,
+    errors: [
+      ...variables.filter(isFatal).map(asError),
+      ...loaded.errors.filter((error) => !variables.some((each) => causes(each, error))),
+    ],
+    // Another document of the file may have the same field.
+    warnings: loaded.warnings.filter(
+      (note) => !variables.some((each) => causes(each, note) && each.line === note.line),
+    ),
+    variables: variables.filter((each) => !isFatal(each)),
+  }
 }
 
 function refuseErrors(where: string, found: readonly PolicyError[]): void {

@@ -6,19 +6,36 @@ import { stringAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import type { PolicyError } from '#shared/policy/types.ts'
-import { type FolderFile, isAssertion, mayHavePolicy, parseFile } from './contents.ts'
+import {
+  type FolderFile,
+  hasClusterException,
+  isAssertion,
+  mayHavePolicy,
+  parseFile,
+} from './contents.ts'
 import { compareWithKustomizations } from './kustomizations.ts'
 import { buildsForTest, describesTest, findFolderTests, listTestFiles } from './tests.ts'
 
+export interface FolderOptions extends LoadOptions {
+  /**
+   * No config deploys these files, so nothing has to be loaded that clusters do not get. The folder
+   * is refused only under `refusesUnrendered`.
+   */
+  isOutsideProject?: boolean
+  /** True for a file that the command reads by another way. It takes a real path. */
+  isRead?: (real: string) => boolean
+}
+
+/** The sets hold the names of files. */
 export interface Selection {
-  /** The names of the files that are not loaded: kustomizations, tests, and what only tests need. */
+  /** Not loaded: kustomizations, tests, and what only tests need. */
   setAside: ReadonlySet<string>
-  /** The names of the files that no cluster gets as they are: patches, and the exceptions of tests. */
+  /** What no cluster gets as it is: patches, and the exceptions of tests. */
   unapplied: ReadonlySet<string>
-  /** The differences from what GitOps applies, if they keep the folder from loading. */
-  errors: PolicyError[]
-  /** The same differences, if the config is one under which the folder has always loaded. */
-  tolerated: PolicyError[]
+  /** Outside a project: the exceptions that a cluster may not get, and that are not applied. */
+  withheld: ReadonlySet<string>
+  /** The differences from what GitOps applies. They are notes if the folder loads all the same. */
+  differences: PolicyError[]
 }
 
 /** Kyverno's library has one of these beside each policy. */
@@ -29,15 +46,16 @@ export function selectFiles(
   folder: string,
   read: readonly TextFile[],
   others: readonly string[],
-  { ignoreOtherKinds, checksKustomization }: LoadOptions,
+  options: FolderOptions,
 ): Selection {
+  const { ignoreOtherKinds, checksKustomization, isOutsideProject } = options
   // An empty file stays, for its warning.
   const files = read.filter(({ text }) => text.trim() !== '').map(parseFile)
   const tests = findFolderTests(path.resolve(folder), files)
   const isSettings = (each: FolderFile) =>
     (isBuilt(each) || PACKAGE_NAME.test(path.basename(each.file))) && !mayHavePolicy(each)
   // `scan` and `simulate` have always seen the objects that such a config ignores.
-  const keepsObjects = ignoreOtherKinds === true && !checksKustomization
+  const keepsObjects = ignoreOtherKinds === true && (isOutsideProject || !checksKustomization)
   const aside = new Set([
     ...files.filter(isSettings),
     ...listTestFiles(files, tests).filter((each) => !(keepsObjects && hasOnlyObjects(each))),
@@ -48,17 +66,29 @@ export function selectFiles(
     .flatMap(findKustomizationFiles)
     .filter((file) => !isFluxObject(file) && !buildsForTest(tests, folder, file))
   const rest = files.filter((each) => !aside.has(each))
-  const { differences, unapplied } = compareWithKustomizations(folder, rest, kustomizations, tests)
+  const { differences, unapplied } = compareWithKustomizations(folder, rest, {
+    ...options,
+    kustomizations,
+    tests,
+  })
   // Without ignoreOtherKinds, a document that is now set aside has always stopped the loading.
   const hasNeverLoaded =
     !ignoreOtherKinds &&
     [...aside].some(({ objects, hasSyntaxError }) => objects.length > 0 || hasSyntaxError)
   const names = (list: Iterable<FolderFile>) => new Set(Array.from(list, ({ file }) => file))
-  const sorted = { setAside: names(aside), unapplied: names(unapplied) }
-  if (!checksKustomization && !hasNeverLoaded)
-    return { ...sorted, errors: [], tolerated: differences }
-  const errors = differences.map((each): PolicyError => ({ ...each, code: 'POLICY_UNSUPPORTED' }))
-  return { ...sorted, errors, tolerated: [] }
+  const isRefused = isOutsideProject
+    ? options.refusesUnrendered
+    : checksKustomization || hasNeverLoaded
+  const isWithheld = (each: FolderFile) =>
+    hasClusterException(each) && differences.some(({ file }) => file === each.file)
+  return {
+    setAside: names(aside),
+    unapplied: names(unapplied),
+    withheld: names(isOutsideProject ? rest.filter(isWithheld) : []),
+    differences: differences.map((each) =>
+      isRefused ? { ...each, code: 'POLICY_UNSUPPORTED' } : each,
+    ),
+  }
 }
 
 function isBuilt({ file, text }: TextFile): boolean {

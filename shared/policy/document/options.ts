@@ -51,6 +51,11 @@ export interface LoadOptions {
    * The namespace that rendering it gives to a cluster-wide policy is dropped with a warning.
    */
   checksKustomization?: boolean
+  /**
+   * A policy is refused if it has a variable that a GitOps tool would fill in. So is a folder outside
+   * the project that differs from its kustomization.
+   */
+  refusesUnrendered?: boolean
   /** CRDs that MutatingPolicies may use, beside those in the files. */
   definitions?: readonly JsonObject[]
   /**

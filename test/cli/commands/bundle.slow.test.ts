@@ -66,6 +66,16 @@ describe('bundle', () => {
     expect(out).toContain(data.bundle)
   })
 
+  test('a signed bundle opens although the config now refuses a variable in it', async () => {
+    const policy = forbids('latest')
+    policy.spec.validations.push({ expression: `request.namespace != '\${HOME}'` })
+    await project({ policies: [policy], members: { defaults: '0.7' } })
+    expect(await make()).toMatchObject({ code: 0, err: expect.stringContaining('Flux variable') })
+    await project({ policies: [policy], members: { defaults: '0.8' } })
+    expect(await check()).toMatchObject({ code: 0 })
+    expect(await make()).toMatchObject({ code: 2, err: expect.stringContaining('Flux variable') })
+  })
+
   test('says that nothing checks the policies, and what to run before and after', async () => {
     const { out } = await make()
     expect(out.trimEnd().split('\n').at(-1)).toBe(

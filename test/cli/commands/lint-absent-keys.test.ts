@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { CONFIG, PROJECT, saved } from './saved-project.ts'
 
-const DEFAULTS = 'defaults: "0.7"'
+const DEFAULTS = 'defaults: "0.8"'
 const PIN = 'pin: pods'
 const OTHER_CLUSTER = `  - { name: other, tokens: ["${'b'.repeat(64)}"] }\n`
 
@@ -13,6 +13,7 @@ async function lint(added: string, flags = '--config @/countersign.yaml') {
 
 test.each([
   ['a config without the lines gets one note for both', '', [[DEFAULTS, PIN]]],
+  ['an older value of defaults gets the note', `defaults: "0.7"\n${PIN}\n`, [[DEFAULTS]]],
   ['defaults does not choose pin', `${DEFAULTS}\n`, [[PIN]]],
   [
     'the keys that defaults sets do not replace it',

@@ -17,6 +17,7 @@ const OLD = { staleWebhooks: 'deny', trialUntilDeny: false, deployCheck: 'warn' 
 test.each([
   ['a config without the line has none of the keys', {}, {}],
   ['"0.7" sets three keys, and not pin', { defaults: '0.7' }, NEW],
+  ['"0.8" sets the same keys', { defaults: '0.8' }, NEW],
   ['a key that the config names wins', { defaults: '0.7', ...OLD }, { ...OLD, trialUntilDeny: undefined }],
   ['the other keys are still set', { defaults: '0.7', deployCheck: 'warn' }, { ...NEW, deployCheck: 'warn' }],
 ])('%s', (_, keys, expected) => {
@@ -26,14 +27,14 @@ test.each([
 })
 
 test.each([
-  ['0.8', '"0.8" is newer than this program, which knows the defaults up to "0.7": upgrade'],
+  ['0.9', '"0.9" is newer than this program, which knows the defaults up to "0.8": upgrade'],
   ['0.10', '"0.10" is newer than this program'],
   ['1.0', '"1.0" is newer than this program'],
-  [0.7, 'expected a version in quotes, such as "0.7"'],
-  ['0.6', 'expected "0.7"'],
-  ['0.7.0', 'expected "0.7"'],
-  ['latest', 'expected "0.7"'],
-  [null, 'expected "0.7"'],
+  [0.7, 'expected a version in quotes, such as "0.8"'],
+  ['0.6', 'expected "0.7" or "0.8"'],
+  ['0.7.0', 'expected "0.7" or "0.8"'],
+  ['latest', 'expected "0.7" or "0.8"'],
+  [null, 'expected "0.7" or "0.8"'],
 ])('the value %j is refused', (defaults, message) => {
   expect(() => parseConfig({ ...minimal, defaults })).toThrow(`defaults: ${message}`)
 })

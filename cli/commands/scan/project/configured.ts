@@ -6,6 +6,7 @@ import { createBareConfig, withGrants } from '#cli/common/local/given-policies.t
 import { describeUnreadPullSecrets } from '#cli/common/logins/pull-secrets.ts'
 import { selectPolicyFiles } from '#cli/common/policy-folder/load.ts'
 import { readConfig } from '#cli/config/files.ts'
+import { formatNote } from '#cli/config/policy-files.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { getName } from '#shared/json/fields.ts'
@@ -63,6 +64,7 @@ export async function loadScanProject(io: Io, options: ScanProjectOptions): Prom
       }
     },
     policies: project?.files ?? [],
+    refusesUnrendered: policyOptions.refusesUnrendered === true,
     isMixed: policyOptions.ignoreOtherKinds === true,
     ...(cluster.kubernetes !== undefined && { kubernetes: cluster.kubernetes }),
     paths: project?.paths ?? [],
@@ -107,7 +109,7 @@ async function readOwnFiles(file: string) {
   const read = await selectPolicyFiles(
     resolveFrom(folder, config.policies),
     policyOptions,
-    (note) => notes.push(`${note.file} ${note.message}`),
+    (note) => notes.push(formatNote(note)),
   )
   const files = read.map(({ file: name, text }) => ({ name, text }))
   const roots = (config.trust ?? []).map(({ trustedRoot }) => trustedRoot)

@@ -6,7 +6,7 @@ import { hashToken, isGeneratedToken } from '#cli/common/logins/token.ts'
 import { selectPolicyFiles } from '#cli/common/policy-folder/load.ts'
 import { generateDefaultWebhooks } from '#cli/common/webhooks/setup.ts'
 import { readConfig } from '#cli/config/files.ts'
-import type { ReportNote } from '#cli/config/policy-files.ts'
+import { formatNote, type ReportNote } from '#cli/config/policy-files.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { hashDeployment } from '#shared/deployment/create.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
@@ -94,7 +94,7 @@ async function deploymentAt(
       )
     return loadBuiltDeployment(source)
   }
-  const tell: ReportNote = ({ file, message }) => notes.add(`${file} ${message}`)
+  const tell: ReportNote = (note) => notes.add(formatNote(note))
   const { deployment, policies: folder } = await loadDeployment(source, tell)
   if (given.length === 0) return deployment
   const { config, policyOptions } = await readConfig(source)

@@ -47,29 +47,6 @@ describe.each([
     const ran = await project({ ...FOLDER, ...OUTSIDE }).run(`${line} ${CONFIG}`)
     expect(ran).toMatchObject({ code, said: expect.stringContaining(says) })
   })
-
-  test("refuses a test's exception by name", async () => {
-    const ran = await project({ ...FOLDER, ...OUTSIDE, ...TEST_EXCEPTION }).run(`${line} ${CONFIG}`)
-    expect(ran.said).toMatch(/policies\/tests\/fixture.yaml:? (error: )?has an exception that/)
-    expect(ran.said).toContain('kustomize build policies')
-    expect(ran.code).not.toBe(0)
-  })
-})
-
-test.each(['build --out @dist', 'bundle --out @bundle.json', 'status', 'verify 127.0.0.1:1/web:1'])(
-  "%s refuses a test's exception too",
-  async (line) => {
-    const ran = await project({ ...FOLDER, ...TEST_EXCEPTION }).run(`${line} ${CONFIG}`)
-    expect(ran).toMatchObject({ code: 2, said: expect.stringContaining('fixture.yaml') })
-  },
-)
-
-test('audit refuses such a folder as a what-if', async () => {
-  const { run, write } = project(FOLDER)
-  for (const [name, content] of Object.entries({ ...FOLDER, ...TEST_EXCEPTION }))
-    write(`next/${name}`, content)
-  const ran = await run(`audit -f @pod.yaml --policies @next ${CONFIG}`)
-  expect(ran).toMatchObject({ code: 2, said: expect.stringContaining('next/tests/fixture.yaml') })
 })
 
 test('the chart gets only the files that are loaded', async () => {
@@ -89,7 +66,7 @@ test('lint does not report a patch as a broken policy', async () => {
     'kustomization.yaml': kustomization(['a.yaml'], { patches: [{ path: 'audit.yaml' }] }),
     'audit.yaml': [{ ...rule('a'), spec: { validationActions: ['Audit'] } }],
   }).run(`lint ${CONFIG}`)
-  expect(said).toMatch(/has patches.* 1 policy: 2 errors/)
+  expect(said).toMatch(/has patches.* 1 policy: 1 error/)
 })
 
 test("lint does not report the objects that share a file with a test's exception", async () => {
@@ -98,7 +75,7 @@ test("lint does not report the objects that share a file with a test's exception
     ...TEST_EXCEPTION,
     'tests/fixture.yaml': [EXCEPTION, POD],
   }).run(`lint ${CONFIG}`)
-  expect(said).toMatch(/has an exception that the test.* 1 policy: 2 errors/)
+  expect(said).toMatch(/has an exception that the test.* 1 policy: 1 error/)
 })
 
 test('an older project loads as before, and lint names the file in a note', async () => {

@@ -2,7 +2,7 @@ import { CONFIG } from '#test/cli/commands/saved-project.ts'
 import { type Files, scratch } from '#test/cli/commands/simulate/scratch.ts'
 import { validatingDocument } from '#test/shared/policy/documents.ts'
 
-export const CURRENT = 'defaults: "0.7"\n'
+export const CURRENT = 'defaults: "0.8"\n'
 /** The keys that a folder with a kustomization needed in 0.6.0. */
 export const RELEASED = 'ignoreOtherKinds: true\nvalidatingPolicies: true\nmutatingPolicies: true\n'
 
@@ -12,6 +12,14 @@ export const rule = (name: string) =>
     { validations: [{ expression: '!object.spec.?hostNetwork.orValue(false)', message: name }] },
     name,
   )
+
+/** The policy `a`, which denies `POD` unless that is in the namespace that a Flux variable names. */
+export function withVariable({ isLiteral = false } = {}) {
+  const { metadata, spec, ...rest } = rule('a')
+  const annotations = isLiteral ? { 'kustomize.toolkit.fluxcd.io/substitute': 'disabled' } : {}
+  const matchConditions = [{ name: 'other', expression: `request.namespace != '\${NAMESPACE}'` }]
+  return { ...rest, metadata: { ...metadata, annotations }, spec: { ...spec, matchConditions } }
+}
 
 export const POD = {
   apiVersion: 'v1',

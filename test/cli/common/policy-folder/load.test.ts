@@ -50,7 +50,7 @@ const CHAINSAW: Files = {
 }
 
 describe.each([
-  ['the defaults of 0.7', CURRENT],
+  ['the newest defaults', CURRENT],
   ['no key', ''],
   ['ignoreOtherKinds', RELEASED],
 ])('with %s, a folder loads', (_, keys) => {
@@ -187,7 +187,7 @@ test.each<[string, Files, RegExp]>([
 const OF_TEST =
   /^policies\/tests\/fixture.yaml has an exception that the test policies\/tests\/\w+-test/
 const RENDER =
-  /^policies differs .* run `kustomize build policies > rendered-policies.yaml`.* again after each change$/
+  /The folder policies differs .* run `kustomize build policies > rendered-policies.yaml`.* again after each change$/
 const omitted = (file: string, by = '') =>
   new RegExp(`^policies/${file} is left out by policies/${by}kustomization.yaml`)
 const byChainsaw = (operation: object): Files => ({
@@ -255,19 +255,19 @@ const DIFFERENT: [string, Files, RegExp[], string[]][] = [
   [
     'a patch',
     { ...A, 'kustomization.yaml': kustomization(['a.yaml'], { patches: [AUDITING] }) },
-    [/^policies\/kustomization.yaml may change policies.* has patches$/, RENDER],
+    [/^policies\/kustomization.yaml may change policies.* has patches\./, RENDER],
     ['a'],
   ],
   [
     'a namespace for all objects',
     { ...A, 'kustomization.yaml': kustomization(['a.yaml'], { namespace: 'kyverno' }) },
-    [/ has namespace$/, RENDER],
+    [/ has namespace\./, RENDER],
     ['a'],
   ],
   [
     'a remote base',
     { ...A, 'kustomization.yaml': kustomization(['a.yaml', 'https://me:secret@git.test/more']) },
-    [/may add policies .* lists https:\/\/git.test\/more$/, RENDER],
+    [/may add policies .* lists https:\/\/git.test\/more\./, RENDER],
     ['a'],
   ],
   [
@@ -278,7 +278,7 @@ const DIFFERENT: [string, Files, RegExp[], string[]][] = [
       'kustomization.yaml': kustomization(['a.yaml', '../b.yaml']),
     },
     [
-      /may add policies .* it lists b.yaml$/,
+      /may add policies .* it lists b.yaml\./,
       /build --load-restrictor LoadRestrictionsNone policies/,
     ],
     ['a'],
@@ -304,16 +304,17 @@ const DIFFERENT: [string, Files, RegExp[], string[]][] = [
       'prod/kustomization.yaml': kustomization(['../base'], { patches: [AUDITING] }),
       'b.yaml': [rule('b')],
     },
-    [/ has patches$/, /`\{ kustomize build policies\/prod && .* && cat policies\/b.yaml; \} > /],
+    [/ has patches\./, /`\{ kustomize build policies\/prod && .* && cat policies\/b.yaml; \} > /],
     ['a', 'b'],
   ],
 ]
 
 describe.each(DIFFERENT)('a folder with %s', (_, files, errors, released) => {
-  const expected = errors.map((each) => expect.stringMatching(each))
+  // The advice on rendering is part of the one error.
+  const expected = [expect.stringMatching(errors.map(({ source }) => source).join('.*'))]
 
-  test('is refused under the defaults of 0.7, whatever is ignored', async () => {
-    expect(await load(files)).toEqual(expected)
+  test('is refused from the defaults of 0.7 on, whatever is ignored', async () => {
+    expect(await load(files, 'defaults: "0.7"\n')).toEqual(expected)
     expect(await load(files, CURRENT + RELEASED)).toEqual(expected)
   })
 
@@ -326,7 +327,7 @@ describe.each(DIFFERENT)('a folder with %s', (_, files, errors, released) => {
   })
 })
 
-test('a file named Kustomization, which was never read, stops only the defaults of 0.7', async () => {
+test('a file named Kustomization, which was never read, stops only a config with defaults', async () => {
   const files = { ...A, 'b.yaml': [rule('b')], Kustomization: 'resources: [a.yaml]' }
   expect(await load(files, '')).toEqual(['a', 'b'])
   expect((await load(files))[0]).toMatch(/^policies\/b.yaml is left out/)

@@ -1,0 +1,28 @@
+import path from 'node:path'
+import { findKustomizationFiles } from '#cli/common/gitops/kustomizations.ts'
+import type { TextFile } from '#cli/files/read.ts'
+import { GITOPS_NAME } from './contents.ts'
+import { type Examination, examineFolder } from './load.ts'
+import type { FolderOptions } from './select.ts'
+
+/** Policies, exceptions and tests. The other objects of a large repository are not parsed again. */
+const CONCERNS_POLICIES = /kyverno\.io\/|AdmissionPolicy/
+
+/**
+ * Examines a path of `scan` or `simulate`, whose files the command has read itself because they may
+ * hold any kind. Undefined if none of them has a policy.
+ */
+export async function examineGiven(
+  where: string,
+  read: readonly TextFile[],
+  options: Pick<FolderOptions, 'refusesUnrendered' | 'isRead'>,
+): Promise<Examination | undefined> {
+  if (!read.some(({ text }) => CONCERNS_POLICIES.test(text))) return undefined
+  const files = read.filter(
+    ({ file, text }) => CONCERNS_POLICIES.test(text) || GITOPS_NAME.test(file),
+  )
+  const folders = new Set([where, ...files.map(({ file }) => path.dirname(file))])
+  const others = [...folders].flatMap(findKustomizationFiles)
+  const settings = { ...options, isOutsideProject: true, ignoreOtherKinds: true }
+  return examineFolder(where, { files, others }, settings, read)
+}

@@ -1,0 +1,104 @@
+import { describe, expect, test } from 'vitest'
+import type { Files } from '#test/cli/commands/simulate/scratch.ts'
+import { keyAttestor, policyDocument } from '#test/shared/policy/documents.ts'
+import { CURRENT, EXCEPTION, kustomization, project, rule, withVariable } from './folders.ts'
+
+const OLDER = 'defaults: "0.7"\n'
+const variable = (name: string) => `\${${name}}`
+const matching = (glob: string) => policyDocument({ matchImageReferences: [{ glob }] })
+const saying = (message: string) => ({
+  ...rule('a'),
+  spec: { ...rule('a').spec, validations: [{ expression: 'true', message }] },
+})
+const annotated = (annotations: object) => ({ ...rule('a'), metadata: { name: 'a', annotations } })
+
+interface Finding {
+  severity: string
+  path: string
+  line: number
+  column: number
+  message: string
+}
+
+async function lint(files: Files, keys = CURRENT): Promise<Finding[]> {
+  const { run, at } = project(files, keys)
+  const { out } = await run('lint --config @countersign.yaml -o json')
+  return JSON.parse(out.replaceAll(at('/'), '')).findings
+}
+
+const GLOB = 'spec.matchImageReferences[0].glob'
+const MESSAGE = 'spec.validations[0].message'
+
+// biome-ignore format: one row per line
+describe.each<[string, object[], string, string]>([
+  ["Flux's variable in a glob", [matching(`${variable('REGISTRY')}/shop/*`)], GLOB, `Flux variable ${variable('REGISTRY')}`],
+  ["envsubst's variable in a glob", [matching('$REGISTRY/shop/*')], GLOB, "envsubst '$REGISTRY' < policies/a.yaml > "],
+  ["Helm's placeholder in a glob", [matching('{{ .Values.registry }}/shop/*')], GLOB, 'helm template'],
+  ['the same without spaces', [matching('{{.Values.registry}}/shop/*')], GLOB, "Helm's placeholder {{.Values.registry}}"],
+  ['a variable with a default', [saying(variable('TEAM:=shop'))], MESSAGE, variable('TEAM:=shop')],
+  ['an escaped variable, which Flux rewrites too', [saying(`$${variable('HOME')}`)], MESSAGE, 'write it with one $'],
+  ['a variable in a condition', [withVariable()], 'spec.matchConditions[0].expression', 'substitute: disabled'],
+  ["a variable in an exception's image", [policyDocument(), { ...EXCEPTION, spec: { policyRefs: [{ kind: 'ImageValidatingPolicy', name: 'must-sign' }], images: ['$REGISTRY/old:1'] } }], 'spec.images[0]', '$REGISTRY'],
+])('%s', (_, documents, path, says) => {
+  test.each([
+    ['an error', CURRENT, 'error'],
+    ['a warning under the defaults of 0.7', OLDER, 'warning'],
+    ['a warning without defaults', '', 'warning'],
+  ])('is %s, and the only finding of its field', async (_, keys, severity) => {
+    const found = await lint({ 'a.yaml': documents }, keys)
+    expect(found.filter((each) => each.path === path)).toMatchObject([
+      { severity, message: expect.stringContaining(says) },
+    ])
+  })
+})
+
+// biome-ignore format: one row per line
+test.each<[string, object]>([
+  ['the annotation that opts out', withVariable({ isLiteral: true })],
+  ['the label that opts out', { ...withVariable(), metadata: { name: 'a', labels: { 'kustomize.toolkit.fluxcd.io/substitute': 'disabled' } } }],
+  ['a variable in a description', annotated({ 'policies.kyverno.io/description': variable('CLUSTER') })],
+  ['$NAME and {{ }} outside a glob', saying('$HOME costs {{ .price }}')],
+  ['nested alternatives in a glob', matching('registry.test/{{a,b},{c,d}}/*')],
+])('%s is no finding', async (_, document) => {
+  expect(await lint({ 'a.yaml': [document] })).toEqual([])
+})
+
+test('a variable in an annotation that decides is refused', async () => {
+  const document = annotated({ 'countersign.dev/pin': variable('PIN') })
+  expect(await lint({ 'a.yaml': [document] })).toMatchObject([{ severity: 'error' }])
+})
+
+test.each([CURRENT, OLDER])('a variable that spoils a key is the only error (%j)', async (keys) => {
+  const attestors = [keyAttestor('release', { data: variable('COSIGN_KEY') })]
+  expect(await lint({ 'a.yaml': [policyDocument({ attestors })] }, keys)).toMatchObject([
+    { severity: 'error', message: expect.stringContaining('COSIGN_KEY') },
+  ])
+})
+
+test('the error points at the variable itself', async () => {
+  const text = JSON.stringify(withVariable())
+  const column = text.indexOf('$') + 1
+  expect(await lint({ 'a.json': text })).toMatchObject([{ line: 1, column }])
+})
+
+const A = { 'a.yaml': [withVariable()] }
+const LITERAL = { ...withVariable({ isLiteral: true }) }
+LITERAL.metadata = { ...LITERAL.metadata, name: 'b' }
+const BY_FILE =
+  "`{ flux envsubst --strict < policies/a.yaml && printf '\\n---\\n' && cat policies/b.yaml; } > rendered-policies.yaml`"
+const BOTH = { 'kustomization.yaml': kustomization(['a.yaml', 'b.yaml']) }
+
+// biome-ignore format: one row per line
+test.each<[string, Files, string]>([
+  ['builds the kustomization', { ...A, ...BOTH, 'b.yaml': [rule('b')] }, '`kustomize build policies | flux envsubst --strict > rendered-policies.yaml`'],
+  ['has every file of a plain folder', { ...A, 'b.yaml': [rule('b')] }, BY_FILE],
+  ['leaves a policy that opts out as it is', { ...A, ...BOTH, 'b.yaml': [LITERAL] }, BY_FILE],
+])('the advised command %s', async (_, files, command) => {
+  expect(await lint(files)).toMatchObject([{ message: expect.stringContaining(command) }])
+})
+
+test('the advised command does not overwrite its input', async () => {
+  const { run } = project({ '../rendered-policies.yaml': [withVariable()], 'b.yaml': [rule('b')] })
+  const { said } = await run('lint @rendered-policies.yaml --config @countersign.yaml')
+  expect(said).toContain('< rendered-policies.yaml > rendered-policies-2.yaml')
+})

@@ -1,0 +1,257 @@
+import { describe, expect, onTestFinished, test } from 'vitest'
+import type { Files } from '#test/cli/commands/simulate/scratch.ts'
+import { validatingDocument } from '#test/shared/policy/documents.ts'
+import {
+  AUDITING,
+  CURRENT,
+  EXCEPTION,
+  kustomization,
+  kyvernoTest,
+  LISTED,
+  POD,
+  project,
+  RELEASED,
+  TEST_EXCEPTION,
+  TESTS,
+  withVariable,
+} from './folders.ts'
+
+// The same folders go through every way in which a command gets policies.
+
+const CONFIG = '--config @countersign.yaml'
+const OLDER = `defaults: "0.7"\n`
+const IDLE = { 'idle.yaml': [validatingDocument({}, 'idle')] }
+
+/** Each of these ends with 1 if the policy `a` denies the Pod. `test` expects it to pass. */
+const OF_PROJECT = ['scan @pod.yaml', 'simulate -f @pod.yaml --offline', 'audit -f @pod.yaml']
+const GIVEN = [
+  'scan @pod.yaml --policies @given',
+  'simulate -f @pod.yaml @given --offline',
+  'simulate -f @pod.yaml --existing @given --offline',
+]
+
+/** These evaluate nothing. */
+const READING_PROJECT = [
+  'lint',
+  'lint @policies',
+  'chart-values',
+  'webhooks --cluster prod --token-placeholder',
+]
+/** These need more than files to go on, so only what they say about the folder counts. */
+const STARTING = ['deploy --target terraform', 'verify 127.0.0.1:1/web:1']
+/** These read the given folder as one that could replace the project's. */
+const REPLACING = [
+  'audit -f @pod.yaml --policies @given',
+  'verify 127.0.0.1:1/web:1 --policies @given',
+  'test @whole',
+]
+
+const WHOLE = kyvernoTest({
+  policies: ['../given'],
+  resources: ['../pod.yaml'],
+  results: [{ policy: 'a', kind: 'Pod', resources: ['web'], result: 'pass' }],
+})
+
+/** Moves to the top of an empty repository, from which no config is found. */
+function leaveProjects({ write, at }: ReturnType<typeof project>): void {
+  const start = process.cwd()
+  write('elsewhere/.git', '')
+  process.chdir(at('elsewhere'))
+  onTestFinished(() => process.chdir(start))
+}
+
+/** Runs a command whose folder, be it the project's or a given one, has these files. */
+function run(line: string, files: Files, keys: string | undefined) {
+  const isGiven = /@(given|whole)/.test(line)
+  const folder = project(isGiven ? IDLE : files, keys)
+  const { run: start, write } = folder
+  for (const [name, content] of Object.entries(files)) write(`given/${name}`, content)
+  write('whole/kyverno-test.yaml', WHOLE)
+  if (keys !== undefined) return start(`${line} ${CONFIG}`)
+  leaveProjects(folder)
+  return start(line)
+}
+
+const WITHDRAWN = { ...LISTED, 'withdrawn.yaml': [EXCEPTION] }
+const PATCHED = {
+  ...LISTED,
+  'kustomization.yaml': kustomization(['a.yaml'], { patches: [AUDITING] }),
+}
+const VARIABLE = { ...LISTED, 'a.yaml': [withVariable()] }
+const OPTED_OUT = { ...LISTED, 'a.yaml': [withVariable({ isLiteral: true })] }
+
+const NAMES_VARIABLE =
+  /a\.yaml:\d+:\d+.* has the Flux variable \$\{NAMESPACE\}.* \| flux envsubst --strict > /
+const UNRENDERED: [string, Files, RegExp][] = [
+  ['a withdrawn exception', WITHDRAWN, /withdrawn\.yaml.* is left out by .*kustomize build/],
+  ["a test's exception", { ...LISTED, ...TEST_EXCEPTION }, /fixture\.yaml.* has an exception that/],
+  ['a patch', PATCHED, /kustomization\.yaml.* has patches.*kustomize build/],
+  ['a variable', VARIABLE, NAMES_VARIABLE],
+]
+const ANY_FINDING = /Flux variable|differs from what kustomize|is left out by/
+const ALL = [...OF_PROJECT, ...GIVEN, ...READING_PROJECT, ...STARTING, ...REPLACING, 'lint @given']
+
+describe.each(UNRENDERED)('a folder with %s', (_, files, names) => {
+  test.each([...ALL, 'build --out @dist', 'bundle --out @bundle.json', 'status'])(
+    'is refused with one error by %s',
+    async (line) => {
+      const { code, said } = await run(line, files, CURRENT)
+      expect(said).toMatch(names)
+      expect(said).toMatch(/\b1 error\b/)
+      expect(code).toBe(/^(lint|test)/.test(line) ? 1 : 2)
+    },
+  )
+
+  test.each(ALL)('is named but not refused under an older config by %s', async (line) => {
+    const { said } = await run(line, files, RELEASED)
+    expect(said).toMatch(names)
+    expect(said).not.toMatch(/\b1 error\b/)
+  })
+
+  test.each([...GIVEN, 'lint @given', 'test @whole'])(
+    'is named without a config by %s',
+    async (line) => {
+      const { code, said } = await run(line, files, undefined)
+      expect(said).toMatch(names)
+      expect(code).not.toBe(2)
+    },
+  )
+})
+
+describe.each<[string, Files]>([
+  [
+    'a kustomization and tests',
+    { ...LISTED, ...TESTS, 'tests/pod.yaml': [{ ...POD, metadata: { name: 'other' } }] },
+  ],
+  ['a policy that opts out of substitution', OPTED_OUT],
+])('a folder with %s', (_, files) => {
+  test.each([...OF_PROJECT, ...GIVEN, 'scan @pod.yaml @given/a.yaml', 'test @whole'])(
+    'is enforced by %s',
+    async (line) => {
+      const { code, said } = await run(line, files, CURRENT)
+      expect([code, ANY_FINDING.exec(said)?.[0]]).toEqual([1, undefined])
+    },
+  )
+
+  test.each([...READING_PROJECT, 'lint @given'])('is read by %s', async (line) => {
+    const { code, said } = await run(line, files, CURRENT)
+    expect([code, ANY_FINDING.exec(said)?.[0]]).toEqual([0, undefined])
+  })
+})
+
+describe.each([
+  ['no config', undefined],
+  ['the defaults of 0.7', OLDER],
+  ['no defaults', RELEASED],
+])('with %s', (_, keys) => {
+  test.each([...GIVEN, 'scan @pod.yaml @given'])(
+    '%s applies no withdrawn exception',
+    async (line) => {
+      const { code, said } = await run(line, WITHDRAWN, keys)
+      expect([code, said]).toEqual([1, expect.stringContaining('is not applied here')])
+    },
+  )
+
+  test('an exception that the kustomization lists is applied', async () => {
+    const files = {
+      ...WITHDRAWN,
+      'kustomization.yaml': kustomization(['a.yaml', 'withdrawn.yaml']),
+    }
+    expect(await run('scan @pod.yaml -p @given', files, keys)).toMatchObject({ code: 0 })
+  })
+
+  test('so is one that the command line names', async () => {
+    const line = 'scan @pod.yaml -p @given -p @given/withdrawn.yaml'
+    expect(await run(line, WITHDRAWN, keys)).toMatchObject({ code: 0 })
+  })
+})
+
+test('a test without a config applies a withdrawn exception only if it names that', async () => {
+  const folder = project(WITHDRAWN)
+  const { run: start, write } = folder
+  leaveProjects(folder)
+  const results = [{ policy: 'a', kind: 'Pod', resources: ['web'], result: 'skip' }]
+  const fields = { policies: ['../policies'], resources: ['../pod.yaml'], results }
+  write('t/kyverno-test.yaml', kyvernoTest(fields))
+  expect(await start('test @t')).toMatchObject({ code: 1 })
+  write(
+    't/kyverno-test.yaml',
+    kyvernoTest({ ...fields, exceptions: ['../policies/withdrawn.yaml'] }),
+  )
+  expect(await start('test @t')).toMatchObject({ code: 0 })
+})
+
+test.each(['lint', 'build --out @dist', 'deploy --target terraform'])(
+  '%s warns of a variable under the defaults of 0.7',
+  async (line) => {
+    const { code, said } = await run(line, VARIABLE, OLDER)
+    expect(said).toMatch(NAMES_VARIABLE)
+    // There is no Terraform to run.
+    if (!line.startsWith('deploy')) expect(code).toBe(0)
+  },
+)
+
+test.each([
+  [CURRENT, 2],
+  [OLDER, 0],
+])('a variable in a scanned policy is named (%j)', async (keys, code) => {
+  const allowed = { ...POD, spec: { ...POD.spec, hostNetwork: false } }
+  const files = { 'a.yaml': [withVariable(), allowed] }
+  expect(await run('scan @given/a.yaml', files, keys)).toMatchObject({
+    code,
+    said: expect.stringMatching(/a\.yaml:\d+.* has the Flux variable .* scan with --render/),
+  })
+})
+
+describe("the API server's own policies", () => {
+  const apiVersion = 'admissionregistration.k8s.io/v1'
+  const { spec } = withVariable()
+  const binding = {
+    apiVersion,
+    kind: 'ValidatingAdmissionPolicyBinding',
+    metadata: { name: 'a' },
+    spec: { policyName: 'a', validationActions: ['Deny'] },
+  }
+  const policy = (more: object) => [
+    {
+      apiVersion,
+      kind: 'ValidatingAdmissionPolicy',
+      metadata: { name: 'a' },
+      spec: { ...spec, ...more },
+    },
+    binding,
+  ]
+  const plain = { ...LISTED, 'a.yaml': policy({ matchConditions: [] }) }
+
+  test.each<[string, Files, RegExp]>([
+    ['a variable', { ...LISTED, 'a.yaml': policy({}) }, NAMES_VARIABLE],
+    ['a patch', { ...plain, 'kustomization.yaml': PATCHED['kustomization.yaml'] }, /has patches/],
+  ])('are refused with %s too', async (_, files, names) => {
+    const ran = await run('scan @pod.yaml -p @given', files, CURRENT)
+    expect(ran).toMatchObject({ code: 2, said: expect.stringMatching(names) })
+  })
+
+  test('keep an unlisted exception, which only a scan can apply', async () => {
+    const policyRefs = [{ kind: 'ValidatingAdmissionPolicy', name: 'a' }]
+    const more = { policyRefs, expiresAt: '2099-01-01T00:00:00Z', properties: { reason: 'old' } }
+    const files = { ...plain, 'e.yaml': [{ ...EXCEPTION, spec: { ...EXCEPTION.spec, ...more } }] }
+    expect(await run('scan @pod.yaml -p @given', files, CURRENT)).toMatchObject({ code: 0 })
+  })
+})
+
+test("an app's kustomization beside the given policies does not refuse them", async () => {
+  const files = {
+    'rules/a.yaml': LISTED['a.yaml'] ?? [],
+    'app/kustomization.yaml': kustomization(['https://git.test/base'], { namespace: 'shop' }),
+  }
+  expect(await run('scan @pod.yaml -p @given', files, CURRENT)).toMatchObject({ code: 1 })
+})
+
+test("a repository's tests do not withdraw the exceptions of its policy folder", async () => {
+  const files = {
+    'rules/a.yaml': LISTED['a.yaml'] ?? [],
+    'rules/e.yaml': [EXCEPTION],
+    'tests/kyverno-test.yaml': kyvernoTest({ exceptions: ['../rules/e.yaml'] }),
+  }
+  expect(await run('scan @pod.yaml -p @given', files, CURRENT)).toMatchObject({ code: 0 })
+})
