@@ -24,7 +24,11 @@ const WITH_DOLLARS = Object.entries({
   copied: {
     validations: [{ expression: `!(${NOTE} in ['\${USER:=me}', '$$', '$(A)'])`, message: '${' }],
   },
-}).map(([name, spec]) => policyDocument({ name, spec, isValidating: true }))
+}).map(([name, spec]) => ({
+  ...policyDocument({ name, spec, isValidating: true }),
+  // The dollar signs are meant literally.
+  metadata: { name, annotations: { 'kustomize.toolkit.fluxcd.io/substitute': 'disabled' } },
+}))
 
 const DENIED_NOTES = ['${HOME}', '\\d$$', '${USER:=me}', '$$', '$(A)']
 
