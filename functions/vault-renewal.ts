@@ -22,11 +22,14 @@ export function createVaultRenewal(
   const { now = Date.now } = platform
   let dueAt = 0
   let step: ((signal: AbortSignal) => Promise<number>) | undefined
+  let begun = 0
   const renew = async () => {
+    const own = ++begun
     const { createRenewalStep } = await import('./adapters/kms/vault/renewal.ts')
     step ??= createRenewalStep({ ...vault, tokenEnv }, { ...platform, fetch: getFetch(platform) })
     const waitMs = await step(new AbortController().signal)
-    dueAt = now() + waitMs
+    // One that was frozen may end after its successor.
+    if (own === begun) dueAt = now() + waitMs
   }
   return () => {
     if (now() < dueAt) return undefined

@@ -10,6 +10,7 @@ import type {
 } from '#shared/ports.ts'
 import { kmsKeyRing, secretKeyRing } from '#shared/seal/keyring.ts'
 import type { KeyRing } from '#shared/seal/types.ts'
+import type { Freezer } from './freezer.ts'
 import type { VaultLogin, VaultPlatform } from './kms/vault/open.ts'
 import { type EnvVars, getVariables, toSecret, type VariablePlatform } from './variables.ts'
 
@@ -51,6 +52,8 @@ export interface Platform extends VariablePlatform {
   serverBundles?: ServerBundles | undefined
   /** Registers work to run at shutdown, which must not reject. Only servers provide this. */
   beforeEnd?: (work: () => Promise<unknown>) => void
+  /** Only where the process is frozen between requests, as on Lambda. */
+  freezer?: Freezer | undefined
   /** AWS KMS when absent. */
   kms?: KmsPort
   /** A command's own login, which replaces that of `kms.vault`. */

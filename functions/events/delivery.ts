@@ -14,6 +14,13 @@ export class DeliveryError extends Error {
   }
 }
 
+/** A delivery that the sink has not answered. */
+export class NoAnswerError extends DeliveryError {
+  constructor(message: string, refused?: readonly unknown[]) {
+    super(message, true, refused)
+  }
+}
+
 /**
  * A destination for batches of events. `send` throws DeliveryError, or an AdmissionError if the
  * sink is misconfigured.

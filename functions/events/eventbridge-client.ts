@@ -4,11 +4,11 @@ import {
   type PutEventsRequestEntry,
 } from '@aws-sdk/client-eventbridge'
 import { type AwsService, getAwsClient, getRegion } from '#functions/adapters/aws/client.ts'
-import { describeAwsError, loadCredentials } from '#functions/adapters/aws/errors.ts'
+import { describeAwsError, getStatus, loadCredentials } from '#functions/adapters/aws/errors.ts'
 import type { Platform } from '#functions/adapters/ports.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { MAX_SINK_RESPONSE_BYTES } from '#shared/limits/events.ts'
-import { DeliveryError } from './delivery.ts'
+import { DeliveryError, NoAnswerError } from './delivery.ts'
 
 const EVENTBRIDGE: AwsService<EventBridgeClient> = {
   id: 'EVENTBRIDGE',
@@ -38,6 +38,7 @@ export async function putEvents(
     return new Set([...entries.keys()].filter((at) => results[at]?.ErrorCode !== undefined))
   } catch (thrown) {
     const { kind, reason } = describeAwsError(thrown)
+    if (kind === 'unavailable' && getStatus(thrown) === undefined) throw new NoAnswerError(reason)
     throw new DeliveryError(reason, kind === 'throttled' || kind === 'unavailable')
   }
 }

@@ -3,7 +3,7 @@ import { utf8 } from '#shared/bytes.ts'
 import type { EventBridgeSinkConfig } from '#shared/deployment/config.ts'
 import type { PolicyEvent } from '#shared/events/event.ts'
 import { EVENTBRIDGE_MAX_BYTES, EVENTBRIDGE_MAX_ENTRIES } from '#shared/limits/events.ts'
-import { DeliveryError, type Sink } from './delivery.ts'
+import { DeliveryError, NoAnswerError, type Sink } from './delivery.ts'
 
 export interface EventBridgeOptions {
   platform: Pick<Platform, 'env' | 'fetch'>
@@ -49,7 +49,9 @@ export function createEventBridgeSink(
         ).catch((thrown: unknown) => {
           if (!(thrown instanceof DeliveryError)) throw thrown
           // The parts before this one were taken, and must not be sent again.
-          throw new DeliveryError(thrown.message, thrown.isTransient, events.slice(part[0]?.index))
+          const rest = events.slice(part[0]?.index)
+          if (thrown instanceof NoAnswerError) throw new NoAnswerError(thrown.message, rest)
+          throw new DeliveryError(thrown.message, thrown.isTransient, rest)
         })
         const left = events.slice((part.at(-1)?.index ?? 0) + 1)
         const again = part

@@ -1,13 +1,20 @@
-import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
+import type { Freezer } from '#functions/adapters/freezer.ts'
+import { AdmissionError } from '#shared/errors.ts'
 import type { PolicyEvent } from '#shared/events/event.ts'
 import { MAX_QUEUED_EVENTS, SINK_TIMEOUT_MS } from '#shared/limits/events.ts'
 import { MAX_TRIES } from '#shared/limits/registry.ts'
 import type { LogPort } from '#shared/ports.ts'
 import { withTimeout } from '#shared/timeout.ts'
-import { DeliveryError, type Sink } from './delivery.ts'
+import { DeliveryError, NoAnswerError, type Sink } from './delivery.ts'
 
 /** The pause after a failed delivery, milliseconds, so that the next request does not wait too. */
 export const SINK_PAUSE_MS = 10_000
+
+/** The time to read an answer that has arrived during a freeze, milliseconds. */
+const THAW_MS = 50
+
+/** After so many deliveries in a row that a freeze has cut short, the log says why events are late. */
+const CUT_SHORT_UNTIL_LOGGED = 3
 
 export interface QueueOptions {
   /** Epoch milliseconds. */
@@ -15,6 +22,7 @@ export interface QueueOptions {
   log: LogPort
   /** The timeout of one delivery. */
   timeoutMs?: number
+  freezer?: Freezer | undefined
 }
 
 interface Waiting<Event> {
@@ -25,7 +33,7 @@ interface Waiting<Event> {
 /**
  * The queue for one sink. One delivery is in flight at a time and batches the events that have
  * accumulated. Failed events are retried once, later. After that, or when the queue is full, events
- * are dropped, counted and logged.
+ * are dropped, counted and logged. A delivery that a freeze has cut short is no try.
  */
 export class SinkQueue<Event = PolicyEvent> {
   readonly #sink: Sink<Event>
@@ -33,6 +41,7 @@ export class SinkQueue<Event = PolicyEvent> {
   #waiting: Waiting<Event>[] = []
   #dropped = 0
   #pausedUntil = 0
+  #cutShort = 0
   /** Blocks other deliveries until then. It expires because a platform may kill one silently. */
   #busyUntil = 0
   /** Ends the flush that waits for the deliveries of an earlier one. */
@@ -41,6 +50,7 @@ export class SinkQueue<Event = PolicyEvent> {
   constructor(sink: Sink<Event>, options: QueueOptions) {
     this.#sink = sink
     this.#options = options
+    options.freezer?.onThaw(() => (this.#busyUntil > 0 || this.#isDue() ? this.flush() : undefined))
   }
 
   add(events: readonly Event[]): void {
@@ -53,11 +63,16 @@ export class SinkQueue<Event = PolicyEvent> {
    * waits for it, because Lambda freezes the work that no review waits for. Never rejects.
    */
   async flush(): Promise<void> {
-    const { now } = this.#options
-    const busyMs = this.#busyUntil - now()
-    if (busyMs > 0) return this.#waitForEarlier(busyMs)
-    while (this.#waiting.length > 0 && now() >= this.#pausedUntil) {
-      this.#busyUntil = now() + this.#timeoutMs + 1000
+    const { now, freezer } = this.#options
+    const longestMs = this.#timeoutMs + 1000
+    // A frozen delivery outlasts its time, and still ends.
+    const busyMs = freezer && this.#busyUntil > 0 ? longestMs : this.#busyUntil - now()
+    if (busyMs > 0) {
+      await this.#waitForEarlier(busyMs)
+      if (this.#busyUntil > 0) return
+    }
+    while (this.#isDue()) {
+      this.#busyUntil = now() + longestMs
       if (!(await this.#sendNext())) break
     }
     this.#busyUntil = 0
@@ -76,6 +91,10 @@ export class SinkQueue<Event = PolicyEvent> {
     return this.#options.timeoutMs ?? SINK_TIMEOUT_MS
   }
 
+  #isDue(): boolean {
+    return this.#waiting.length > 0 && this.#options.now() >= this.#pausedUntil
+  }
+
   /** Only the newest flush waits, so that finished reviews do not pile up behind a slow sink. */
   async #waitForEarlier(ms: number): Promise<void> {
     this.#release?.()
@@ -88,34 +107,64 @@ export class SinkQueue<Event = PolicyEvent> {
   }
 
   async #sendNext(): Promise<boolean> {
-    const { now } = this.#options
+    const { now, freezer } = this.#options
     const expiresAt = this.#busyUntil
     const batch = this.#waiting.splice(0, this.#sink.maxEvents)
-    const events = batch.map(({ event }) => event)
+    const isCutShort = freezer?.watch()
     try {
-      const signal = new AbortController().signal
-      await withTimeout(signal, this.#timeoutMs, this.#sink.name, (own) =>
-        this.#sink.send(events, own),
-      )
+      await this.#send(batch.map(({ event }) => event))
+      this.#cutShort = 0
       if (this.#dropped > 0) this.#report('recovered')
       return true
     } catch (thrown) {
-      this.#failed(batch, thrown)
-      // A delivery outlasts its timeout only if we were frozen, which is no fault of the sink.
-      if (now() < expiresAt) this.#pausedUntil = now() + SINK_PAUSE_MS
+      const failure = describe(thrown)
+      if (failure.isUnanswered && isCutShort?.()) this.#putBack(batch, failure)
+      else {
+        this.#failed(batch, failure)
+        // A delivery outlasts its timeout only if we were frozen, and that was pause enough.
+        if (now() < expiresAt) this.#pausedUntil = now() + SINK_PAUSE_MS
+      }
       return false
     }
   }
 
-  #failed(batch: readonly Waiting<Event>[], thrown: unknown): void {
-    const { reason, isTransient, refused } = describe(thrown)
+  async #send(events: readonly Event[]): Promise<void> {
+    const controller = new AbortController()
+    const { signal } = controller
+    const sent = this.#sink.send(events, signal)
+    const waitFor = (ms: number, timedOut?: () => Error) =>
+      withTimeout(signal, ms, this.#sink.name, () => sent, timedOut)
+    try {
+      await waitFor(this.#timeoutMs).catch((thrown: Error) => {
+        if (this.#options.freezer === undefined) throw thrown
+        // After a freeze the timer fires before the answer is read, and the sink would get a copy.
+        return waitFor(THAW_MS, () => thrown)
+      })
+    } catch (thrown) {
+      controller.abort(thrown)
+      throw thrown
+    }
+  }
+
+  #putBack(batch: readonly Waiting<Event>[], { refused }: Failure): void {
+    this.#requeue(batch.filter(({ event }) => refused?.includes(event) ?? true))
+    const reason = 'the instance is frozen before the sink answers, so events wait for a ping'
+    if (this.#dropped > 0) this.#report(reason)
+    else if (++this.#cutShort === CUT_SHORT_UNTIL_LOGGED) this.#report(reason, 'info')
+  }
+
+  #failed(batch: readonly Waiting<Event>[], { reason, isTransient, refused }: Failure): void {
     const again = batch.filter(({ event, tries }) => {
       return isTransient && tries + 1 < MAX_TRIES && (refused?.includes(event) ?? true)
     })
     this.#dropped += (refused ?? batch).length - again.length
-    this.#waiting.unshift(...again.map(({ event, tries }) => ({ event, tries: tries + 1 })))
-    this.#drop(this.#waiting.length - MAX_QUEUED_EVENTS)
+    this.#requeue(again.map(({ event, tries }) => ({ event, tries: tries + 1 })))
     this.#report(reason)
+  }
+
+  #requeue(again: readonly Waiting<Event>[]): void {
+    this.#waiting.unshift(...again)
+    this.#drop(this.#waiting.length - MAX_QUEUED_EVENTS)
   }
 
   /** Drops the oldest events, since recent ones are more useful. */
@@ -125,28 +174,35 @@ export class SinkQueue<Event = PolicyEvent> {
     this.#dropped += count
   }
 
-  #report(reason: string): void {
+  #report(reason: string, level: 'info' | 'warn' = 'warn'): void {
     const { name } = this.#sink
     const dropped = this.#dropped
     this.#dropped = 0
     const waiting = this.#waiting.length
-    this.#options.log({ level: 'warn', event: 'sink', sink: name, reason, waiting, dropped })
+    this.#options.log({ level, event: 'sink', sink: name, reason, waiting, dropped })
   }
 }
 
-/** Describes a failure in our own words, because a platform error may quote a header. */
-function describe(thrown: unknown): {
+interface Failure {
   reason: string
   isTransient: boolean
+  /** Nothing came from the sink, as after a timeout or a broken connection. */
+  isUnanswered: boolean
   refused?: readonly unknown[] | undefined
-} {
+}
+
+/** Describes a failure in our own words, because a platform error may quote a header. */
+function describe(thrown: unknown): Failure {
   if (thrown instanceof DeliveryError) {
-    return { reason: thrown.message, isTransient: thrown.isTransient, refused: thrown.refused }
+    const { message: reason, isTransient, refused } = thrown
+    return { reason, isTransient, isUnanswered: thrown instanceof NoAnswerError, refused }
   }
   if (!(thrown instanceof AdmissionError)) {
     const { cause } = Object(thrown) as { cause?: Error }
-    return { reason: cause?.name === 'ProxyError' ? cause.message : 'no answer', isTransient: true }
+    const reason = cause?.name === 'ProxyError' ? cause.message : 'no answer'
+    return { reason, isTransient: true, isUnanswered: true }
   }
-  const { code, message } = toAdmissionError(thrown, '')
-  return { reason: message, isTransient: code !== 'CONFIG_INVALID' }
+  const { code, message, transient, status } = thrown
+  const isUnanswered = transient && status === undefined
+  return { reason: message, isTransient: code !== 'CONFIG_INVALID', isUnanswered }
 }

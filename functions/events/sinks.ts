@@ -18,11 +18,11 @@ export interface SinkSet {
 
 export function createSinks(config: Config, platform: Platform): SinkSet {
   const { events } = config
-  const { now = Date.now, log } = platform
+  const { now = Date.now, log, freezer } = platform
   const sinks = events?.sinks ?? []
   const queues = sinks
     .filter((sink) => sink.kind !== 'kubernetes')
-    .map((sink) => new SinkQueue(createSink(sink, config, platform), { now, log }))
+    .map((sink) => new SinkQueue(createSink(sink, config, platform), { now, log, freezer }))
   const kubernetes = sinks.find((sink) => sink.kind === 'kubernetes')
   let clusters: KubernetesSinks | undefined
   const deliverToCluster: SinkSet['deliver'] = async (emitted, request) => {

@@ -9,8 +9,8 @@ export function refused(reason: string): AdmissionError {
 }
 
 /** The error for a policy bundle that could not be fetched or checked. */
-export function unavailable(reason: string, cause?: unknown): AdmissionError {
-  return new AdmissionError('POLICY_BUNDLE_UNAVAILABLE', reason, { cause })
+export function unavailable(reason: string, cause?: unknown, status?: number): AdmissionError {
+  return new AdmissionError('POLICY_BUNDLE_UNAVAILABLE', reason, { cause, status })
 }
 
 /** An error whose message starts with the source of the policy bundle. */

@@ -5,15 +5,16 @@ import { fromUtf8, utf8 } from '#shared/bytes.ts'
 import type { PolicyBundleConfig } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { POLICY_BUNDLE_RETRY_MS } from '#shared/limits/policy-bundle.ts'
+import { POLICY_BUNDLE_RETRY_MS, POLICY_BUNDLE_THAW_WAIT_MS } from '#shared/limits/policy-bundle.ts'
 import { getLeadMs } from '#shared/read-ahead.ts'
+import { atMost } from '#shared/timeout.ts'
 import { type Accepted, acceptPayload, adoptPayload, checkExpiry, isNewer } from './accept.ts'
 import { CatchUp } from './catch-up.ts'
 import { openBundle } from './envelope.ts'
 import { asBundleError, readInTime } from './errors.ts'
 import { type BundleKey, createBundleKey } from './key.ts'
 import { type RefreshResult, toBundleRecord, toRefreshResult } from './report.ts'
-import { atMost, getWaitMs, RefreshSchedule, readTimeout } from './schedule.ts'
+import { getWaitMs, RefreshSchedule, readTimeout } from './schedule.ts'
 import { describeSource, fetchBundle } from './source/fetch.ts'
 
 export interface FollowOptions {
@@ -78,6 +79,8 @@ class PolicyRefresher implements RefreshableApp {
   /** The time of the last successful refresh, or of the refresher's creation. */
   #confirmedAt: number
   readonly #schedule = new RefreshSchedule()
+  /** Of the latest refresh that no review has waited for, until a refresh ends with a result. */
+  #isCutShort: (() => boolean) | undefined
 
   constructor(options: FollowOptions, settings: PolicyBundleConfig) {
     const { deployment, platform, build } = options
@@ -102,7 +105,13 @@ class PolicyRefresher implements RefreshableApp {
     const timeout = readTimeout(request)
     const started = this.#now()
     const mustWait = this.#lacksPolicies(started)
-    const refresh = this.#schedule.isDue(started) ? this.#refresh(started) : undefined
+    // Without a wait, a quiet instance would freeze every refresh of a store that is some way off.
+    const isLate = !mustWait && this.#isCutShort !== undefined
+    const refresh = this.#schedule.isDue(started)
+      ? this.#refresh(started, mustWait || isLate)
+      : undefined
+    if (isLate && refresh !== undefined)
+      await atMost(refresh, Math.min(POLICY_BUNDLE_THAW_WAIT_MS, getWaitMs(timeout, bindings)))
     if (mustWait) {
       const ms = getWaitMs(timeout, bindings)
       if (refresh !== undefined) await atMost(refresh, ms)
@@ -134,7 +143,7 @@ class PolicyRefresher implements RefreshableApp {
   async refresh(): Promise<BundleState> {
     await this.#catchUp?.run()
     const started = this.#now()
-    if (this.#schedule.isDue(started)) await this.#refresh(started)
+    if (this.#schedule.isDue(started)) await this.#refresh(started, true)
     const isBehind = (await this.#catchUp?.run()) === false
     return {
       hasPolicies: !isBehind && !this.#lacksPolicies(this.#now()),
@@ -150,6 +159,7 @@ class PolicyRefresher implements RefreshableApp {
     const outcome = await this.#outcome(where, (limited) => this.#fetchNewer(limited), signal)
     if ('error' in outcome) throw outcome.error
     this.#confirmedAt = this.#now()
+    this.#isCutShort = undefined
     this.#schedule.end(started, this.#settings.refreshSeconds * 1000)
     if (outcome.kind === 'swapped') this.#report(outcome, this.#confirmedAt)
   }
@@ -174,11 +184,22 @@ class PolicyRefresher implements RefreshableApp {
     return this.#inUse === undefined || this.#isExpired(now)
   }
 
-  /** Fetches the policy bundle and switches to it if it is accepted. Never rejects. */
-  async #refresh(started: number): Promise<void> {
+  /**
+   * Fetches the policy bundle and switches to it if it is accepted. Never rejects. One that was
+   * waited for has had all the time that a review can give, so a freeze is no excuse for it.
+   */
+  async #refresh(started: number, isAwaited: boolean): Promise<void> {
     this.#schedule.begin(started)
+    const isCutShort = isAwaited ? undefined : this.#options.platform.freezer?.watch()
+    this.#isCutShort = isCutShort
     const where = describeSource(this.#settings.source)
     const outcome = await this.#outcome(where, (signal) => this.#fetchNewer(signal))
+    const isLatest = this.#isCutShort === isCutShort
+    if (outcome.kind === 'failed' && outcome.error.status === undefined && isCutShort?.()) {
+      if (isLatest) this.#schedule.cancel()
+      return
+    }
+    if (isLatest) this.#isCutShort = undefined
     const succeeded = outcome.kind === 'swapped' || outcome.kind === 'current'
     const now = this.#now()
     if (succeeded) this.#confirmedAt = now

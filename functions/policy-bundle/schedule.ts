@@ -35,6 +35,11 @@ export class RefreshSchedule {
     this.#busyUntil = 0
   }
 
+  /** Forgets a refresh that has decided nothing, so that the next one is due at once. */
+  cancel(): void {
+    this.#busyUntil = 0
+  }
+
   isDue(now: number): boolean {
     if (this.#lastRefresh === undefined) return this.#mayStartInitial(now)
     const { at, intervalMs } = this.#lastRefresh
@@ -79,13 +84,4 @@ export function getWaitMs(
   const timeoutMs = (parseDuration(timeout ?? '') ?? DEFAULT_TIMEOUT_SECONDS * 1000) - waitedMs
   const remaining = remainingMs?.() ?? timeoutMs
   return Math.max(0, Math.min(POLICY_BUNDLE_WAIT_MS, Math.min(timeoutMs, remaining) / 3))
-}
-
-/** Resolves with the work's result, or with undefined when the time is up. */
-export async function atMost<T>(work: Promise<T>, ms: number): Promise<T | undefined> {
-  let timer: ReturnType<typeof setTimeout> | undefined
-  const late = new Promise<undefined>((resolve) => {
-    timer = setTimeout(() => resolve(undefined), ms)
-  })
-  return Promise.race([work, late]).finally(() => clearTimeout(timer))
 }

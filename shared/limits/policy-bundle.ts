@@ -6,7 +6,7 @@ import { MIB } from './units.ts'
  */
 export const MAX_POLICY_BUNDLE_BYTES = 4 * MIB
 
-/** Fetching and checking a policy bundle, milliseconds. Only a new instance waits for it. */
+/** Fetching and checking a policy bundle, milliseconds. */
 export const POLICY_BUNDLE_TIMEOUT_MS = 5000
 
 /**
@@ -14,6 +14,9 @@ export const POLICY_BUNDLE_TIMEOUT_MS = 5000
  * milliseconds, and a third of their own time at most.
  */
 export const POLICY_BUNDLE_WAIT_MS = 2000
+
+/** How long a review waits for a refresh after a freeze has cut the last one short, milliseconds. */
+export const POLICY_BUNDLE_THAW_WAIT_MS = 1000
 
 /**
  * Concurrent fetches of the first policy bundle: anyone can send requests, and each fetch may hold

@@ -12,7 +12,7 @@ import { chooseReportApi, isNamespaceGone, listReportApis } from '#shared/events
 import { hashTexts } from '#shared/events/stored-report.ts'
 import type { LogPort } from '#shared/ports.ts'
 import { wait } from '#shared/timeout.ts'
-import { DeliveryError, type Sink } from '../delivery.ts'
+import { DeliveryError, NoAnswerError, type Sink } from '../delivery.ts'
 import { SinkQueue } from '../queue.ts'
 import { createEvent, type QueuedEvent, REPEAT_AFTER_MS, toKubeEvent } from './events.ts'
 import { hasFindings, type ReportUpdate, toReportUpdate, updateReport } from './reports.ts'
@@ -64,24 +64,29 @@ class ClusterSink {
   readonly #seen = new Cache<true>(REMEMBERED_FINDINGS)
   readonly #events: SinkQueue<QueuedEvent>
   readonly #reports: SinkQueue<ReportUpdate>
+  /** Reports of objects that the API server has yet to store, and when each is due. */
+  readonly #delayed = new Map<ReportUpdate, number>()
   /** Passes are counted apart, so that they never crowd out a finding. */
   readonly #limits: Readonly<Record<'events' | 'reports' | 'passes', RateLimit>>
   #discovered: { api: ReportApi; until: number } | undefined
 
   constructor(name: string, login: ClusterApi, config: KubernetesSinkConfig, platform: Platform) {
-    const { now = Date.now, log } = platform
+    const { now = Date.now, log, freezer } = platform
     this.#config = config
     this.#now = now
+    // This comes before the queues, so that what is due is queued when they send.
+    freezer?.onThaw(() => void this.#queueDueReports())
     const opened = openLogin(login, platform)
     const connect = (signal: AbortSignal) => connectLogin(opened, signal)
     const [events, reports] = [`kubernetes ${name} events`, `kubernetes ${name} reports`]
     this.#events = new SinkQueue(toSink(events, CONCURRENT_EVENTS, connect, createEvent), {
       now,
       log,
+      freezer,
     })
     // One at a time, since two updates may be for the same report.
     const write = (client: KubeClient, update: ReportUpdate) => this.#writeReport(client, update)
-    this.#reports = new SinkQueue(toSink(reports, 1, connect, write), { now, log })
+    this.#reports = new SinkQueue(toSink(reports, 1, connect, write), { now, log, freezer })
     const limit = (sink: string) => new RateLimit(sink, config.perMinute, now, log)
     this.#limits = {
       events: limit(events),
@@ -105,13 +110,20 @@ class ClusterSink {
     const update = this.#config.reports === 'none' ? undefined : toReportUpdate(events, subject)
     const limit = update !== undefined && hasFindings(update) ? 'reports' : 'passes'
     if (update !== undefined && this.#admit(limit, getRepeatKey(update))) {
-      const started = this.#now()
-      if (update.isDirect && subject.isNew) await wait(STORE_DELAY_MS, new AbortController().signal)
+      if (update.isDirect && subject.isNew) {
+        this.#delayed.set(update, this.#now() + STORE_DELAY_MS)
+        await wait(STORE_DELAY_MS, new AbortController().signal)
+        if (!this.#delayed.delete(update)) return
+      }
       this.#reports.add([update])
-      // Lambda froze us meanwhile. The review that woke us flushes, as only its work is waited for.
-      if (this.#now() - started > 2 * STORE_DELAY_MS) return
     }
     await this.#reports.flush()
+  }
+
+  /** After a freeze, a request may begin before the timers that have passed. */
+  #queueDueReports(): void {
+    for (const [update, dueAt] of this.#delayed)
+      if (dueAt <= this.#now() && this.#delayed.delete(update)) this.#reports.add([update])
   }
 
   /** False for a repeat of the same key, and over the rate limit. */
@@ -170,11 +182,9 @@ function toDeliveryError(thrown: unknown, refused: readonly unknown[]): Delivery
   // The message of a network error could quote the token's header.
   const isOurs = code === 'CLUSTER_REFUSED' || code === 'CLUSTER_RESPONSE_INVALID'
   const isSafe = thrown instanceof Error && (isOurs || thrown instanceof KubeStatusError)
-  return new DeliveryError(
-    isSafe ? thrown.message : 'no answer',
-    code !== 'CLUSTER_REFUSED',
-    refused,
-  )
+  return isSafe
+    ? new DeliveryError(thrown.message, code !== 'CLUSTER_REFUSED', refused)
+    : new NoAnswerError('no answer', refused)
 }
 
 /** Allows so many writes in a minute. What it drops is logged, in at most two lines a minute. */

@@ -29,7 +29,7 @@ const HINTS: Readonly<Record<number, string>> = {
 
 /** The error for a response that has no policy bundle. */
 export function unexpectedStatus(status: number): AdmissionError {
-  return unavailable(`answered ${status}${HINTS[status] ?? ''}`)
+  return unavailable(`answered ${status}${HINTS[status] ?? ''}`, undefined, status)
 }
 
 /** Accepts only a well-formed ETag, because it is sent back in `If-None-Match`. */

@@ -1,8 +1,8 @@
 import { readCertificate } from '#functions/adapters/certificate-node.ts'
-import { schedule } from '#functions/middleware/deadline.ts'
 import { type App, INTERNAL_ERROR, type Reply, textReply } from '#functions/middleware/http.ts'
 import type { Bytes } from '#shared/bytes.ts'
 import { fromBase64 } from '#shared/bytes.ts'
+import { atMost } from '#shared/timeout.ts'
 
 /** How long Lambda delays a response to deliver events, milliseconds. Nothing runs after it. */
 const EVENT_HOLD_MS = 200
@@ -91,13 +91,8 @@ function getWaitedMs(event: HttpEvent, now: number): number {
 }
 
 /** Delays the response briefly for background work, as Lambda freezes the process afterwards. */
-async function waitBriefly(done: Promise<void>, leftMs: number): Promise<void> {
-  let stop: (() => void) | undefined
-  const over = new Promise<void>((resolve) => {
-    stop = schedule(resolve, Math.max(0, Math.min(leftMs, EVENT_HOLD_MS)))
-  })
-  await Promise.race([done, over])
-  stop?.()
+function waitBriefly(done: Promise<void>, leftMs: number): Promise<void> {
+  return atMost(done, Math.max(0, Math.min(leftMs, EVENT_HOLD_MS)))
 }
 
 function getUrl(event: HttpEvent): string {

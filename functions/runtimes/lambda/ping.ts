@@ -9,8 +9,9 @@ import type { EngineOptions } from '#shared/engine/instance.ts'
 import { toAdmissionError } from '#shared/errors.ts'
 import { type CompiledPolicy, getDraft, isImagePolicy, policyKey } from '#shared/policy/types.ts'
 import { readAhead } from '#shared/read-ahead.ts'
-import { withTimeout } from '#shared/timeout.ts'
+import { atMost, withTimeout } from '#shared/timeout.ts'
 import { warmUp } from '../warm-up.ts'
+import type { LambdaFreezer } from './freezer.ts'
 
 /** The next ping comes within this time, milliseconds: a schedule of five minutes is exact to a minute. */
 const NEXT_PING_MS = 360_000
@@ -32,13 +33,15 @@ export interface PingedInstance {
   phases: Phases
   /** The same app, which also renews a stored Vault token on any request. */
   renewing: App
+  freezer?: LambdaFreezer
 }
 
 const warmed = new WeakSet<PingedInstance>()
 
 /**
  * Reads the keys, logins, secrets and policy bundle that would become due before the next ping, so
- * that a Pod does not wait for them. It never rejects, because Lambda would count an error.
+ * that a Pod does not wait for them, and sends the events that are queued. It never rejects, because
+ * Lambda would count an error.
  */
 export async function answerPing(
   pinged: PingedInstance,
@@ -48,9 +51,12 @@ export async function answerPing(
   const note = (thrown: unknown) => void messages.add(toAdmissionError(thrown, 'the ping').message)
   await compileOnce(pinged).catch(note)
   const timeoutMs = Math.max(0, Math.min(PING_TIMEOUT_MS, remainingMs() - ANSWER_MS))
+  // A sink reports its own failures.
+  const sending = atMost(pinged.freezer?.resume() ?? Promise.resolve(), timeoutMs)
   await withTimeout(new AbortController().signal, timeoutMs, 'reading keys and logins', (signal) =>
     readWhatIsDue(pinged, readAhead(signal, NEXT_PING_MS), note),
   ).catch(note)
+  await sending
   const failures = [...messages]
   if (failures.length > 0) pinged.platform.log({ level: 'warn', event: 'ping-failed', failures })
   return { failures }

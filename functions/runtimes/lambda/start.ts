@@ -4,6 +4,7 @@ import { createApp, type LiveLoader, type Phases } from '#functions/app.ts'
 import { renewOnRequests } from '#functions/vault-renewal.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { preload } from '../preload.ts'
+import { LambdaFreezer } from './freezer.ts'
 import { type HttpEvent, type InvocationContext, toLambdaHandler } from './handler.ts'
 import { deployment, platform } from './platform.ts'
 
@@ -15,7 +16,8 @@ type Handler = (event: HttpEvent | JsonObject, context: InvocationContext) => Pr
  * would take longer than it saves.
  */
 export async function start(phases: Phases, live?: LiveLoader): Promise<Handler> {
-  const shared = withSecrets(deployment.config, platform)
+  const freezer = new LambdaFreezer(Date.now)
+  const shared = withSecrets(deployment.config, { ...platform, freezer })
   const app = createApp(deployment, shared, phases, live)
   try {
     const isProvisioned = platform.env.AWS_LAMBDA_INITIALIZATION_TYPE === 'provisioned-concurrency'
@@ -26,12 +28,14 @@ export async function start(phases: Phases, live?: LiveLoader): Promise<Handler>
     logError(platform.log, thrown, 'starting')
   }
   const renewing = renewOnRequests(app, deployment.config, shared)
-  const handleHttp = toLambdaHandler(renewing)
-  const instance = { app, renewing, deployment, platform: shared, phases }
-  return async (event, context) =>
-    isDirect(event)
-      ? (await import('./direct.ts')).answerDirectly(instance, event, context)
-      : handleHttp(event, context)
+  const handleHttp = toLambdaHandler(freezer.resumeOnRequests(renewing))
+  const instance = { app, renewing, deployment, platform: shared, phases, freezer }
+  return (event, context) =>
+    freezer.invoke(async () =>
+      isDirect(event)
+        ? (await import('./direct.ts')).answerDirectly(instance, event, context)
+        : handleHttp(event, context),
+    )
 }
 
 /**

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { parseConfig } from '#cli/config/parse.ts'
 import { findMissingVariables } from '#functions/adapters/ports.ts'
 import { createSinks } from '#functions/events/sinks.ts'
+import { LambdaFreezer } from '#functions/runtimes/lambda/freezer.ts'
 import { KubeClient } from '#shared/cluster/kube-client.ts'
 import type { PolicyEvent } from '#shared/events/event.ts'
 import type { AuditedPolicy, AuditedWorkload } from '#shared/tools/fleet/audit/report.ts'
@@ -40,6 +41,7 @@ function configWith(events: object, clusters: object[]) {
 
 /** Two clusters with a login and one without. `prod` has a Deployment and its ReplicaSet. */
 function start(sink: object = {}, env: Record<string, string> = { PROD: 'p', STAGING: 's' }) {
+  const freezer = new LambdaFreezer(() => 0)
   const [prod, staging] = [new FakeReportApi(), new FakeReportApi()]
   prod.put(`${APPS}/deployments/web`, { metadata: WEB })
   prod.put(`${APPS}/replicasets/web-1`, {
@@ -48,6 +50,7 @@ function start(sink: object = {}, env: Record<string, string> = { PROD: 'p', STA
   const logins = new Set<string>()
   const { platform, lines, clock } = platformWith({
     env,
+    freezer,
     fetch: (url, init) => {
       logins.add(`${new URL(url).host} ${init.headers?.authorization}`)
       return (url.startsWith('https://prod.') ? prod : staging).transport(url, init)
@@ -70,7 +73,7 @@ function start(sink: object = {}, env: Record<string, string> = { PROD: 'p', STA
       { time: '2026-11-30T11:00:00Z', policies },
     )
   const results = () => prod.reports.flatMap((report) => report.results)
-  return { prod, staging, logins, lines, clock, sinks, review, createPod, audit, results }
+  return { prod, staging, logins, lines, clock, freezer, sinks, review, createPod, audit, results }
 }
 
 describe('the kubernetes sink', () => {
@@ -232,17 +235,15 @@ describe('the kubernetes sink', () => {
     }
   })
 
-  test('leaves the report of a new object to the next review if it was frozen meanwhile', async () => {
-    const { prod, clock, review } = start()
-    prod.intercept = (request) => {
-      if (request.endsWith('/events'))
-        queueMicrotask(() => Object.assign(clock, { now: clock.now + 60_000 }))
-      return undefined
-    }
-    await review({ ...FINDING, resource: DEPLOYMENT })
-    expect(prod.reports).toEqual([])
-    await review({ resource: DEPLOYMENT })
+  test('writes the report of a new object with the next request if it was frozen meanwhile', async () => {
+    const { prod, clock, freezer, review } = start()
+    const reviewed = review({ ...FINDING, resource: DEPLOYMENT })
+    await expect.poll(() => prod.writes.length, { interval: 1 }).toBe(1)
+    clock.now += 60_000
+    await freezer.resume()
     expect(prod.reports).toHaveLength(1)
+    await reviewed
+    expect(prod.writes).toHaveLength(2)
   })
 
   test('merges again if another instance wrote the report meanwhile', async () => {
