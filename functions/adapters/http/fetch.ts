@@ -116,7 +116,13 @@ export function createNodeFetch(
       const key = extraCa || url.protocol
       let pool = pools.get(key, 0)
       if (pool === undefined) {
-        pool = new Connections(isTls, extend ? { secureContext: extend(key) } : { ca }, router, now)
+        // A client certificate, which `amend` may add, has to be part of a connection's own context.
+        const trust = extend
+          ? { secureContext: extend(key) }
+          : isTls && !amend
+            ? createSharedTrust(ca)
+            : { ca }
+        pool = new Connections(isTls, trust, router, now)
         pools.set(key, pool, Number.POSITIVE_INFINITY)
       }
       const request = toRequestOptions(url, init)
@@ -135,6 +141,11 @@ export function createNodeFetch(
       throw init.signal?.aborted ? init.signal.reason : new TypeError('fetch failed', { cause })
     }
   }
+}
+
+/** Otherwise Node makes a new TLS context for each connection. */
+function createSharedTrust(ca: string | undefined): Trust {
+  return { secureContext: process.getBuiltinModule('node:tls').createSecureContext({ ca }) }
 }
 
 /** Undefined without a proxy, whose code is then never loaded. */
