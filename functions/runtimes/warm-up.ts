@@ -6,25 +6,13 @@ import type { Phase } from '#shared/admission/response.ts'
 import { toHex, utf8 } from '#shared/bytes.ts'
 import type { Config } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
+import type { JsonObject } from '#shared/json.ts'
 import { isImagePolicy } from '#shared/policy/types.ts'
 import { preload } from './preload.ts'
 
 const NAME = 'warm-up'
 
 const POD = { apiVersion: 'v1', kind: 'Pod', metadata: { name: NAME }, spec: { containers: [] } }
-
-const REVIEW = JSON.stringify({
-  apiVersion: 'admission.k8s.io/v1',
-  kind: 'AdmissionReview',
-  request: {
-    uid: NAME,
-    ...POD_TYPE,
-    namespace: NAME,
-    operation: 'CREATE',
-    userInfo: {},
-    object: POD,
-  },
-})
 
 /** Loads and compiles the code that the first reviews will need. It makes no network call. */
 export async function warmUp(
@@ -40,16 +28,38 @@ export async function warmUp(
 
 /**
  * Has a throwaway app review a Pod without containers, under one of the deployment's policies,
- * because V8 compiles a function when it is first called. That app has none of the real one's
- * clusters, secrets, keys, caches or log, and no network.
+ * because V8 compiles a function when it is first called.
  */
-export async function reviewEmptyPod(
+export function reviewEmptyPod(
   deployment: Deployment,
-  { hash, maxBodyBytes }: Platform,
+  platform: Platform,
   phases: Phases,
   phase: Phase,
 ): Promise<Reply> {
-  const { policies: folder, endpoint, outcomes } = deployment.config
+  const images = deployment.policies.filter(isImagePolicy)
+  const scope = images.length === 0 && phase === 'validate' ? 'vpol' : 'ivpol'
+  const policies = (
+    scope === 'vpol' ? deployment.policies.filter((each) => !each.mutations) : images
+  ).slice(0, 1)
+  const review = createThrowaway({ ...deployment, policies }, platform, phases)
+  // The shortest deadline there is, so that no policy can hold up the start.
+  return review(`${scope}/${phase}?timeout=1ms`, POD)
+}
+
+const refuse = () => Promise.reject(new Error('the warm-up makes no network calls'))
+
+/**
+ * Returns a function that sends a Pod to a route of a new app. That app has none of the real one's
+ * clusters, secrets, keys, caches or log, and calls nothing but `standIns`.
+ */
+export function createThrowaway(
+  deployment: Deployment,
+  { hash, maxBodyBytes, metrics = false }: Platform,
+  phases: Phases,
+  standIns?: Pick<Platform, 'fetch' | 'kms'>,
+): (route: string, pod: JsonObject) => Promise<Reply> {
+  const { policies: folder, endpoint, outcomes, clusters } = deployment.config
+  const pin = clusters[0]?.pin
   const config: Config = {
     policies: folder,
     endpoint,
@@ -57,25 +67,37 @@ export async function reviewEmptyPod(
     kms: { endpoints: [], verifyRemotely: false },
     registries: { plainHttp: [], credentials: [] },
     events: { log: true, batch: 1, sinks: [] },
-    clusters: [{ name: NAME, tokens: [toHex(hash.sha256(utf8(NAME)))], timeouts: {} }],
+    clusters: [
+      { name: NAME, tokens: [toHex(hash.sha256(utf8(NAME)))], timeouts: {}, ...(pin && { pin }) },
+    ],
   }
-  const refuse = () => Promise.reject(new Error('the warm-up makes no network calls'))
   const platform: Platform = {
     env: { [NAME]: 'A'.repeat(44) },
     log: () => undefined,
     hash,
     maxBodyBytes,
+    metrics,
     fetch: refuse,
     kms: { getPublicKey: refuse, verify: refuse, generateMac: refuse },
+    ...standIns,
   }
-  const images = deployment.policies.filter(isImagePolicy)
-  const scope = images.length === 0 && phase === 'validate' ? 'vpol' : 'ivpol'
-  const policies = (
-    scope === 'vpol' ? deployment.policies.filter((each) => !each.mutations) : images
-  ).slice(0, 1)
-  const app = createApp({ ...deployment, config, policies }, platform, phases)
-  // The shortest deadline there is, so that no policy can hold up the start.
-  const url = `https://${NAME}/v1/${NAME}/${NAME}/${scope}/${phase}?timeout=1ms`
+  const app = createApp({ ...deployment, config }, platform, phases)
   const headers = new Map([['content-type', 'application/json']])
-  return app.fetch({ method: 'POST', url, headers }, { body: REVIEW })
+  return async (route, object) => {
+    const request = {
+      uid: NAME,
+      ...POD_TYPE,
+      namespace: NAME,
+      operation: 'CREATE',
+      userInfo: {},
+      object,
+    }
+    const body = JSON.stringify({
+      apiVersion: 'admission.k8s.io/v1',
+      kind: 'AdmissionReview',
+      request,
+    })
+    const url = `https://${NAME}/v1/${NAME}/${NAME}/${route}`
+    return app.fetch({ method: 'POST', url, headers }, { body })
+  }
 }

@@ -9,7 +9,7 @@ import type { Descriptor, Manifest } from './types.ts'
 /** The image index of OCI, which referrers and fallback tags use. */
 export const OCI_INDEX = 'application/vnd.oci.image.index.v1+json'
 const INDEXES = [OCI_INDEX, 'application/vnd.docker.distribution.manifest.list.v2+json']
-const OCI_MANIFEST = 'application/vnd.oci.image.manifest.v1+json'
+export const OCI_MANIFEST = 'application/vnd.oci.image.manifest.v1+json'
 const MANIFESTS = [OCI_MANIFEST, 'application/vnd.docker.distribution.manifest.v2+json']
 
 /** `Accept` header for every manifest we can read. */

@@ -19,17 +19,18 @@ export async function start(phases: Phases, live?: LiveLoader): Promise<Handler>
   const freezer = new LambdaFreezer(Date.now)
   const shared = withSecrets(deployment.config, { ...platform, freezer })
   const app = createApp(deployment, shared, phases, live)
+  const renewing = renewOnRequests(app, deployment.config, shared)
+  const handleHttp = toLambdaHandler(freezer.resumeOnRequests(renewing))
+  const instance = { app, renewing, deployment, platform: shared, phases, freezer }
   try {
-    const isProvisioned = platform.env.AWS_LAMBDA_INITIALIZATION_TYPE === 'provisioned-concurrency'
-    const prepare = isProvisioned ? (await import('../warm-up.ts')).warmUp : preload
-    await prepare(deployment, platform, phases)
+    if (platform.env.AWS_LAMBDA_INITIALIZATION_TYPE === 'provisioned-concurrency') {
+      const { prepareProvisioned } = await import('./provisioned/prepare.ts')
+      await freezer.invoke(() => prepareProvisioned(instance))
+    } else await preload(deployment, platform, phases)
   } catch (thrown) {
     // The function starts in any case, so that it can deny.
     logError(platform.log, thrown, 'starting')
   }
-  const renewing = renewOnRequests(app, deployment.config, shared)
-  const handleHttp = toLambdaHandler(freezer.resumeOnRequests(renewing))
-  const instance = { app, renewing, deployment, platform: shared, phases, freezer }
   return (event, context) =>
     freezer.invoke(async () =>
       isDirect(event)

@@ -35,6 +35,10 @@ export interface Lambda {
   lines: string[]
   /** Invokes it with any event, as the Invoke API would. */
   invoke(event: unknown): Promise<Outcome>
+  /** Runs the init phase without an event, as for provisioned concurrency. Rejects if the process ends. */
+  initialize(): Promise<void>
+  /** Of the process, while there is one. */
+  getPid(): number | undefined
   /** True while the environment is stopped between two invocations. */
   isFrozen(): boolean
   /** Does not stop the environment during `work`, as if other requests kept it busy. */
@@ -78,6 +82,8 @@ export async function startLambda(options: LambdaOptions): Promise<Lambda> {
     url: `http://127.0.0.1:${portOf(door)}`,
     lines: environment.lines,
     invoke: (event) => environment.invoke(event),
+    initialize: () => environment.initialize(),
+    getPid: () => environment.pid,
     isFrozen: () => environment.frozen,
     whileAwake: (work) => environment.whileAwake(work),
     close: async () => {
@@ -111,6 +117,7 @@ class Environment {
   #process: ChildProcess | undefined
   /** The open request for the next event. */
   #asking: ServerResponse | undefined
+  #onReady: (() => void) | undefined
 
   constructor(options: LambdaOptions) {
     this.#options = options
@@ -125,6 +132,18 @@ class Environment {
     return new Promise((resolve) => {
       this.#queue.push({ id: randomUUID(), body, settle: resolve })
       this.#dispatch()
+    })
+  }
+
+  get pid(): number | undefined {
+    return this.#process?.pid
+  }
+
+  initialize(): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.#onReady = resolve
+      this.#start()
+      this.#process?.once('exit', () => reject(new Error(this.lines.join('\n'))))
     })
   }
 
@@ -145,6 +164,7 @@ class Environment {
     if (path === '/invocation/next') {
       this.#asking = response
       this.#freeze()
+      this.#onReady?.()
       this.#dispatch()
       return
     }
