@@ -24,6 +24,9 @@ const APIS = new Map<string | undefined, 'kms' | 'ecr'>([
 export const LOGIN = { username: 'AWS', password: 'p'.repeat(1500) }
 const LOGIN_SECONDS = 12 * 3600
 
+/** Longer than a function computes between two requests that it sends at once. */
+const WAVE_MS = 120
+
 /** The keys that the Terraform module creates for a new project. */
 const SIGNING_KEY = 'alias/countersign-release-prod'
 const SEALING_KEY = 'alias/countersign-seal-prod'
@@ -55,11 +58,12 @@ export async function startAwsServices(workspace: Workspace, delaysMs = { api: 0
 
   const { ca, ...tls } = await createDevCertificates({ hosts: [ECR, ECR_API, KMS] })
   const requests = { kms: 0, publicKeys: 0, ecr: 0, registry: 0 }
+  let held: Waves | undefined
   const server = createServer(tls, async (incoming, outgoing) => {
     const service = APIS.get(incoming.headers.host) ?? 'registry'
     requests[service]++
     if (incoming.headers['x-amz-target'] === 'TrentService.GetPublicKey') requests.publicKeys++
-    await sleep(service === 'registry' ? delaysMs.registry : delaysMs.api)
+    await (held?.wait() ?? sleep(service === 'registry' ? delaysMs.registry : delaysMs.api))
     if (service === 'ecr') sendLogin(outgoing)
     else forward({ kms, registry }[service].url, incoming, outgoing)
   })
@@ -73,6 +77,15 @@ export async function startAwsServices(workspace: Workspace, delaysMs = { api: 0
     publicKey: signer.publicKey.export({ type: 'spki', format: 'pem' }).toString(),
     /** Returns how many requests each service has had. Signing images makes none that count. */
     countRequests: () => ({ ...requests }),
+    /** Counts the requests that `work` sends, and how many of them wait for one another. */
+    async countInARow(work: () => Promise<unknown>): Promise<{ requests: number; inARow: number }> {
+      const waves = new Waves()
+      held = waves
+      await work().finally(() => {
+        held = undefined
+      })
+      return { requests: waves.requests, inARow: waves.count }
+    },
     /** The variables that lead a function's calls here. */
     env: {
       ...AWS_ENV,
@@ -92,6 +105,24 @@ export async function startAwsServices(workspace: Workspace, delaysMs = { api: 0
       registry.repositories.set(repository, staging.repositories.get(repository)!)
       return { tag: `${reference}:1`, digest: descriptor.digest }
     },
+  }
+}
+
+/** Holds requests until no more come, and then lets all of them through. Each such wave is one round trip. */
+class Waves {
+  count = 0
+  requests = 0
+  readonly #waiting: (() => void)[] = []
+  #timer: NodeJS.Timeout | undefined
+
+  wait(): Promise<void> {
+    this.requests++
+    clearTimeout(this.#timer)
+    this.#timer = setTimeout(() => {
+      this.count++
+      for (const release of this.#waiting.splice(0)) release()
+    }, WAVE_MS)
+    return new Promise((resolve) => this.#waiting.push(resolve))
   }
 }
 

@@ -38,7 +38,7 @@ export async function admitCold(
 }
 
 /** Creates a Pod of the usual size, with what the API server adds before it calls a webhook. */
-function createPod(image: string): JsonObject {
+export function createPod(image: string): JsonObject {
   const names = Array.from({ length: 10 }, (_, at) => `SETTING_${at}`)
   const fields = names.map((name) => [
     `k:{"name":"${name}"}`,

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 
 /** Linux reports CPU time in hundredths of a second, whatever the kernel's own tick is. */
 const TICK_MS = 10
@@ -20,6 +20,13 @@ export function parsePeakMb(status: string): number {
 
 export function cpuMs(pid: number): number {
   return parseCpuMs(readFileSync(`/proc/${pid}/stat`, 'utf8'))
+}
+
+/** Like `cpuMs`, to the nanosecond, but only of the threads that still run. */
+export function readCpuMs(pid: number): number {
+  const read = (thread: string) => readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8')
+  const threads = readdirSync(`/proc/${pid}/task`)
+  return threads.reduce((sum, thread) => sum + Number.parseInt(read(thread), 10) / 1e6, 0)
 }
 
 export function peakMb(pid: number): number {

@@ -13,13 +13,18 @@ export interface Arrival {
 }
 
 export const ONE_POD: Arrival = { title: 'One Pod', replicas: [1], rounds: 9 }
+export const SMALL_ROLLOUT: Arrival = {
+  title: 'A rollout of 10 replicas',
+  replicas: [10],
+  rounds: 5,
+}
 export const ROLLOUT: Arrival = { title: 'A rollout of 50 replicas', replicas: [50], rounds: 3 }
 export const DRAIN: Arrival = {
   title: 'A drained node, 100 Pods of 40 images',
   replicas: times(40, (i) => 2 + (i % 2)),
   rounds: 2,
 }
-export const ARRIVALS = [ONE_POD, ROLLOUT, DRAIN]
+export const ARRIVALS = [ONE_POD, SMALL_ROLLOUT, ROLLOUT, DRAIN]
 
 /** The default of kube-controller-manager's `--concurrent-replicaset-syncs`. */
 const WORKERS = 5

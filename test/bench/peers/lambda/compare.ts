@@ -15,13 +15,14 @@ import { install, prove } from '../pods.ts'
 import { CLI, findOtherCli, nodeProgram } from '../programs.ts'
 import { printVerdicts } from '../report.ts'
 import { ARRIVALS, arrive, batchesOf, DRAIN } from './arrivals.ts'
+import { printFirstReviews } from './first-review.ts'
 import { type Entrant, startFunctions } from './functions.ts'
-import { PING_INTERVAL_MS, passIdleHour } from './idle.ts'
+import { PING_INTERVAL_MS, passIdleHour, provision } from './idle.ts'
 import { syncList } from './list.ts'
 import { compareListed } from './listed.ts'
 import { NAMES } from './listed-report.ts'
 import { measureArrival } from './measure.ts'
-import { judgeLonePod, printPings, printRows, TARIFF, type Turn } from './report.ts'
+import { judgeLonePod, judgeRollouts, printPings, printRows, TARIFF, type Turn } from './report.ts'
 import { IMAGES, isPinged, ROWS, type Row } from './rows.ts'
 import { DELAYS_MS, leadRatifyToEcr, type Services, startServices } from './services.ts'
 
@@ -40,13 +41,15 @@ A request takes ${DELAYS_MS.functions} ms more to the functions, ${DELAYS_MS.api
   idle      A ping has started one instance of each function. It has admitted one other Pod, and then
             had only a ping every ${PING_INTERVAL_MS / 60_000} minutes for an hour. AWS does not promise to reuse an instance.
   unused    The same, but the instance has never had a Pod.
+  provisioned  So many instances of each function have run their init, and then had no request for an hour.
   cold      No instance runs, though Ratify does.
   warm      Enough instances run, and they have admitted other Pods.
   new       Nobody has seen the images or their repositories.
   repeated  The same Pods came a moment ago.
 Time for all, instances started and requests are for one round. Billed time is in ms, with init phases.
 Prices are for ${FULL_CPU_MEMORY_MB} MB at arm64's $${TARIFF.gbSecond} a GB-second, $${TARIFF.millionInvocations} a million invocations,
-and at $${TARIFF.millionMacs} a million of KMS's GenerateMac and $${TARIFF.millionPublicKeys} a million of its GetPublicKey.`
+and at $${TARIFF.millionMacs} a million of KMS's GenerateMac and $${TARIFF.millionPublicKeys} a million of its GetPublicKey.
+Provisioned instances cost $${TARIFF.provisionedGbSecond} a GB-second all month, and $${TARIFF.gbSecondOfProvisioned} more while they run.`
 
 /** Measures the built functions beside Ratify. Throws on a wrong verdict, and returns false if a target is missed. */
 export async function compareLambda(
@@ -101,8 +104,12 @@ export async function compareLambda(
       printRows(arrival.title, rows, turns)
     }
     printPings(turns, OWN_NAME)
-    console.log('\nThe target')
-    return printVerdicts([judgeLonePod(turns, OWN_NAME)]) && isListedMet === true
+    await printFirstReviews(field, entrants)
+    console.log('\nThe targets')
+    return (
+      printVerdicts([judgeLonePod(turns, OWN_NAME), ...judgeRollouts(turns, OWN_NAME)]) &&
+      isListedMet === true
+    )
   } finally {
     await workspace.close()
   }
@@ -144,6 +151,7 @@ async function runRow(field: Field, row: Row): Promise<Turn[]> {
       const share = (round + 0.5) / rounds
       const hour = { share, earlier }
       const pings = isPinged(row) ? await passIdleHour(field, entrant, hour) : undefined
+      if (row.count !== undefined) await provision(field, entrant, row.count)
       if (isRepeated) await arrive(field.api, entrant, arrival, images)
       turns.push({ row, pings, ...(await measureArrival(field, entrant, { arrival, images })) })
     }

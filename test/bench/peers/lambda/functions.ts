@@ -5,18 +5,27 @@ import type { DevCertificates } from '#cli/emulators/tls.ts'
 import { closeServer, listenLocally } from '#cli/http/loopback.ts'
 import { FULL_CPU_MEMORY_MB } from '#shared/limits/aws.ts'
 import type { Workspace } from '#test/cluster/parts/workspace.ts'
-import { answer } from '#test/contract/runtimes/lambda.ts'
+import { answer, type LambdaOptions } from '#test/contract/runtimes/lambda.ts'
 import { buildProject } from '../../aws-project/project.ts'
 import type { AwsServices } from '../../aws-project/services.ts'
+import { findPath } from '../../cold-pod/admit.ts'
 import type { Webhooks } from '../contender.ts'
 import { type Additions, listChanges } from './changes.ts'
 import { type Meter, Pool } from './pool.ts'
 import { DELAYS_MS } from './services.ts'
 
+/** One function, and the path of its webhook. */
+export interface Callable {
+  built: LambdaOptions
+  path: string
+}
+
 /** The mutate and the validate function of one project. */
 export interface Functions {
   meter: Meter
   pools: readonly Pool[]
+  /** Mutate, and then validate. */
+  callables: Readonly<Record<string, Callable>>
   config: string
   /** Closes the API server's connections to the Function URLs. */
   closeConnections(): void
@@ -66,6 +75,10 @@ export async function startFunctions(ground: Ground, build: Build): Promise<Entr
     })
     return pool
   })
+  const callables = {
+    mutate: { built: pools[0]!.built, path: findPath(webhooks, 'mutate') },
+    validate: { built: pools[1]!.built, path: findPath(webhooks, 'validate') },
+  }
   const closeConnections = () => {
     for (const { server } of Object.values(urls)) server.closeAllConnections()
   }
@@ -74,7 +87,7 @@ export async function startFunctions(ground: Ground, build: Build): Promise<Entr
     role: 'countersign',
     namespace,
     configurations: parseAllDocuments(webhooks).map((document) => document.toJS()),
-    lambda: { meter, pools, config: project.config, closeConnections },
+    lambda: { meter, pools, callables, config: project.config, closeConnections },
   }
 }
 

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Api } from '#test/cluster/parts/api.ts'
+import type { LambdaOptions } from '#test/contract/runtimes/lambda.ts'
 import type { TaggedImage } from '../images.ts'
 import { send } from '../load.ts'
 import { createClock } from './clock.ts'
@@ -11,7 +12,7 @@ import type { Services } from './services.ts'
 
 export const PING = { countersign: 'ping' }
 export const PING_INTERVAL_MS = 300_000
-const IDLE_MS = 3_600_000
+export const IDLE_MS = 3_600_000
 /** The API server and Ratify need a moment to notice that a connection has been closed. */
 const CLOSING_MS = 50
 
@@ -34,10 +35,30 @@ export async function passIdleHour(
   hour: IdleHour,
 ): Promise<Pings | undefined> {
   const pings = entrant.lambda && (await pingForAnHour(field, entrant, hour))
+  await closeConnections(field, entrant)
+  return pings
+}
+
+/** Replaces the entrant's instances by provisioned ones, which get no request for an hour. */
+export async function provision(field: Field, entrant: Entrant, count: number): Promise<void> {
+  for (const pool of entrant.lambda?.pools ?? []) {
+    const clock = createClock(toProvisioned(pool.built))
+    await pool.clear(clock.options)
+    await pool.provision(count)
+    clock.setAhead(IDLE_MS)
+  }
+  await closeConnections(field, entrant)
+}
+
+export function toProvisioned(built: LambdaOptions): LambdaOptions {
+  const env = { ...built.env, AWS_LAMBDA_INITIALIZATION_TYPE: 'provisioned-concurrency' }
+  return { ...built, env }
+}
+
+async function closeConnections(field: Field, entrant: Entrant): Promise<void> {
   field.aws.server.closeAllConnections()
   entrant.lambda?.closeConnections()
   await sleep(CLOSING_MS)
-  return pings
 }
 
 async function pingForAnHour(

@@ -3,8 +3,16 @@ import { expect, test } from 'vitest'
 import { batchesOf } from './arrivals.ts'
 import { PING, PING_INTERVAL_MS } from './idle.ts'
 import { judgeListed, judgeRestricted, judgeUnlisted, NAMES } from './listed-report.ts'
-import { figuresOf, judgeLonePod, type Measured, NO_COUNTS, type Turn } from './report.ts'
-import { LONE_POD } from './rows.ts'
+import {
+  figuresOf,
+  judgeLonePod,
+  judgeRollouts,
+  type Measured,
+  NO_COUNTS,
+  priceProvisioned,
+  type Turn,
+} from './report.ts'
+import { LONE_POD, ROWS } from './rows.ts'
 
 test.each([
   [1, [1]],
@@ -58,6 +66,21 @@ test.each([
   ['misses its target without Ratify', [lone('Ours', 100), cold('Ratify', 400)], false],
 ])('a lone Pod %s', (_, turns, isMet) => {
   expect(judgeLonePod(turns, 'Ours').isMet).toBe(isMet)
+})
+
+test.each([
+  ["may take 1.5 times Ratify's time", { Ours: 150, Ratify: 100 }, true],
+  ['may take no more than that', { Ours: 151, Ratify: 100 }, false],
+  ['miss their target without Ratify', { Ours: 100 }, false],
+])('the rollouts on provisioned instances %s', (_, times, isMet) => {
+  const turns = ROWS.flatMap((row) =>
+    Object.entries(times).map(([name, ms]) => ({ row, ...measured(name, ms) })),
+  )
+  expect(judgeRollouts(turns, 'Ours').map((each) => each.isMet)).toEqual([isMet, isMet])
+})
+
+test('a provisioned instance of both functions costs $30 a month', () => {
+  expect(priceProvisioned(1)).toBeCloseTo(30.27, 1)
 })
 
 const others = [measured('Ratify', 20), measured(NAMES.bare, 10)]

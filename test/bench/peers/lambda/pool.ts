@@ -49,6 +49,12 @@ export class Pool {
     while (this.#all.length < count) this.#idle.push(await this.#add())
   }
 
+  /** Adds instances that have run their init, one by one. It is not counted, since they have a price by the month. */
+  async provision(count: number): Promise<void> {
+    await this.fill(count)
+    for (const instance of this.#all) await instance.initialize()
+  }
+
   /** Ends every instance. Those that start afterwards get these options. */
   async clear(options = this.built): Promise<void> {
     this.#options = options

@@ -2,8 +2,9 @@ import { FULL_CPU_MEMORY_MB } from '#shared/limits/aws.ts'
 import { median } from '../../measure.ts'
 import type { Role } from '../contender.ts'
 import { beside, p99, type Verdict } from '../report.ts'
+import { DRAIN } from './arrivals.ts'
 import type { Meter } from './pool.ts'
-import { isPinged, LONE_POD, type Row } from './rows.ts'
+import { isPinged, LONE_POD, ROWS, type Row } from './rows.ts'
 
 export interface Counts extends Meter {
   registry: number
@@ -46,6 +47,8 @@ export interface Turn extends Measured {
 /** US dollars in us-east-1. The templates choose arm64, so the GB-second has that rate. */
 export const TARIFF = {
   gbSecond: 0.0000133334,
+  provisionedGbSecond: 0.0000033334,
+  gbSecondOfProvisioned: 0.0000077778,
   millionInvocations: 0.2,
   millionMacs: 3,
   millionPublicKeys: 15,
@@ -54,15 +57,26 @@ export const TARIFF = {
 const HOURS_PER_MONTH = 730
 /** The most that the median of `LONE_POD` may be, as a share of Ratify's. */
 const TARGET = 0.5
+/** The most that a rollout on provisioned instances may take, as a multiple of Ratify's time. */
+const ROLLOUT_TARGET = 1.5
+const GB = FULL_CPU_MEMORY_MB / 1024
 
 /** The price in US dollars, at the memory of a new project. ECR's requests are free. */
-export function priceOf({ billedMs, invocations, kms, publicKeys }: Counts): number {
-  const gbSeconds = (billedMs / 1000) * (FULL_CPU_MEMORY_MB / 1024)
+export function priceOf(
+  { billedMs, invocations, kms, publicKeys }: Counts,
+  gbSecond = TARIFF.gbSecond,
+): number {
+  const gbSeconds = (billedMs / 1000) * GB
   const requests =
     invocations * TARIFF.millionInvocations +
     (kms - publicKeys) * TARIFF.millionMacs +
     publicKeys * TARIFF.millionPublicKeys
-  return gbSeconds * TARIFF.gbSecond + requests / 1e6
+  return gbSeconds * gbSecond + requests / 1e6
+}
+
+/** The price of a month in US dollars, for so many provisioned instances of both functions. */
+export function priceProvisioned(count: number): number {
+  return 2 * count * GB * HOURS_PER_MONTH * 3600 * TARIFF.provisionedGbSecond
 }
 
 function average(all: readonly Counts[]): Counts {
@@ -73,7 +87,7 @@ function average(all: readonly Counts[]): Counts {
 }
 
 /** Latencies are over all Pods, and counts are means for one turn. */
-export function figuresOf(turns: readonly Measured[]) {
+export function figuresOf(turns: readonly Measured[], gbSecond?: number) {
   const latenciesMs = turns.flatMap((turn) => turn.latenciesMs)
   const counts = average(turns)
   const pods = latenciesMs.length / turns.length
@@ -83,7 +97,7 @@ export function figuresOf(turns: readonly Measured[]) {
     p99: p99(latenciesMs),
     elapsedMs: turns.reduce((sum, turn) => sum + turn.elapsedMs, 0) / turns.length,
     billedMsPerPod: counts.billedMs / pods,
-    dollarsPerMillion: (priceOf(counts) / pods) * 1e6,
+    dollarsPerMillion: (priceOf(counts, gbSecond) / pods) * 1e6,
   }
 }
 
@@ -95,6 +109,18 @@ export function judgeLonePod(turns: readonly Turn[], name: string): Verdict {
     figuresOf(lone.filter(({ role }) => role === 'ratify')).median
   const text = `a lone Pod after an idle hour, in the best case, at most ${TARGET} times Ratify's median: ×${ratio.toFixed(2)}`
   return { text, isMet: ratio > 0 && ratio <= TARGET }
+}
+
+/** The targets of the rollouts on provisioned instances. One is missed if a side did not run. */
+export function judgeRollouts(turns: readonly Turn[], name: string): Verdict[] {
+  return ROWS.filter(({ count, arrival }) => count && arrival !== DRAIN).map((row) => {
+    const alike = turns.filter((turn) => turn.row === row)
+    const ratio =
+      figuresOf(alike.filter((turn) => turn.name === name)).elapsedMs /
+      figuresOf(alike.filter(({ role }) => role === 'ratify')).elapsedMs
+    const text = `${row.arrival.title.toLowerCase()} on ${row.count} provisioned instances, at most ${ROLLOUT_TARGET} times Ratify's time: ×${ratio.toFixed(2)}`
+    return { text, isMet: ratio > 0 && ratio <= ROLLOUT_TARGET }
+  })
 }
 
 export function printLine(label: string, latency: string, cells: readonly string[]): void {
@@ -111,14 +137,19 @@ function formatCounts({ registry, instances, kms, ecr }: Counts): string[] {
 /** Prints these rows, which have the same arrival. */
 export function printRows(title: string, rows: readonly Row[], turns: readonly Turn[]): void {
   console.log(`\n${title}`)
-  printLine('', 'median ms', ['p99 ms', 'all ms', ...COUNTED, 'billed/Pod', '$/M Pods'])
+  printLine('', 'median ms', ['p99 ms', 'all ms', ...COUNTED, 'billed/Pod', '$/M Pods', '$/month'])
   for (const row of rows) {
-    const label = `${row.instances}${isPinged(row) ? ' (best case)' : ''}, ${row.images}`
+    const { count } = row
+    const label = `${count ? `${count} ` : ''}${row.instances}${isPinged(row) ? ' (best case)' : ''}, ${row.images}`
     const alike = turns.filter((turn) => turn.row === row)
     const ratify = figuresOf(alike.filter(({ role }) => role === 'ratify'))
     for (const [name, role] of new Map(alike.map((turn) => [turn.name, turn.role]))) {
-      const own = figuresOf(alike.filter((turn) => turn.name === name))
+      const own = figuresOf(
+        alike.filter((turn) => turn.name === name),
+        count && TARIFF.gbSecondOfProvisioned,
+      )
       const bill = [own.billedMsPerPod.toFixed(0), own.dollarsPerMillion.toFixed(2)]
+      if (count) bill.push(priceProvisioned(count).toFixed(0))
       printLine(label.padEnd(30) + name, beside(own.median, ratify.median, 0), [
         own.p99.toFixed(0),
         own.elapsedMs.toFixed(0),

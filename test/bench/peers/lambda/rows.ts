@@ -1,4 +1,4 @@
-import { type Arrival, DRAIN, ONE_POD, ROLLOUT } from './arrivals.ts'
+import { type Arrival, DRAIN, ONE_POD, ROLLOUT, SMALL_ROLLOUT } from './arrivals.ts'
 
 /** How the Pods name their images, and whether the same Pods came a moment ago. */
 export const IMAGES = {
@@ -11,7 +11,9 @@ export const IMAGES = {
 export interface Row {
   arrival: Arrival
   /** Their state when the Pods arrive. */
-  instances: 'idle' | 'unused' | 'cold' | 'warm'
+  instances: 'idle' | 'unused' | 'cold' | 'warm' | 'provisioned'
+  /** How many instances of each function are provisioned. */
+  count?: number
   images: keyof typeof IMAGES
 }
 
@@ -31,10 +33,14 @@ export const ROWS: readonly Row[] = [
   { arrival: ONE_POD, instances: 'warm', images: 'new tag' },
   { arrival: ONE_POD, instances: 'warm', images: 'repeated tag' },
   { arrival: ONE_POD, instances: 'warm', images: 'repeated digest' },
+  { arrival: SMALL_ROLLOUT, instances: 'idle', images: 'new tag' },
+  { arrival: SMALL_ROLLOUT, instances: 'provisioned', count: 5, images: 'new tag' },
   { arrival: ROLLOUT, instances: 'idle', images: 'new tag' },
+  { arrival: ROLLOUT, instances: 'provisioned', count: 20, images: 'new tag' },
   { arrival: ROLLOUT, instances: 'warm', images: 'new tag' },
   { arrival: ROLLOUT, instances: 'warm', images: 'new digest' },
   { arrival: DRAIN, instances: 'idle', images: 'new tag' },
+  { arrival: DRAIN, instances: 'provisioned', count: 20, images: 'new tag' },
   { arrival: DRAIN, instances: 'warm', images: 'new tag' },
   { arrival: DRAIN, instances: 'warm', images: 'repeated digest' },
 ]
