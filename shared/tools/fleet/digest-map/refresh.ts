@@ -1,15 +1,17 @@
+import { isForbidden } from '../../../cluster/kube-client.ts'
 import { toAdmissionError } from '../../../errors.ts'
 import { isJsonEqual } from '../../../json.ts'
 import { counted } from '../../../numbers.ts'
-import type { MappedTag } from '../../webhook/digest-map/format.ts'
+import { DIGEST_MAP, type MappedTag } from '../../webhook/digest-map/format.ts'
+import { NoRightError, type RoleStore } from '../role-store.ts'
 import { listHashes } from '../verified-list/hashes.ts'
 import type { RefreshProblem } from '../verified-list/result.ts'
 import type { Entry } from '../verified-list/role.ts'
 import type { RefreshOptions, Round } from '../verified-list/round.ts'
-import { type ListStore, NoRightError } from '../verified-list/store.ts'
+import type { StoreOfList } from '../verified-list/store.ts'
 import type { MapContents } from './fit.ts'
 import type { StoredMap } from './role.ts'
-import { MapStore } from './store.ts'
+import { openMap } from './store.ts'
 import { type MapUpdate, updateMap } from './update.ts'
 
 export const EMPTY_MAP: MapContents = { tags: [], leftOut: 0 }
@@ -27,14 +29,14 @@ export interface MapOutcome {
  */
 export class MapRefresh {
   readonly #options: RefreshOptions
-  readonly #store: MapStore
+  readonly #store: RoleStore<StoredMap, MapContents>
   /** The map before the images were verified. Undefined if this refresh cannot write it. */
   #before: StoredMap | undefined
   #problem: RefreshProblem | undefined
 
   constructor(options: RefreshOptions) {
     this.#options = options
-    this.#store = new MapStore(options)
+    this.#store = openMap(options)
   }
 
   /** The stored tags, whose entries a refresh keeps renewing until it knows better ones. */
@@ -62,7 +64,7 @@ export class MapRefresh {
    * Brings the map to the list. The list is written first, because a revocation is more urgent, and
    * a new digest is of use only once its entry is there. The old digest's entry is left to expire.
    */
-  async finish(round: Round | undefined, list: ListStore): Promise<MapOutcome> {
+  async finish(round: Round | undefined, list: StoreOfList): Promise<MapOutcome> {
     const [before, store] = [this.#before, this.#store]
     const isDryRun = this.#options.mode === 'dry-run'
     if (before && round && !isDryRun) {
@@ -97,13 +99,16 @@ export class MapRefresh {
     })
   }
 
-  async #try(step: () => Promise<void>): Promise<void> {
+  async #try(step: () => Promise<unknown>): Promise<void> {
     try {
       await step()
     } catch (thrown) {
-      const { message } = toAdmissionError(thrown, 'refreshing the digest map')
+      const error = isForbidden(thrown)
+        ? new NoRightError(this.#options.cluster, DIGEST_MAP)
+        : thrown
+      const { message } = toAdmissionError(error, 'refreshing the digest map')
       this.#problem = {
-        level: thrown instanceof NoRightError ? 'excusable' : 'error',
+        level: error instanceof NoRightError ? 'excusable' : 'error',
         message: `the digest map was not refreshed: ${message}`,
       }
     }

@@ -4,18 +4,19 @@ import { hasNotMarked } from '../../apiserver/verified-list.ts'
 import { findVerifiedLists } from '../../webhook/verified-list/cluster.ts'
 import { VERIFIED_BINDING, VERIFIED_ROLE } from '../../webhook/verified-list/names.ts'
 import { EMPTY_MAP } from '../digest-map/refresh.ts'
-import { MapStore } from '../digest-map/store.ts'
+import { openMap } from '../digest-map/store.ts'
 import type { Applied, Change } from '../inspect/cluster/applied.ts'
 import { getWebhooks } from '../inspect/cluster/objects.ts'
 import type { Deployed } from '../inspect/functions/compare.ts'
 import { chooseToken } from '../inspect/wanted.ts'
+import { isOwn } from '../role-store.ts'
 import { asksFor, listVerifiedListConditions } from '../verified-list/conditions.ts'
 import { confirmAnswer } from '../verified-list/confirm.ts'
 import { isUsable, listHashes } from '../verified-list/hashes.ts'
 import { type RefreshOptions, refreshList } from '../verified-list/refresh.ts'
 import type { ListResult } from '../verified-list/result.ts'
 import { CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES } from '../verified-list/role.ts'
-import { isOwn, ListStore, THE_ROLE } from '../verified-list/store.ts'
+import { openList, THE_ROLE } from '../verified-list/store.ts'
 import type { Findings, Run, SyncResult, SyncRun } from './types.ts'
 
 // These are the steps of a sync and a removal that change the verified list.
@@ -86,19 +87,20 @@ export async function dropOlderHashes(
   if (run.refresher === undefined || prepared?.functions !== 'current') return {}
   const files = await findVerifiedLists(run)
   const own = listHashes(files)
-  const store = new ListStore({ ...run, ...run.refresher })
+  const store = openList({ ...run, ...run.refresher })
   // The older entries admit nothing that the new ones do not, so a failure is ignored, and the next
   // sync removes them.
   const left = await store
-    .remove(
-      ({ entries }) => entries.filter(({ hash }) => own.includes(hash) || !isUsable(hash, files)),
-      { unsynced: undefined },
-    )
+    .update((current) => ({
+      ...current,
+      entries: current.entries.filter(({ hash }) => own.includes(hash) || !isUsable(hash, files)),
+      unsynced: undefined,
+    }))
     .catch(() => undefined)
   if (left === undefined || !store.hasWritten) return {}
-  const dropped = Math.max(0, (prepared.entries ?? 0) - left.length)
+  const dropped = Math.max(0, (prepared.entries ?? 0) - left.entries.length)
   const removed = (prepared.removed ?? 0) + dropped
-  return { replacements: { ...prepared, entries: left.length, removed } }
+  return { replacements: { ...prepared, entries: left.entries.length, removed } }
 }
 
 /** Refreshes after the webhooks were written or failed, unless `prepareList` has done so. */
@@ -121,9 +123,9 @@ export async function finishList(
  * entries any more, and they would be valid again if `replacements` came back.
  */
 async function emptyList(run: SyncRun): Promise<string[]> {
-  const store = new ListStore({ ...run, now: () => 0 })
+  const store = openList({ ...run, now: () => 0 })
   try {
-    await store.remove(() => [])
+    await store.update((current) => ({ ...current, entries: [] }))
     return [
       `clusters[].replacements is not set, so ${THE_ROLE} was emptied: to delete it, ${DELETE}`,
     ]
@@ -139,7 +141,9 @@ async function emptyList(run: SyncRun): Promise<string[]> {
  */
 async function emptyMap(run: SyncRun, { own }: Applied): Promise<void> {
   if (!own.flatMap(getWebhooks).some(hasNotMarked)) return
-  await new MapStore(run).update(async () => EMPTY_MAP).catch(() => undefined)
+  await openMap(run)
+    .update(() => EMPTY_MAP)
+    .catch(() => undefined)
 }
 
 const DELETE = `run \`kubectl delete clusterrolebinding/${VERIFIED_BINDING} clusterrole/${VERIFIED_ROLE}\` in that cluster`

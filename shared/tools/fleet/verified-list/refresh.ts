@@ -1,8 +1,9 @@
 import { toAdmissionError } from '../../../errors.ts'
 import { counted } from '../../../numbers.ts'
 import { findVerifiedLists } from '../../webhook/verified-list/cluster.ts'
-import { VERIFIED_BINDING } from '../../webhook/verified-list/names.ts'
+import { VERIFIED_BINDING, VERIFIED_ROLE } from '../../webhook/verified-list/names.ts'
 import { MapRefresh } from '../digest-map/refresh.ts'
+import { describeChanging, describeSetup, NoRightError } from '../role-store.ts'
 import { describeRunning } from './confirm.ts'
 import { isLate } from './late.ts'
 import { isUnverified, type ListResult, listChanges, type RefreshProblem } from './result.ts'
@@ -15,7 +16,7 @@ import {
   type StoredList,
 } from './role.ts'
 import { type RefreshOptions, type Round, type Run, verifyRound } from './round.ts'
-import { describeSetup, KEEPS_CHANGING, ListStore, NoRightError, THE_ROLE } from './store.ts'
+import { openList, type StoreOfList, THE_ROLE } from './store.ts'
 import { describeUnsynced } from './unsynced.ts'
 import { dropRejected, listUnused } from './update.ts'
 
@@ -37,7 +38,7 @@ interface Outcome {
  * map. The rules are in docs/guides/outage.md. It reports failures and never throws.
  */
 export async function refreshList(options: RefreshOptions): Promise<ListResult> {
-  const store = new ListStore(options)
+  const store = openList(options)
   const run = { ...options, store, map: new MapRefresh(options) }
   // These warnings are collected separately, so that they are reported even if a later step throws.
   const early: RefreshProblem[] = []
@@ -105,16 +106,19 @@ async function refresh(
     if (mode === 'dry-run' || (await store.write(stored, { ...round, running })))
       return describeRound(run, round, round.entries)
     // Another refresh has written, and may have rejected what passed here. Only removals are safe.
-    const current = await store.remove((each) => dropRevoked(each, round))
+    const { entries: current } = await store.update((each) => ({
+      ...each,
+      entries: dropRevoked(each, round),
+    }))
     const outcome = describeRound(run, round, current)
     if (!isConfirmed || includesAllEntries(current, round.entries)) return outcome
     if (count < MAX_ROUNDS) continue
-    const message = `nothing was added or renewed, because ${KEEPS_CHANGING}`
+    const message = `nothing was added or renewed, because ${describeChanging(VERIFIED_ROLE)}`
     return { ...outcome, problems: [{ level: 'error', message }, ...outcome.problems] }
   }
 }
 
-function describeFailure(thrown: unknown, { known }: ListStore): Outcome {
+function describeFailure(thrown: unknown, { known }: StoreOfList): Outcome {
   const { message } = toAdmissionError(thrown, 'refreshing the verified list')
   const level = thrown instanceof NoRightError ? 'excusable' : 'error'
   const entries = known === null ? [] : known?.entries

@@ -6,7 +6,7 @@ import { type Confirmation, type ConfirmOptions, confirmFiles, describeRunning }
 import { addOlderLists, carryOver, type Lists, listHashes } from './hashes.ts'
 import { formatForecast } from './recorded-forecast.ts'
 import { type Entry, getValidity, type StoredList } from './role.ts'
-import type { ListStore } from './store.ts'
+import { readClock, type StoreOfList } from './store.ts'
 import { findUnsynced } from './unsynced.ts'
 import { findNeededUntil, updateEntries } from './update.ts'
 import type { EntryResult, EntryResults, EntryVerifier, WorkloadCount } from './verdicts.ts'
@@ -45,7 +45,7 @@ export interface RefreshOptions extends ConfirmOptions, RefreshPorts {
 }
 
 export interface Run extends RefreshOptions {
-  store: ListStore
+  store: StoreOfList
   /** What a round needs of `MapRefresh`. */
   map: {
     readonly tags: readonly MappedTag[]
@@ -76,7 +76,7 @@ export async function verifyRound(
   stored: StoredList,
   warn: (message: string) => void,
 ): Promise<Round> {
-  const clock = run.store.clock()
+  const clock = readClock(run)
   const hashes = new Set(stored.entries.map(({ hash }) => hash))
   const inUse = [...hashes].filter((hash) => run.isAsked?.(hash) ?? true)
   const all = await addOlderLists(files, inUse)

@@ -9,7 +9,7 @@ import { DIGEST_MAP, DIGEST_MAP_MINOR } from '../../../webhook/digest-map/format
 import type { Manifest } from '../../rbac/account.ts'
 import { getCollection } from '../../rbac/apply.ts'
 import { MAP_KINDS } from '../../rbac/digest-map.ts'
-import { isOwn } from '../../verified-list/store.ts'
+import { isOwn } from '../../role-store.ts'
 import { fail, PINNING_COST, type Problem } from '../problems.ts'
 
 // Reads what a cluster has of the digest map.
