@@ -2,15 +2,19 @@ import { contradiction, covers, isKnownNamespaced } from '../../policy/document/
 import { NAMESPACE_NAME_LABEL } from '../../policy/selector.ts'
 import type { LabelSelector, ResourceRule } from '../../policy/types.ts'
 import { hasNotMarked } from '../apiserver/verified-list.ts'
-import { IS_MARKED } from './digest-map/conditions.ts'
 import { keepsDigestsOnly } from './keep-digests.ts'
 import { skipsOnlyOwnRequests } from './own-requests.ts'
 import { ownedWorkloads } from './owned.ts'
 import type { WebhookReach } from './reach.ts'
 import type { Webhook } from './types.ts'
-import { differOnlyInHash, matchesTheList, skipsOnlyTheList } from './verified-list/conditions.ts'
-import { identifyCopy } from './verified-list/passing/condition.ts'
+import { matchesTheList } from './verified-list/conditions.ts'
 import { matchesOwnedWorkloads } from './verified-list/passing/requests.ts'
+import {
+  differOnlyInHash,
+  identifyCopy,
+  selectsMarkedPods,
+  skipsOnlyTheList,
+} from './verified-list/read.ts'
 import { isTwin } from './verified-list/twin.ts'
 import { areShadowed, wantsVersion } from './versions.ts'
 import { matchesWorkload } from './workloads.ts'
@@ -56,10 +60,7 @@ export function findGaps(needed: Needed, applied: readonly WebhookReach[]): Webh
 
 /** True if one of the webhooks is a twin that gets the Pods which the digest map has marked. */
 export function hasMarkedTwin(webhooks: readonly WebhookReach[]): boolean {
-  return webhooks.some(
-    (each) =>
-      isTwin(each) && each.matchConditions.some(({ expression }) => expression.includes(IS_MARKED)),
-  )
+  return webhooks.some((each) => isTwin(each) && each.matchConditions.some(selectsMarkedPods))
 }
 
 const OPERATIONS = ['CREATE', 'UPDATE', 'DELETE', 'CONNECT']

@@ -18,6 +18,7 @@ import type {
 } from './types.ts'
 import { notListedCondition, notTheListCondition } from './verified-list/conditions.ts'
 import { findList, type PlannedList } from './verified-list/lists.ts'
+import { notPassingCondition } from './verified-list/passing/condition.ts'
 import { findPassingList, type PassingList } from './verified-list/passing/plan.ts'
 import { matchesOwnedWorkloads } from './verified-list/passing/requests.ts'
 import { matchesWorkload, PODS } from './workloads.ts'
@@ -98,6 +99,7 @@ function getConditions(
   const ownRequests = ownRequestsCondition(rules, selectors.namespaceSelector)
   const mayAsk = !options.replacements?.skipsNoPod && matchesWorkload(rules, PODS, ['CREATE'])
   const list = mayAsk ? findList(lists, sources) : undefined
+  const copied = matchesOwnedWorkloads(rules) ? findPassingList(passing, sources) : undefined
   return [
     ...conditions,
     bootstrap,
@@ -106,6 +108,6 @@ function getConditions(
     notTheListCondition(rules, options),
     list && notListedCondition(list, phase),
     list && phase === 'mutate' && isMapped(list, sources) ? NOT_MARKED_CONDITION : undefined,
-    matchesOwnedWorkloads(rules) ? findPassingList(passing, sources)?.condition : undefined,
+    copied && notPassingCondition(copied),
   ].filter((each) => each !== undefined)
 }

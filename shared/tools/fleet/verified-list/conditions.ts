@@ -1,8 +1,7 @@
 import { objectsAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { hasNotMarked } from '../../apiserver/verified-list.ts'
-import { findAskedHash } from '../../webhook/verified-list/conditions.ts'
-import { VERIFIED_GROUP } from '../../webhook/verified-list/names.ts'
+import { asksForHash, findAskedHash, usesList } from '../../webhook/verified-list/read.ts'
 import { getWebhooks } from '../inspect/cluster/objects.ts'
 
 /**
@@ -14,12 +13,12 @@ export function listVerifiedListConditions(objects: readonly JsonObject[]): stri
     .flatMap(getWebhooks)
     .flatMap((webhook) => objectsAt(webhook, 'matchConditions'))
     .map((condition) => stringAt(condition, 'expression'))
-    .filter((expression) => expression.includes(VERIFIED_GROUP))
+    .filter(usesList)
 }
 
 /** True if one of these webhooks looks Pods up in the verified list under this hash. */
 export function asksFor(objects: readonly JsonObject[], hash: string): boolean {
-  return listVerifiedListConditions(objects).some((expression) => expression.includes(`'${hash}'`))
+  return listVerifiedListConditions(objects).some((expression) => asksForHash(expression, hash))
 }
 
 /** Lists the hashes that are looked up by a webhook which leaves marked Pods to its twin. */

@@ -8,6 +8,7 @@ import {
   VERIFIED_ACCOUNT,
   VERIFIED_GROUP,
 } from '../../webhook/verified-list/names.ts'
+import { asksForHash, readsGrantReason } from '../../webhook/verified-list/read.ts'
 import type { Entry } from './role.ts'
 
 // A match condition skips the webhook only if the authorizer's reason names the binding of the
@@ -33,9 +34,9 @@ export async function reviewGrant(
   entries: readonly Entry[],
   conditions: readonly string[],
 ): Promise<Grant | undefined> {
-  const reading = conditions.filter((expression) => expression.includes(GRANT_REASON))
+  const reading = conditions.filter(readsGrantReason)
   const hashes = [...new Set(entries.map(({ hash }) => hash))]
-  const asked = hashes.filter((hash) => reading.some((each) => each.includes(`'${hash}'`)))
+  const asked = hashes.filter((hash) => reading.some((each) => asksForHash(each, hash)))
   const entry = entries.find(({ hash }) => asked.includes(hash))
   if (entry === undefined) return undefined
   try {

@@ -1,5 +1,5 @@
 import type { ClusterConfig } from '../../../deployment/config.ts'
-import { findAskedHash } from '../../webhook/verified-list/conditions.ts'
+import { findAskedHash } from '../../webhook/verified-list/read.ts'
 import { readApplied } from '../inspect/cluster/applied.ts'
 import { isStaticCluster } from '../inspect/static-webhooks.ts'
 import { listVerifiedListConditions } from './conditions.ts'

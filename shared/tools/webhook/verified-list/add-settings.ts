@@ -1,4 +1,4 @@
-import type { WebhookCondition, WebhookOptions } from '../types.ts'
+import type { WebhookOptions } from '../types.ts'
 import { hashFormerList, rehashList } from './list-hash.ts'
 import type { PlannedList } from './lists.ts'
 import type { PassingList } from './passing/plan.ts'
@@ -16,7 +16,12 @@ export async function addSettings<Plan extends { lists: PlannedList[]; passing: 
   if (replacements === undefined) return plan
   const [lists, passing] = await Promise.all([
     Promise.all(plan.lists.map((list) => addToImageList(list, replacements, policySet))),
-    addToPassingLists(plan.passing, replacements),
+    Promise.all(
+      plan.passing.map(async (list) => ({
+        ...list,
+        hash: await rehashList(list.hash, list.hashed, replacements.settings),
+      })),
+    ),
   ])
   return { ...plan, lists, passing }
 }
@@ -33,20 +38,4 @@ async function addToImageList(
     widestHash: await rehashList(list.widestHash, policies, settings),
     formerHash: await hashFormerList(policies, `${formerSettings} ${policySet}`),
   }
-}
-
-function addToPassingLists(
-  passing: readonly PassingList[],
-  replacements: Replacements,
-): Promise<PassingList[]> {
-  return Promise.all(
-    passing.map(async (list) => {
-      const hash = await rehashList(list.hash, list.hashed, replacements.settings)
-      const withHash = ({ name, expression }: WebhookCondition) => ({
-        name,
-        expression: expression.replaceAll(list.hash, hash),
-      })
-      return { ...list, hash, condition: withHash(list.condition) }
-    }),
-  )
 }

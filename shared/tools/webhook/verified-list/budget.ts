@@ -9,6 +9,7 @@ import { buildWebhook } from '../webhook.ts'
 import { notListedCondition } from './conditions.ts'
 import { findList, type PlannedList, planLists } from './lists.ts'
 import type { Cause } from './obstacles.ts'
+import { notPassingCondition } from './passing/condition.ts'
 import { findPassingList, type PassingList, type PassingPlan } from './passing/plan.ts'
 
 /**
@@ -96,11 +97,11 @@ async function findOverBudget(
   const validate = await groupIntoEntries(policies.filter(({ source }) => !mutates(source)))
   const ofPolicies = validate.flatMap((entry) => {
     const own = passing.filter((list) => findPassingList([list], entry.sources))
-    return own.map(({ members, condition, compileMs }, at): Claim => {
+    return own.map((list, at): Claim => {
       // Each further list gets a webhook of its own, which repeats the other conditions.
-      const { ms, bytes } = measure(at === 0 ? [] : listOwn(entry, 'validate'))
-      const sources = members.map(({ source }) => source)
-      return { sources, ms: ms + compileMs, bytes: bytes + utf8(condition.expression).length }
+      const repeated = at === 0 ? [] : listOwn(entry, 'validate')
+      const sources = list.members.map(({ source }) => source)
+      return { sources, ...measure([...repeated, notPassingCondition(list)]) }
     })
   })
   const mutate = await groupIntoEntries(pinning.filter(({ source }) => checksImages(source)))

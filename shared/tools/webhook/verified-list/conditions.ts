@@ -109,20 +109,6 @@ export function askList(hash: string, name: string, verb: string): string {
   return `[${answer}].all(answer, answer.allowed() && answer.reason().startsWith('${GRANT_REASON}'))`
 }
 
-const ASKED_HASH = /\.resource\('([0-9a-f]+)'\)/
-
-/** Extracts the hash from CEL that `askList` has generated. */
-export function findAskedHash(expression: string): string | undefined {
-  return ASKED_HASH.exec(expression)?.[1]
-}
-
-/** Replaces each digit of the hashes that `askList` has put into this CEL by 0. */
-export function blankAskedHashes(expression: string): string {
-  return expression.replace(new RegExp(ASKED_HASH, 'g'), (asked, hash: string) =>
-    asked.replace(`'${hash}'`, `'${'0'.repeat(hash.length)}'`),
-  )
-}
-
 const IS_SMALL = `size(${CONTAINERS}) + size(${INIT_CONTAINERS}) + size(${VOLUMES}) <= ${MAX_LISTED_ITEMS}`
 
 function isListed({ hash, filter, exemptTags }: ListTerms, phase: WebhookPhase): string {
@@ -169,12 +155,6 @@ export function findNotListed({
   return matchConditions.find(({ name }) => name === NOT_LISTED)
 }
 
-/** True if both conditions look up the verified list, and are equal except for the hash. */
-export function differOnlyInHash(one: WebhookCondition, other: WebhookCondition): boolean {
-  const strip = ({ expression }: WebhookCondition) => expression.replace(ASKED_HASH, '')
-  return one.name === NOT_LISTED && strip(one) === strip(other)
-}
-
 const RBAC = 'rbac.authorization.k8s.io'
 
 /**
@@ -206,10 +186,7 @@ const WITHOUT_MAP = createNotTheList(`== '${VERIFIED_ROLE}'`)
 /** The API server sends no webhook the digest map's policy or binding, so only its role is named. */
 const WITH_MAP = createNotTheList(`in ['${VERIFIED_ROLE}', '${DIGEST_MAP}']`)
 
-/** True for both forms of the condition that `notTheListCondition` returns. */
-export function skipsOnlyTheList({ expression }: WebhookCondition): boolean {
-  return [WITHOUT_MAP, WITH_MAP].some((each) => each.expression === expression)
-}
+export const NOT_THE_LIST_FORMS = [WITHOUT_MAP, WITH_MAP]
 
 export function matchesTheList(rules: readonly ResourceRule[]): boolean {
   return ['clusterroles', 'clusterrolebindings'].some((resource) =>

@@ -1,6 +1,7 @@
 import { sha256, toHex, utf8 } from '../../../bytes.ts'
-import { canonicalJson, isRecord } from '../../../json.ts'
+import { canonicalJson } from '../../../json.ts'
 import { type CompiledPolicy, policyId } from '../../../policy/types.ts'
+import { toHashedPolicy } from './hashed-policy.ts'
 
 // A webhook looks up the verified list by an RBAC check whose resource is the list's hash. A
 // refresh cannot read webhooks, so the hash itself has to encode what the match condition relies
@@ -68,22 +69,10 @@ export function isWithin(stored: string, current: string): boolean {
 const descriptions = new WeakMap<CompiledPolicy, string>()
 
 function getDescription(policy: CompiledPolicy): string {
-  const description = descriptions.get(policy) ?? describePolicy(policy)
+  const description =
+    descriptions.get(policy) ?? canonicalJson(JSON.parse(JSON.stringify(toHashedPolicy(policy))))
   descriptions.set(policy, description)
   return description
-}
-
-/**
- * Serializes a policy for hashing. An attestor is replaced by its hash, which covers its keys and
- * its trusted root.
- */
-function describePolicy(policy: CompiledPolicy): string {
-  const { hash, source, exceptions, category, severity, timeoutSeconds, ...rest } = policy
-  const attestors = policy.attestors.map(({ name, hash }) => ({ name, hash }))
-  // An expression is hashed by its source, because its syntax tree may differ between versions.
-  const toText = (_: string, value: unknown) =>
-    isRecord(value) && 'ast' in value && 'needs' in value ? value.source : value
-  return canonicalJson(JSON.parse(JSON.stringify({ ...rest, attestors }, toText)))
 }
 
 async function hashText(text: string, chars: number): Promise<string> {

@@ -8,7 +8,10 @@ import { selectPolicies, toWebhookOptions } from '#shared/tools/webhook/cluster-
 import { generateWebhooks } from '#shared/tools/webhook/generate.ts'
 import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.ts'
 import { CURRENT_NAME, VERIFIED_BINDING } from '#shared/tools/webhook/verified-list/names.ts'
-import { findNotPassing } from '#shared/tools/webhook/verified-list/passing/condition.ts'
+import {
+  findNotPassing,
+  notPassingCondition,
+} from '#shared/tools/webhook/verified-list/passing/condition.ts'
 import { createPassingTest } from '#shared/tools/webhook/verified-list/passing/explain.ts'
 import { createFunctions } from '#test/shared/tools/webhook/verified-list/passing/documents.ts'
 import { listingBinding, listingRole } from '#test/shared/tools/webhook/verified-list/requests.ts'
@@ -51,8 +54,9 @@ export async function planSample(sample: Sample) {
   const functions = createFunctions(subject, Date.now)
   const hooks = passing.map((list) => ({
     list,
+    condition: notPassingCondition(list),
     webhook: webhooks.find(
-      (each) => findNotPassing(each)?.expression === list.condition.expression,
+      (each) => findNotPassing(each)?.expression === notPassingCondition(list).expression,
     )!,
     admits: (request: AdmissionRequest) => functions(list, request),
     foretell: createPassingTest(list),
@@ -90,7 +94,7 @@ export async function observe({ plane, tls, neighbours }: Server, hooks: readonl
     sideEffects: 'None',
     admissionReviewVersions: ['v1'],
   })
-  const webhooks = hooks.flatMap(({ webhook, list: { condition } }, at) => [
+  const webhooks = hooks.flatMap(({ webhook, condition }, at) => [
     toWebhook(`sent-${at}`, { ...webhook, matchConditions: [condition] }),
     toWebhook(`skipped-${at}`, {
       ...webhook,

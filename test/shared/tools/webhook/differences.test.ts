@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.ts'
+import { notPassingCondition } from '#shared/tools/webhook/verified-list/passing/condition.ts'
 import { constraint, generate } from './generate-setup.ts'
 import { exception, named, rule } from './verified-list/passing/documents.ts'
 import { subjectOf } from './verified-list/setup.ts'
@@ -12,7 +13,7 @@ async function plan(documents: object[], kubernetes = '1.38') {
   const cluster = { kubernetes, api: { server: 'https://127.0.0.1', tokenEnv: 'A' } }
   const { passing, obstacles } = await findVerifiedLists(await subjectOf(documents, { cluster }))
   return {
-    text: passing[0]?.condition.expression ?? '',
+    text: passing[0] ? notPassingCondition(passing[0]).expression : '',
     said: obstacles.map(({ message, fix }) => `${message}: ${fix}`),
   }
 }

@@ -6,8 +6,7 @@ import type { Labels } from '../../../../policy/selector.ts'
 import { type ConditionTest, compileConditionTest } from '../../../apiserver/expressions/compile.ts'
 import { skipsOnlyOwnRequests } from '../../../webhook/own-requests.ts'
 import type { WebhookCondition } from '../../../webhook/types.ts'
-import { blankAskedHashes } from '../../../webhook/verified-list/conditions.ts'
-import { findPassingHash } from '../../../webhook/verified-list/passing/condition.ts'
+import { blankAskedHashes, findPassingHash } from '../../../webhook/verified-list/read.ts'
 import { createDryRunRequest } from './request.ts'
 
 /** The functions refuse this host without calling it, so the test needs no registry. */

@@ -9,8 +9,7 @@ import { pastContext, toCreateRequest } from '../../../apiserver/server/stored.t
 import { StatusError } from '../../../apiserver/status.ts'
 import { readHooks } from '../../../apiserver/webhooks/hook.ts'
 import { selectHook } from '../../../apiserver/webhooks/select.ts'
-import { findAskedHash } from '../../../webhook/verified-list/conditions.ts'
-import { dropPinnedOnly } from '../../../webhook/verified-list/filter/apply.ts'
+import { dropPinnedOnly, findAskedHash } from '../../../webhook/verified-list/read.ts'
 import { createList } from '../../rbac/verified-list.ts'
 import { type Entry, formatRules } from '../role.ts'
 

@@ -136,12 +136,7 @@ export function formatFilter(
 
 const HAS_MANY = `size(images[0]) + size(images[1]) + size(images[2]) > ${MAX_FILTERED_IMAGES}`
 
-const IF_PINNED = "n.contains('@') && "
-
-/** Turns a condition with `pinnedOnly` into one that gives every Pod the name of its entry. */
-export function dropPinnedOnly(expression: string): string {
-  return expression.replaceAll(IF_PINNED, '')
-}
+export const IF_PINNED = "n.contains('@') && "
 
 function splitTerms(terms: readonly FilterTerm[], some: readonly FilterTerm[]) {
   const chosen = new Set(some)

@@ -2,7 +2,7 @@ import { NOT_PASSING } from '../../../apiserver/verified-list.ts'
 import { groupsOf } from '../../../grouped.ts'
 import { joinShown } from '../../../listing.ts'
 import type { WebhookCondition } from '../../types.ts'
-import { askList, findAskedHash, ONLY_REMOVES_FINALIZERS, VERBS } from '../conditions.ts'
+import { askList, ONLY_REMOVES_FINALIZERS, VERBS } from '../conditions.ts'
 import { CURRENT_NAME, MAX_LISTED_ITEMS } from '../names.ts'
 import { formatMatches, MATCHED } from './exceptions.ts'
 import { POD, POD_OR_TEMPLATE } from './forms.ts'
@@ -103,7 +103,7 @@ function formatVerdicts(verdicts: readonly Verdict[]): string {
  * Returns the start of the condition. Whatever follows it, the webhook is skipped only for owned
  * objects, and only while the verified list has the entry `CURRENT_NAME`.
  */
-function formatStart(hash: string): string {
+export function formatStart(hash: string): string {
   const verb = `request.operation == 'CREATE' ? ${VERBS.hour} : ${VERBS.pinned}`
   return `!(${IS_OWNED} && ${askList(hash, quote(CURRENT_NAME), verb)}) ? true : `
 }
@@ -128,15 +128,24 @@ function formatComment(keys: readonly string[]): string {
   ].join(' ')
 }
 
-/** The match condition that skips an owned object if the functions would admit it. */
-export function notPassingCondition(
-  hash: string,
-  policies: readonly CopiedPolicy[],
-): WebhookCondition {
-  const passes = formatPasses(policies, formatFits(policies))
+/** The parts of a condition that all clusters with these policies share. */
+export interface PassingTerms {
+  comment: string
+  passes: string
+}
+
+export function formatPassingTerms(policies: readonly CopiedPolicy[]): PassingTerms {
   const keys = policies.filter(({ verdicts }) => verdicts.length > 0).map(({ key }) => key)
-  const comment = keys.length > 0 ? formatComment(keys) : ''
-  return { name: NOT_PASSING, expression: `${comment}${formatStart(hash)}!${passes}` }
+  return {
+    comment: keys.length > 0 ? formatComment(keys) : '',
+    passes: formatPasses(policies, formatFits(policies)),
+  }
+}
+
+/** The match condition that skips an owned object if the functions would admit it. */
+export function notPassingCondition(list: { hash: string; terms: PassingTerms }): WebhookCondition {
+  const { comment, passes } = list.terms
+  return { name: NOT_PASSING, expression: `${comment}${formatStart(list.hash)}!${passes}` }
 }
 
 export function findNotPassing({
@@ -145,22 +154,4 @@ export function findNotPassing({
   matchConditions?: readonly WebhookCondition[]
 }): WebhookCondition | undefined {
   return matchConditions.find(({ name }) => name === NOT_PASSING)
-}
-
-/** The hash of the list that a generated condition asks for. Undefined for any other condition. */
-export function findPassingHash({ expression }: WebhookCondition): string | undefined {
-  const code = expression.replace(/^\/\/[^\r\n]*\n/, '')
-  const hash = findAskedHash(code)
-  return hash !== undefined && code.startsWith(formatStart(hash)) ? hash : undefined
-}
-
-/**
- * Tells apart the generated conditions that cannot be compared as text: those for other lists, and
- * those that 0.6 wrote for the same list. Undefined for any other condition.
- */
-export function identifyCopy(condition: WebhookCondition): string | undefined {
-  const hash = findPassingHash(condition)
-  if (hash === undefined) return undefined
-  const isFormer = condition.expression.includes(`${formatStart(hash)}!(${IS_EXCUSED} || `)
-  return isFormer ? `${hash} of 0.6` : hash
 }

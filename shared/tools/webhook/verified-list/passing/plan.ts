@@ -7,12 +7,12 @@ import { estimateCompileMs, MAX_COMPILE_MS } from '../../compile-time.ts'
 import { type Entry, groupIntoEntries, type Prepared } from '../../entries.ts'
 import { toWebhookRules } from '../../rules.ts'
 import { checksImages, getForms, mutates, type PolicySource } from '../../sources.ts'
-import type { WebhookCondition, WebhookOptions } from '../../types.ts'
+import type { WebhookOptions } from '../../types.ts'
 import { hashList } from '../list-hash.ts'
 import type { VerifiedList } from '../lists.ts'
 import type { Cause } from '../obstacles.ts'
 import { isInAuditMode, isTooLarge, NotCopied, READS_DELETED_OBJECT } from './causes.ts'
-import { formatPasses, notPassingCondition } from './condition.ts'
+import { formatPasses, formatPassingTerms, type PassingTerms } from './condition.ts'
 import { describeExceptions } from './exceptions.ts'
 import { copyForm, listOwnedForms } from './forms.ts'
 import { type Grouped, groupForHashes } from './hash-groups.ts'
@@ -26,9 +26,7 @@ export interface PassingList extends VerifiedList {
   members: readonly Member[]
   /** The forms that the hash covers. If they are too long for one webhook, several ask for it. */
   hashed: readonly CompiledPolicy[]
-  condition: WebhookCondition
-  /** How long an API server may take to compile the condition. */
-  compileMs: number
+  terms: PassingTerms
 }
 
 export interface Member extends Grouped {
@@ -89,9 +87,8 @@ export async function planPassing(
       for (const members of pack(copied, (part) => fits(part.map(getCopy), SHARED))) {
         if (!members.some(({ isCopyable }) => isCopyable)) continue
         const policies = members.map(({ source }) => source.base)
-        const condition = notPassingCondition(hash, members.map(getCopy))
-        const compileMs = estimateCompileMs(condition.expression)
-        plan.passing.push({ hash, hashed, policies, selectors, members, condition, compileMs })
+        const terms = formatPassingTerms(members.map(getCopy))
+        plan.passing.push({ hash, hashed, policies, selectors, members, terms })
       }
     }
   }

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { getWebhooks } from '#shared/tools/fleet/inspect/cluster/objects.ts'
 import { generateObjects } from '#shared/tools/fleet/inspect/wanted.ts'
 import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.ts'
+import { notPassingCondition } from '#shared/tools/webhook/verified-list/passing/condition.ts'
 import { createPassingTest } from '#shared/tools/webhook/verified-list/passing/explain.ts'
 import { listLibrarySamples } from '#test/cluster/parts/passing/samples.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
@@ -78,7 +79,7 @@ test(
   FULL_ONLY,
   async () => {
     const countChars = ({ passing }: Awaited<ReturnType<typeof findVerifiedLists>>) =>
-      passing.reduce((sum, { condition }) => sum + condition.expression.length, 0)
+      passing.reduce((sum, list) => sum + notPassingCondition(list).expression.length, 0)
     const library = await subjectOf(listLibrarySamples(['restricted']).flat())
     const chars = countChars(await plan([standard('restricted', 'v1.25', EXCLUDING)]))
     expect(chars).toBeGreaterThan(0)

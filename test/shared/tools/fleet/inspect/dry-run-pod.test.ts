@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { withMetadata } from '#shared/json/fields.ts'
 import { createDryRunPod, meetsConditions } from '#shared/tools/fleet/inspect/dry-run/pod.ts'
 import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.ts'
+import { notPassingCondition } from '#shared/tools/webhook/verified-list/passing/condition.ts'
 import { policyDocument } from '#test/shared/tools/webhook/policies.ts'
 import { subjectOf } from '#test/shared/tools/webhook/verified-list/setup.ts'
 
@@ -21,7 +22,7 @@ describe('the match conditions that a dry-run Pod meets', () => {
 
   it('the copy of ValidatingPolicies skips no Pod without an owner, unless it was edited', async () => {
     const subject = await subjectOf([policyDocument({ isValidating: true })])
-    const { condition } = (await findVerifiedLists(subject)).passing[0]!
+    const condition = notPassingCondition((await findVerifiedLists(subject)).passing[0]!)
     const pod = createDryRunPod('shop', {})
     const edited = { ...condition, expression: `false && (\n${condition.expression})` }
     expect(await meetsConditions(pod, [condition], getUser)).toBe(true)

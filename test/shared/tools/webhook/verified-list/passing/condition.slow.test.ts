@@ -9,9 +9,10 @@ import { selectHook } from '#shared/tools/apiserver/webhooks/select.ts'
 import { generateObjects } from '#shared/tools/fleet/inspect/wanted.ts'
 import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.ts'
 import { CURRENT_NAME } from '#shared/tools/webhook/verified-list/names.ts'
-import { findPassingHash } from '#shared/tools/webhook/verified-list/passing/condition.ts'
+import { notPassingCondition } from '#shared/tools/webhook/verified-list/passing/condition.ts'
 import { createPassingTest } from '#shared/tools/webhook/verified-list/passing/explain.ts'
 import { findMaxItems } from '#shared/tools/webhook/verified-list/passing/items.ts'
+import { findPassingHash } from '#shared/tools/webhook/verified-list/read.ts'
 import { listingBinding, listingRole, ownedPod } from '../requests.ts'
 import { type Settings, subjectOf } from '../setup.ts'
 import { createFunctions, exception, excused, matching, named, PODS, rule } from './documents.ts'
@@ -252,8 +253,8 @@ describe('the condition', () => {
     const { list } = await start(
       Array.from({ length }, (_, at) => rule(IS_WEB, {}, `policy-${at}`)),
     )
-    expect(list.condition.expression.slice(0, 800)).toMatch(comment)
-    expect(findPassingHash(list.condition)).toBe(list.hash)
+    expect(notPassingCondition(list).expression.slice(0, 800)).toMatch(comment)
+    expect(findPassingHash(notPassingCondition(list))).toBe(list.hash)
   })
 
   test.each([
@@ -268,7 +269,10 @@ describe('the condition', () => {
         rule('false', {}, 'q'),
         exception(text, { ...FOR_BOTH, ...spec }),
       ])
-      expect(list.condition.expression.match(/only-once|'web'/g)).toEqual(['only-once', "'web'"])
+      expect(notPassingCondition(list).expression.match(/only-once|'web'/g)).toEqual([
+        'only-once',
+        "'web'",
+      ])
     },
   )
 
