@@ -1,4 +1,5 @@
 import type { Owner } from '../../../admission/owner.ts'
+import { type MappedPod, readFinishedMapped } from './added-digests.ts'
 import { Namespaces } from './coverage.ts'
 import { markFollowedTags } from './followed-tags.ts'
 import { startListingObjects } from './objects/list.ts'
@@ -16,6 +17,8 @@ import { listTemplatePolicies } from './templates/pods.ts'
 /** What an audit has read of a cluster. */
 export interface Contents {
   pods: readonly ListedPod[]
+  /** The finished Pods that got digests from the digest map. `pods` has no finished ones. */
+  finishedMapped: readonly MappedPod[]
   templates: readonly Template[]
   /** The objects that ValidatingPolicies match. It is undefined if there is no such policy. */
   objects: readonly StoredObject[] | undefined
@@ -38,7 +41,11 @@ export async function listContents(
   const source = shareSource(given)
   const { plan, current } = shared.objects
   const finished: FinishedPods = new Map()
-  const pods = await listPods(cluster, source, shared, (pod) => recordFinishedPod(finished, pod))
+  const finishedMapped: MappedPod[] = []
+  const pods = await listPods(cluster, source, shared, (pod) => {
+    recordFinishedPod(finished, pod)
+    finishedMapped.push(...readFinishedMapped(pod))
+  })
   const finishObjects = plan.routes.length > 0 ? await startListingObjects(plan, source) : undefined
   await onPods(pods.length)
   // Owners and namespaces are listed after the Pods, so that the owner and the namespace of a Pod
@@ -60,6 +67,7 @@ export async function listContents(
   const objects = listed?.objects
   return {
     ...markFollowedTags({ pods, templates, findTopOwner }, cluster, shared.plan),
+    finishedMapped,
     objects,
     unlisted,
     templateGaps: gaps,

@@ -7,6 +7,7 @@ import { findTags } from '../../../policy/tags.ts'
 import { groupsOf } from '../../grouped.ts'
 import { joinFirst } from '../../listing.ts'
 import { createImageResolver, isGone, type Resolution } from '../digest-map/resolve.ts'
+import type { MappedPod } from './added-digests.ts'
 import { CONCURRENT_PODS, type EvaluationPorts } from './evaluate-pod.ts'
 import type { Listing } from './listing.ts'
 import { getOwnerKey } from './owners.ts'
@@ -25,7 +26,8 @@ export async function warnOfMappedPods(
   { shared, contents }: Listing,
   ports: EvaluationPorts,
 ): Promise<OwnedWarning[]> {
-  const found = contents.pods.flatMap((pod) =>
+  const all: readonly MappedPod[] = [...contents.pods, ...contents.finishedMapped]
+  const found = all.flatMap((pod) =>
     pod.mappedImages.map((image) => ({ ...pod, owner: contents.findTopOwner(pod), image })),
   )
   if (found.length === 0) return []
@@ -37,10 +39,11 @@ export async function warnOfMappedPods(
   const resolve = createImageResolver(ports)
   const groups = groupsOf(
     found,
-    ({ namespace, owner, image }) => `${getOwnerKey(namespace, owner)} ${image}`,
+    ({ namespace, owner, image, hasFinished }) =>
+      `${getOwnerKey(namespace, owner)} ${image} ${hasFinished}`,
   )
   const warnings = await pLimit(CONCURRENT_PODS).map(groups, async (same) => {
-    const [{ namespace, owner, image }] = same
+    const [{ namespace, owner, image, hasFinished = false }] = same
     const tag = withoutDigest(image)
     const policies = pinning.filter((each) => covers(each, namespace, tag))
     if (policies.length === 0) return []
@@ -48,7 +51,7 @@ export async function warnOfMappedPods(
       tag,
       policies.map(({ policy }) => policy),
     )
-    const warning = toWarning(image, current, same.map(({ name }) => name).sort())
+    const warning = toWarning(image, current, same.map(({ name }) => name).sort(), hasFinished)
     return warning ? [{ namespace, owner, warning }] : []
   })
   return warnings.flat()
@@ -66,10 +69,11 @@ function toWarning(
   image: string,
   current: Resolution,
   pods: readonly string[],
+  hasFinished: boolean,
 ): AuditWarning | undefined {
   const [tag, digest] = [withoutDigest(image), pinnedDigest(image)]
   const names = joinFirst(pods, MAX_NAMED_PODS)
-  const got = `${counted(pods.length, 'Pod')} (${names}) got ${digest} from the digest map`
+  const got = `${counted(pods.length, hasFinished ? 'finished Pod' : 'Pod')} (${names}) got ${digest} from the digest map`
   const warn = (type: AuditWarning['type'], since: string, fix: string): AuditWarning => ({
     type,
     message: `${got}, and tag ${tag} ${since}`,
@@ -90,7 +94,8 @@ function toWarning(
           'run the audit again when the registry is available, with a login that it accepts',
         )
   if (current.digest === digest) return undefined
-  const fix =
-    'check that the workload has no cannot-restart finding, and delete those Pods, so that their replacements run the current build'
+  const fix = hasFinished
+    ? 'run that work again if it needs the current build, and delete those Pods'
+    : 'check that the workload has no cannot-restart finding, and delete those Pods, so that their replacements run the current build'
   return { ...warn('moved-tag', `now points to ${current.digest}`, fix), tagDigest: current.digest }
 }

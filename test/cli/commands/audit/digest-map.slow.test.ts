@@ -218,11 +218,14 @@ test('an old map hides no tag that has moved to an unsigned build, and needs no 
 
 const usedBy = ({ tagged, digest }: typeof gone) =>
   deployed(tagged, [`${tagged}@${digest}`], USED(tagged))
+const finish = (each: JsonObject) =>
+  each.kind === 'Pod' ? { ...each, status: { phase: 'Succeeded' } } : each
 
 // biome-ignore format: one row for each case
 test.each<[string, Row, object[]]>([
   ['is still current', { objects: usedBy(signed) }, []],
   ['has been overtaken', { objects: usedBy(moved) }, [{ type: 'moved-tag', pods: ['web-1-a'], images: [{ digest: moved.digest }], tagDigest: moved.next }]],
+  ['has been overtaken, in a Pod that has finished', { objects: usedBy(moved).map(finish) }, [{ type: 'moved-tag', pods: ['web-1-a'], message: expect.stringMatching(/^1 finished Pod/), fix: expect.stringMatching(/^run that work again/) }]],
   ['has lost its tag', { objects: usedBy(gone) }, [{ type: 'moved-tag' }]],
   ['cannot be compared', { objects: usedBy(moved), registry: 401 }, [{ type: 'unchecked-tag' }]],
   ['is claimed for an image that no policy covers', { objects: usedBy({ ...gone, tagged: 'other.test/app:1' }) }, []],
