@@ -11,6 +11,7 @@ import {
   openMappedShop,
   UNCOVERED,
 } from './parts/digest-map.ts'
+import { testFallbacks } from './parts/fallbacks.ts'
 import type { Outage } from './parts/functions.ts'
 import {
   FLUX_CONTROLLERS,
@@ -39,6 +40,8 @@ let shop: MappedShop
 let running: Record<'web' | 'moving' | 'gone' | 'revoked', Image>
 
 const marked = (mark: string) => ({ annotations: { [MARK_ANNOTATION]: mark } })
+const DATABASE = { apiVersion: 'example.com/v1', kind: 'Database', name: 'db', uid: 'db' }
+const byNewOwner = { ownerReferences: [{ ...DATABASE, controller: true }] }
 const naming = (...names: string[]) => ({
   containers: names.map((image, at) => ({ name: `c${at}`, image })),
 })
@@ -129,20 +132,20 @@ function testOutages(): void {
   test('no Pod gets in that the refresh has not verified, whatever its mark says', async () => {
     const { web } = running
     const { unsigned } = images
-    const owner = { apiVersion: 'example.com/v1', kind: 'Database', name: 'db', uid: 'db' }
     const volumes = [{ name: 'data', image: { reference: unsigned.pinned } }]
     const changes = [
       naming(unsigned.tag),
       naming(unsigned.pinned),
       naming(web.tag, unsigned.pinned),
       naming(web.tag.replace(/1$/, '2')),
+      // Each has a fallback, but no entry has both.
+      naming(web.tag, running.revoked.tag),
       { volumes },
     ]
     const marks = ['waiting', `needed ${unsigned.tag}`, 'not-needed', 'refused', `used ${web.tag}`]
     const pods = [
-      shop.nextPod('web', { ownerReferences: [{ ...owner, controller: true }] }),
-      ...[{}, ...marks.map(marked)].flatMap((metadata) =>
-        changes.map((spec) => shop.nextPod('web', metadata, spec)),
+      ...[{}, byNewOwner, ...marks.map(marked), { ...byNewOwner, ...marked('waiting') }].flatMap(
+        (metadata) => changes.map((spec) => shop.nextPod('web', metadata, spec)),
       ),
       shop.nextPod('web', { ...marked('waiting'), ownerReferences: [] }),
     ]
@@ -154,6 +157,11 @@ function testOutages(): void {
     })
     const bare = shop.nextPod('web', marked('not-needed'))
     expect(await tryWhile({ mutate: 'down' }, bare)).toEqual(DENIED)
+  })
+
+  test('a Pod and its sidecar come back under an owner that no refresh has seen', async () => {
+    const pod = shop.nextPod('web', byNewOwner)
+    expect(await tryWhile(DOWN, pod)).toEqual(fromMap(running.web, images.alsoSigned))
   })
 
   test('a forged mark gains the listed digest', async () => {
@@ -221,6 +229,8 @@ function testMap(): void {
       expect(await listControllersInStatus()).toEqual([])
     },
   )
+
+  describe('for new owners', () => testFallbacks(() => shop))
 
   test('a revoked image leaves the map with its entry', async () => {
     const { revoked } = running

@@ -13,7 +13,7 @@ export function describeMapPass(before: JsonObject | null, after: JsonObject | n
   const [old, mark] = [readMark(before), readMark(after)]
   if (mark === undefined) return "the Pod's annotations leave no room for the digest map's mark"
   if (old === undefined && mark.state === MARK.waiting)
-    return "the digest map has the Pod's owner, so it marks the Pod, and leaves the tags to mutate for now"
+    return 'the digest map has a digest for the Pod, so it marks the Pod, and leaves the tags to mutate for now'
   if (mark.state !== MARK.used)
     return 'the digest map has no digest for a tag that mutate has left bare'
   const cause =
@@ -26,7 +26,7 @@ export function describeMapSkip(condition: string, pod: JsonObject | null): stri
   if (condition !== 'undecided') return undefined
   const mark = readMark(pod)
   if (mark === undefined && getAnnotation(pod, OUTCOMES_ANNOTATION) === undefined)
-    return "the digest map does not have the Pod's owner"
+    return "the digest map has neither the Pod's owner nor a fallback for its tags"
   return mark?.state === MARK.refused
     ? 'mutate has refused a tag, and the digest map does not overrule that'
     : 'mutate has answered, so the digest map is not needed'

@@ -123,6 +123,13 @@ export async function openMappedShop(running: Record<string, Image>, sidecar: Im
     await waitForRbac(plane.api)
   }
 
+  /** What `work` gives while the map has these tags. */
+  async function withMap<T>(tags: readonly MappedTag[], work: () => Promise<T>): Promise<T> {
+    const before = await readMap()
+    await writeMap(tags)
+    return work().finally(() => writeMap(before))
+  }
+
   await refresh()
   return {
     ns,
@@ -130,16 +137,15 @@ export async function openMappedShop(running: Record<string, Image>, sidecar: Im
     tryPod,
     refresh,
     readMap,
+    withMap,
     sendAsRefresh: apiSender(admin.clusters[0].cluster.server, tls.ca, token),
 
     /** What `work` gives while the map has this digest for a tag of this Deployment. */
     async withEntry<T>(name: string, pinned: string, work: () => Promise<T>): Promise<T> {
       const [tag = '', digest = ''] = pinned.split('@')
       const owner = findSet(name).metadata.uid!
-      const tags = await readMap()
-      const others = tags.filter((each) => each.owner !== owner || each.tag !== tag)
-      await writeMap([...others, { namespace: ns.name, owner, tag, digest }])
-      return work().finally(() => writeMap(tags))
+      const others = (await readMap()).filter((each) => each.owner !== owner || each.tag !== tag)
+      return withMap([...others, { namespace: ns.name, owner, tag, digest }], work)
     },
   }
 }

@@ -1,6 +1,7 @@
 // Which Pods come back while the functions are down, and with which images.
 import { checkOutputs } from '../harness/checks.mjs'
 import { findChanged } from '../harness/shape.mjs'
+import { isRecording } from '../harness/workspace.mjs'
 import { afterHours, json, listInstalled, readSynced, writeFiles } from './setup.mjs'
 import {
   createNextPod,
@@ -39,6 +40,14 @@ const REFUSED = {
   'with-a-further-tag': ['tagged', { spec: createSpec(SIGNED, `${REGISTRY}/shop/web:unsigned`) }],
   'of-another-job': ['nightly-29972520', { owner: { name: 'weekly-29973960', uid: OTHER_UID } }],
   'refused-by-mutate': ['tagged', marked('refused')],
+}
+
+/** Of those, the Pods whose images are listed together. Today's policy gives them their fallbacks. */
+const WITH_FALLBACKS = ['of-another-owner', 'with-the-tag-of-another-owner', 'of-another-job']
+
+const ADMITTED_TODAY = {
+  ...ADMITTED,
+  ...Object.fromEntries(WITH_FALLBACKS.map((name) => [name, REFUSED[name]])),
 }
 
 const PODS = Object.entries({ ...ADMITTED, ...REFUSED }).map(([name, [owner, changes]]) =>
@@ -87,7 +96,7 @@ export async function checkOutage({ renewed, upgraded }) {
   const rows = [
     simulate('expired', readSynced(), {}),
     simulate('renewed', listInstalled(renewed)),
-    simulate('upgraded', listInstalled(upgraded)),
+    simulate('upgraded', listInstalled(upgraded), isRecording ? ADMITTED : ADMITTED_TODAY),
   ]
   await checkOutputs('outage', rows, compare, afterHours(12))
 }

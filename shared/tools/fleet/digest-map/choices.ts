@@ -126,7 +126,10 @@ function finishSearches(searches: readonly Search[], checks: Checks) {
     const isSettled = !unresolved && !owner.isInDoubt && !isInDoubt([...running, ...today])
     // What the map has is still needed while it is not known what should replace it.
     if (!isSettled) for (const { candidate } of stored) checks.add(candidate)
-    return { namespace: owner.namespace, owner: owner.owner, stored, running, today, isSettled }
+    const { namespace, pods } = owner
+    const tags = pods.flatMap((pod) => [...pod.tags.keys()])
+    const fallbacks = pods.flatMap((pod) => pod.fallbacks)
+    return { namespace, owner: owner.owner, stored, running, today, isSettled, tags, fallbacks }
   })
   // An owner is named only once, so not here if one of its entries could not be verified either.
   const unnamed = searches.flatMap(({ owner, name, stored, running, today, unresolved }) =>

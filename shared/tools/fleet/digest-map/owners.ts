@@ -1,18 +1,20 @@
 import { pinnedDigest, withoutDigest } from '../../../image/pin.ts'
 import type { JsonObject } from '../../../json.ts'
-import { compareTexts } from '../../../policy/types.ts'
+import { type CompiledPolicy, compareTexts } from '../../../policy/types.ts'
 import { grouped } from '../../grouped.ts'
 import { listImages, mapImages } from '../../pod-images.ts'
 import { listOwnerKeys } from '../../webhook/digest-map/format.ts'
 import type { ListedPod } from '../audit/pod-groups.ts'
 import { type ExpectedPod, expectPod } from '../verified-list/expected-pod.ts'
 import { formatWorkload, type ReplacedWorkload } from '../verified-list/workloads.ts'
+import { listWantedFallbacks } from './fallbacks.ts'
 import type { PinnedTags, TagFinder } from './pinned-tags.ts'
-import type { Digests } from './types.ts'
+import type { Digests, WantedFallback } from './types.ts'
 
 /** A Pod that reaches mutate with tags. */
 export interface SentPod {
   tags: PinnedTags
+  fallbacks: readonly WantedFallback[]
   /** The Pod after mutate or the map has written these digests. */
   pin: (digests: Digests) => JsonObject
 }
@@ -37,14 +39,19 @@ export interface TagOwner {
   running: ReadonlyMap<string, RunningDigest>
 }
 
-export function listTagOwners(workload: ReplacedWorkload, findTags: TagFinder): TagOwner[] {
+/** `general` is the result of `findGeneralPolicies`. */
+export function listTagOwners(
+  workload: ReplacedWorkload,
+  findTags: TagFinder,
+  general: ReadonlySet<CompiledPolicy>,
+): TagOwner[] {
   const { namespace } = workload
   const podsByKey = grouped(workload.pods, ({ owned = {} }) => listOwnerKeys(owned)[0])
   const next = [...workload.next, ...listOlderRevisions(workload)]
   return [...grouped(next, ({ ownerKey }) => ownerKey)].flatMap(([owner, expected]) => {
     if (!owner) return []
     const pods = expected
-      .map((pod) => toSentPod(pod, (sent) => findTags(namespace, sent, pod.sender)))
+      .map((pod) => toSentPod(pod, (sent) => findTags(namespace, sent, pod.sender), general))
       .filter(({ tags }) => tags.size > 0)
     const isInDoubt = expected.some((pod) => pod.isInDoubt)
     if (pods.length === 0 && !isInDoubt) return []
@@ -54,8 +61,9 @@ export function listTagOwners(workload: ReplacedWorkload, findTags: TagFinder): 
 }
 
 function toSentPod(
-  { object, maybeTags }: ExpectedPod,
+  { object, maybeTags, origin }: ExpectedPod,
   findTags: (sent: JsonObject) => PinnedTags,
+  general: ReadonlySet<CompiledPolicy>,
 ): SentPod {
   const toSent = (image: string) => (maybeTags.includes(image) ? withoutDigest(image) : image)
   const tags = findTags(mapImages(object, toSent))
@@ -65,7 +73,8 @@ function toSentPod(
       if (!tags.has(tag)) return image
       return digests.has(tag) ? `${tag}@${digests.get(tag)}` : tag
     })
-  return { tags, pin }
+  const shared = [...tags.keys()].filter((tag) => tags.get(tag)?.some((it) => general.has(it)))
+  return { tags, fallbacks: listWantedFallbacks(shared, origin?.pod), pin }
 }
 
 /**

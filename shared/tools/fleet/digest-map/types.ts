@@ -11,10 +11,16 @@ export interface PinnedPod {
   needs: readonly (Pick<Entry, 'hash' | 'name'> & { isRequired: boolean })[]
 }
 
+/** A line that the map should have, if the namespace's owners agree on the tag's digest. */
+export type WantedFallback = Pick<MappedTag, 'owner' | 'tag'>
+
 /** An owner's next Pods with the digests of its newest Pod, of the stored map and of today. */
 export interface OwnerChoices
   extends Pick<MappedTag, 'namespace' | 'owner'>,
     Record<'running' | 'stored' | 'today', readonly PinnedPod[]> {
   /** Every tag was resolved, and the Pods in `running` and `today` have passed or failed. */
   isSettled: boolean
+  /** All tags of its next Pods, with or without a digest. */
+  tags: readonly string[]
+  fallbacks: readonly WantedFallback[]
 }

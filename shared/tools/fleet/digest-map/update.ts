@@ -1,8 +1,9 @@
 import { grouped, groupsOf } from '../../grouped.ts'
-import type { MappedTag } from '../../webhook/digest-map/format.ts'
+import { isFallback, type MappedTag } from '../../webhook/digest-map/format.ts'
 import { listEntryReferences } from '../verified-list/entry-pod.ts'
 import { type Entry, getEntryKey } from '../verified-list/role.ts'
 import type { EntryResults } from '../verified-list/verdicts.ts'
+import { addFallbacks } from './fallbacks.ts'
 import { fitOwners, type MapContents } from './fit.ts'
 import type { OwnerChoices, PinnedPod } from './types.ts'
 
@@ -26,10 +27,16 @@ export function updateMap(stored: MapContents, update: MapUpdate): MapContents {
   // Workloads can share a key: Jobs whose names end in a date look like those of one CronJob.
   const seen = grouped(choices, getOwnerId)
   const list = readList(update)
-  const before = grouped(stored.tags, getOwnerId)
+  const before = grouped(
+    stored.tags.filter((tag) => !isFallback(tag)),
+    getOwnerId,
+  )
   const keep = (id: string) => keepListed(before.get(id) ?? [], seen.get(id) ?? [], list)
-  if (hashes === undefined)
-    return { tags: [...before.keys()].flatMap(keep), leftOut: stored.leftOut }
+  if (hashes === undefined) {
+    const owned = [...before.keys()].flatMap(keep)
+    const tags = addFallbacks(owned, { owned, seen: [], stored: stored.tags })
+    return { tags, leftOut: stored.leftOut }
+  }
   // The key of a StatefulSet or DaemonSet changes with its first and its last Pod of a revision. The
   // old key stays until the new one can be mapped.
   const open = new Set(choices.filter(({ isSettled }) => !isSettled).map(getControllerId))
@@ -42,10 +49,14 @@ export function updateMap(stored: MapContents, update: MapUpdate): MapContents {
     const tags = [...same.flatMap((owner) => choose(owner, list, hashes)), ...kept]
     return groupsOf(tags, ({ tag }) => tag).map(([first]) => first)
   })
-  const fitted = fitOwners([...unseen, ...chosen], (tag) => before.has(getOwnerId(tag)))
+  const owners = [...unseen, ...chosen]
+  const { tags, leftOut } = fitOwners(owners, (tag) => before.has(getOwnerId(tag)))
   // An owner that did not fit is counted again only if this refresh has got to it.
   const hasSeenAll = results.isComplete && results.whyLate === undefined
-  return hasSeenAll ? fitted : { ...fitted, leftOut: Math.max(fitted.leftOut, stored.leftOut) }
+  return {
+    tags: addFallbacks(tags, { owned: owners.flat(), seen: choices, stored: stored.tags }),
+    leftOut: hasSeenAll ? leftOut : Math.max(leftOut, stored.leftOut),
+  }
 }
 
 /** The same for all revisions of a controller. */

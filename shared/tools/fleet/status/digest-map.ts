@@ -1,17 +1,26 @@
 import type { KubeClient } from '../../../cluster/kube-client.ts'
 import type { ClusterConfig } from '../../../deployment/config.ts'
-import { objectsAt, stringAt, stringsAt } from '../../../json/fields.ts'
-import type { JsonObject } from '../../../json.ts'
+import { objectsAt, stringAt } from '../../../json/fields.ts'
+import { isJsonEqual, type JsonObject } from '../../../json.ts'
 import { counted } from '../../../numbers.ts'
 import { hasNotMarked } from '../../apiserver/verified-list.ts'
-import { DIGEST_MAP, DIGEST_MAP_MINOR } from '../../webhook/digest-map/format.ts'
+import {
+  countOwnedTags,
+  DIGEST_MAP,
+  DIGEST_MAP_MINOR,
+  formatMapRules,
+} from '../../webhook/digest-map/format.ts'
 import { hasMarkedTwin } from '../../webhook/gaps.ts'
 import { readReach } from '../../webhook/reach.ts'
 import { getRoute } from '../../webhook/url.ts'
-import { VERIFIED_GROUP } from '../../webhook/verified-list/names.ts'
 import { parseMinor } from '../../webhook/version.ts'
 import { parseMapRole, type StoredMap } from '../digest-map/role.ts'
-import { checkMapSupport, hasSameSpec, listMapObjects } from '../inspect/cluster/digest-map.ts'
+import {
+  checkMapSupport,
+  hasSameSpec,
+  lacksFallbacks,
+  listMapObjects,
+} from '../inspect/cluster/digest-map.ts'
 import { getWebhooks } from '../inspect/cluster/objects.ts'
 import { type Commands, fail, note, type Problem } from '../inspect/problems.ts'
 import { describeManifest, getCollection } from '../rbac/apply.ts'
@@ -40,10 +49,11 @@ export async function examineDigestMap(
   const unsupported = await checkMapSupport(client, cluster)
   if (unsupported) return { problems: [unsupported] }
   const found = await Promise.all(
-    Object.values(createMap(cluster)).map(async (wanted) => ({
-      wanted,
-      stored: await client.get(getCollection(wanted.kind), DIGEST_MAP).catch(ifForbidden),
-    })),
+    Object.values(createMap(cluster)).map(async (wanted) => {
+      const stored = await client.get(getCollection(wanted.kind), DIGEST_MAP).catch(ifForbidden)
+      const isOutdated = typeof stored === 'object' && (await lacksFallbacks(stored))
+      return { wanted, stored, isOutdated }
+    }),
   )
   const name = (test: (each: (typeof found)[number]) => boolean) =>
     found
@@ -53,8 +63,10 @@ export async function examineDigestMap(
   const unread = name(({ stored }) => stored === 'forbidden')
   const missing = name(({ stored }) => stored === undefined)
   const changed = name(
-    ({ stored, wanted }) => typeof stored === 'object' && !hasSameSpec(stored, wanted),
+    ({ stored, wanted, isOutdated }) =>
+      typeof stored === 'object' && !isOutdated && !hasSameSpec(stored, wanted),
   )
+  const outdated = name(({ isOutdated }) => isOutdated)
   const role = found.find(({ wanted }) => wanted.kind === 'ClusterRole')?.stored
   const map = typeof role === 'object' ? parseMapRole(role) : undefined
   const refresh = `\`${commands.sync} --refresh-only\``
@@ -75,6 +87,12 @@ export async function examineDigestMap(
         `these objects of the digest map differ from your files: ${changed}`,
         `${when}run ${setUp}; if neither your selectors nor Countersign's version changed, find out who edited them`,
       ),
+    outdated !== '' &&
+      note(
+        'digest-map-outdated',
+        `${outdated} is that of Countersign 0.7.0, so during an outage the Pod of a new revision or of a Job started by hand gets no digests`,
+        `${when}run ${setUp} as an administrator, or generate the output of \`countersign rbac\` again if Git has the policy, and then run ${refresh}`,
+      ),
     map !== undefined &&
       isEdited(map) &&
       fail(
@@ -90,18 +108,13 @@ export async function examineDigestMap(
         `run \`countersign audit --cluster ${cluster.name}\`, and put digests into the manifests of the workloads that it names`,
       ),
   ].filter((problem) => problem !== false)
-  return { ...(map && { mappedTags: map.tags.length }), problems }
+  return { ...(map && { mappedTags: countOwnedTags(map.tags) }), problems }
 }
 
 function isEdited({ role, tags }: StoredMap): boolean {
-  const rules = objectsAt(role, 'rules')
-  const isForeign = (rule: JsonObject) =>
-    stringsAt(rule, 'apiGroups').join() !== VERIFIED_GROUP ||
-    stringsAt(rule, 'resourceNames').length === 0
   return (
     role.aggregationRule !== undefined ||
-    rules.some(isForeign) ||
-    rules.flatMap((rule) => stringsAt(rule, 'resourceNames')).length !== tags.length
+    !isJsonEqual(objectsAt(role, 'rules'), formatMapRules(tags))
   )
 }
 

@@ -3,6 +3,7 @@ import type { ImageList } from '../../webhook/verified-list/lists.ts'
 import type { Namespaces } from '../audit/coverage.ts'
 import { type Listing, type ListingPorts, toRunPorts } from '../audit/listing.ts'
 import { planChoices } from '../digest-map/choices.ts'
+import { findGeneralPolicies } from '../digest-map/general-policies.ts'
 import { listTagOwners, type TagOwner } from '../digest-map/owners.ts'
 import { createTagFinder } from '../digest-map/pinned-tags.ts'
 import { type Candidate, Checks } from './checks.ts'
@@ -71,11 +72,12 @@ async function listCandidates(
     const [now, validHours] = [ports.now(), listing.cluster.replacements?.validHours ?? 0]
     const hasMap = lists.some(({ digestMap }) => digestMap)
     const findTags = hasMap && (await createTagFinder(lists, listing, now))
+    const general = await findGeneralPolicies(lists)
     return {
       gaps: templateGaps.map(({ resource, message }) => `${resource} were not listed: ${message}`),
       ports: toRunPorts(listing, ports),
       pods: workloads.flatMap(listPods),
-      owners: findTags ? workloads.flatMap((each) => listTagOwners(each, findTags)) : [],
+      owners: findTags ? workloads.flatMap((each) => listTagOwners(each, findTags, general)) : [],
       namespaces,
       span: { from: now, until: getValidity({ now, validHours }).until },
     }

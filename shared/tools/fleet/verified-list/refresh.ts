@@ -1,5 +1,6 @@
 import { toAdmissionError } from '../../../errors.ts'
 import { counted } from '../../../numbers.ts'
+import { countOwnedTags } from '../../webhook/digest-map/format.ts'
 import { findVerifiedLists } from '../../webhook/verified-list/cluster.ts'
 import { VERIFIED_BINDING, VERIFIED_ROLE } from '../../webhook/verified-list/names.ts'
 import { MapRefresh } from '../digest-map/refresh.ts'
@@ -67,7 +68,7 @@ export async function refreshList(options: RefreshOptions): Promise<ListResult> 
     ...(isBound !== undefined && { isBound }),
     ...(entries && { entries: entries.length }),
     ...(end !== undefined && { until: formatEnd(end) }),
-    ...(map.contents && { mappedTags: map.contents.tags.length }),
+    ...(map.contents && { mappedTags: countOwnedTags(map.contents.tags) }),
   }
 }
 

@@ -26,11 +26,27 @@ export const DIGEST = 'sha256:[0-9a-f]{64}'
 /** The digest that one tag gets in the new Pods of one owner. */
 export interface MappedTag {
   namespace: string
-  /** One of the keys that `listOwnerKeys` gives. */
+  /** One of the keys that `listOwnerKeys` gives, or one that starts with `FALLBACK_KEY`. */
   owner: string
   /** The image exactly as the Pod names it. */
   tag: string
   digest: string
+}
+
+/**
+ * The key of the digests that any owner in a namespace gets, if it has none of its own for the tag.
+ * Followed by the image of a Pod's first container, it says that admission adds the tag to such a
+ * Pod, which therefore needs the mark. No owner's key has this character.
+ */
+export const FALLBACK_KEY = '~'
+
+export function isFallback({ owner }: Pick<MappedTag, 'owner'>): boolean {
+  return owner.startsWith(FALLBACK_KEY)
+}
+
+/** Counts each tag once for each owner. */
+export function countOwnedTags(tags: readonly MappedTag[]): number {
+  return tags.filter((tag) => !isFallback(tag)).length
 }
 
 /**
@@ -65,40 +81,61 @@ export const RESOURCE_PREFIX = 'owners-'
  * The policy's time grows with the square of the longest list that it searches, and whoever names
  * CronJobs or makes up owners can put all of them under one resource.
  */
-const MAX_NAMES_IN_RULE = 200
+export const MAX_NAMES_IN_RULE = 200
+
+export const FALLBACK_RESOURCE = 'fallbacks'
+
+/**
+ * The API server converts each name of the role several times for each Pod, however long it is. So
+ * this many fallbacks share a name, with commas between them.
+ */
+const FALLBACKS_IN_NAME = 20
 
 /** The first character of a UID is random, so a Pod searches a small part of the map. */
-function getResource({ owner: [first = ''] }: MappedTag): string {
-  return RESOURCE_PREFIX + first
+function getResource(tag: MappedTag): string {
+  const [first = ''] = tag.owner
+  return isFallback(tag) ? FALLBACK_RESOURCE : RESOURCE_PREFIX + first
 }
 
-export function formatMapRules(tags: readonly MappedTag[]): JsonObject[] {
-  const named = tags
-    .map((each) => ({
-      resource: getResource(each),
-      name: `${each.namespace} ${each.owner} ${each.tag}@${each.digest}`,
-    }))
-    .sort((a, b) => compareTexts(a.resource, b.resource) || compareTexts(a.name, b.name))
-  return groupsOf(named, ({ resource }) => resource).flatMap((same) =>
-    Array.from({ length: Math.ceil(same.length / MAX_NAMES_IN_RULE) }, (_, at) => ({
-      verbs: [MAP_VERB],
-      apiGroups: [VERIFIED_GROUP],
-      resources: [same[0].resource],
-      resourceNames: same
-        .slice(at * MAX_NAMES_IN_RULE, (at + 1) * MAX_NAMES_IN_RULE)
-        .map(({ name }) => name),
-    })),
+function splitInto(size: number, all: readonly string[]): string[][] {
+  return Array.from({ length: Math.ceil(all.length / size) }, (_, at) =>
+    all.slice(at * size, (at + 1) * size),
   )
 }
 
-const NAME = new RegExp(`^(\\S+) (\\S+) ([^\\s@]+)@(${DIGEST})$`)
+/** The policy relies on the order of the lines, and on the length of a rule. */
+export function formatMapRules(tags: readonly MappedTag[]): JsonObject[] {
+  const sorted = tags
+    .map((each) => ({
+      resource: getResource(each),
+      line: `${each.namespace} ${each.owner} ${each.tag}@${each.digest}`,
+    }))
+    .sort((a, b) => compareTexts(a.resource, b.resource) || compareTexts(a.line, b.line))
+  return groupsOf(sorted, ({ resource }) => resource).flatMap((same) => {
+    const [{ resource }] = same
+    const lines = same.map(({ line }) => line)
+    const names =
+      resource === FALLBACK_RESOURCE
+        ? splitInto(FALLBACKS_IN_NAME, lines).map((some) => some.join(','))
+        : lines
+    return splitInto(MAX_NAMES_IN_RULE, names).map((resourceNames) => ({
+      verbs: [MAP_VERB],
+      apiGroups: [VERIFIED_GROUP],
+      resources: [resource],
+      resourceNames,
+    }))
+  })
+}
 
-/** Reads the tags of the map's ClusterRole. It leaves out what the policy would not use. */
+const LINE = new RegExp(`^(\\S+) (\\S+) ([^\\s@]+)@(${DIGEST})$`)
+
+/** Reads the tags of the map's ClusterRole. It leaves out the lines that the policy cannot use. */
 export function parseMap(role: JsonObject): MappedTag[] {
   return objectsAt(role, 'rules').flatMap((rule) => {
-    const resources = stringsAt(rule, 'resources')
-    return stringsAt(rule, 'resourceNames').flatMap((name) => {
-      const [, namespace = '', owner = '', tag = '', digest] = NAME.exec(name) ?? []
+    const [resources, names] = [stringsAt(rule, 'resources'), stringsAt(rule, 'resourceNames')]
+    const lines = resources.includes(FALLBACK_RESOURCE) ? names.join(',').split(',') : names
+    return lines.flatMap((line) => {
+      const [, namespace = '', owner = '', tag = '', digest] = LINE.exec(line) ?? []
       const mapped = digest === undefined ? undefined : { namespace, owner, tag, digest }
       return mapped && resources.includes(getResource(mapped)) ? [mapped] : []
     })

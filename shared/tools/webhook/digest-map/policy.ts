@@ -3,12 +3,13 @@ import { escapePointer } from '../../../admission/pointer.ts'
 import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '../../../seal/annotation.ts'
 import type { WebhookOptions } from '../types.ts'
 import { MAX_LISTED_ITEMS } from '../verified-list/names.ts'
-import { DIGEST, DIGEST_MAP, RESOURCE_PREFIX, REVISION_LABEL, SCHEDULED_TIME } from './format.ts'
+import { DIGEST, DIGEST_MAP, REVISION_LABEL, SCHEDULED_TIME } from './format.ts'
+import { FALLBACK_RULES, findFallbacks, findOwnImages, hasOwnImages } from './search.ts'
 
 // The API server runs a MutatingAdmissionPolicy before the webhooks, and both once more if the Pod
-// has changed. The first time, this policy marks a Pod whose owner is in the digest map. The second
-// time, it writes the map's digests where mutate could not decide. It depends on no policy of the
-// project, so only an administrator ever has to write it.
+// has changed. The first time, this policy marks a Pod for which the digest map has a digest. The
+// second time, it writes the map's digests where mutate could not decide. It depends on no policy of
+// the project, so only an administrator ever has to write it.
 
 const ANNOTATIONS = 'object.metadata.?annotations.orValue({})'
 const MARK_TEXT = `object.metadata.?annotations[?'${MARK_ANNOTATION}'].orValue('')`
@@ -32,32 +33,39 @@ const REVISION = `object.metadata.?labels[?'${REVISION_LABEL}'].orValue('')`
 /** This CEL must give every key that `listOwnerKeys` gives. */
 const KEYS = `owner.kind == 'Job' && owner.name.matches('${SCHEDULED_TIME}') ? [owner.name.substring(0, size(owner.name) - 9)] : ${REVISION} == '' ? [string(owner.uid)] : [string(owner.uid) + '/' + ${REVISION}, string(owner.uid)]`
 
-/** A role without rules has null in their place. */
-const RULES = '(has(params.rules) && params.rules != null ? params.rules : [])'
-
 /** CEL for the images that the map has for the Pod's owner, each as tag@digest. */
-const KNOWN = `size(${ALL_OWNERS}) > ${MAX_LISTED_ITEMS} || size(${OWNERS}) != 1 ? [] : ${OWNERS}.map(owner, ${KEYS}).flatten().map(key, ${RULES}.filter(rule, '${RESOURCE_PREFIX}' + key.charAt(0) in rule.?resources.orValue([])).map(rule, [request.namespace + ' ' + key + ' '].map(start, rule.?resourceNames.orValue([]).map(name, name.startsWith(start), name.substring(size(start)))))).flatten(3)`
+const KNOWN = `${OWNERS}.map(owner, ${KEYS})[0].map(key, ${findOwnImages('key')}).flatten()`
+
+const HAS_OWN = `${OWNERS}.exists(owner, (${KEYS}).exists(key, ${hasOwnImages('key')}))`
+
+const IS_OWNED = `size(${ALL_OWNERS}) <= ${MAX_LISTED_ITEMS} && size(${OWNERS}) == 1`
+
+const IS_SMALL = `${Object.values(LISTS)
+  .map((list) => `size(${list})`)
+  .join(' + ')} <= ${MAX_LISTED_ITEMS}`
+
+const TAGS = `((${LISTS.containers} + ${LISTS.initContainers}).map(each, each.?image.orValue('')) + ${LISTS.volumes}.map(each, each.?image.reference.orValue(''))).filter(image, image != '' && !image.contains('@'))`
+
+// A Pod without such a tag is not marked, because a listed Pod would then wait for mutate in vain.
+const HAS_FALLBACK = `${IS_SMALL} && [${FALLBACK_RULES}].exists(rules, size(rules) > 0 && (${TAGS}.map(tag, ' ' + tag + '@') + [${LISTS.containers}[?0].image.orValue('?') + ' ']).exists(text, size(${findFallbacks('rules', 'text')}) > 0))`
 
 // A Pod that these conditions leave out is not patched, so it costs no second round of admission.
 // They cannot use variables, and the API server evaluates each of them whatever the others give.
 const MATCH_CONDITIONS = [
-  {
-    name: 'small',
-    expression: `${Object.values(LISTS)
-      .map((list) => `size(${list})`)
-      .join(' + ')} <= ${MAX_LISTED_ITEMS}`,
-  },
+  { name: 'small', expression: IS_SMALL },
   {
     // Outcomes without a mark mean that mutate has answered, and another webhook has removed the mark.
     name: 'undecided',
-    expression: `[${MARK_TEXT}].all(mark, mark == '' ? !('${OUTCOMES_ANNOTATION}' in ${ANNOTATIONS}) && size(${KNOWN}) > 0 : mark == '${MARK.waiting}' || mark.startsWith('${MARK.needed} '))`,
+    expression: `[${MARK_TEXT}].all(mark, mark == '' ? !('${OUTCOMES_ANNOTATION}' in ${ANNOTATIONS}) && ${IS_OWNED} && (${HAS_OWN} || ${HAS_FALLBACK}) : mark == '${MARK.waiting}' || mark.startsWith('${MARK.needed} '))`,
   },
 ]
 
 const toPath = (annotation: string) => `/metadata/annotations/${escapePointer(annotation)}`
 
 const VARIABLES = {
+  isOwned: IS_OWNED,
   known: KNOWN,
+  fallbacks: FALLBACK_RULES,
   mark: MARK_TEXT,
   // The path and the image of each container and image volume.
   places: [
@@ -68,8 +76,10 @@ const VARIABLES = {
     `${LISTS.volumes}.transformList(at, each, each.?image.reference.hasValue(), ['/spec/volumes/' + string(at) + '/image/reference', string(each.image.reference)])`,
   ].join(' + '),
   open: `variables.places.filter(place, !place[1].contains('@') && (variables.mark == '${MARK.waiting}' || place[1] in variables.mark.split(' ')))`,
-  // The same, followed by the map's images for that tag. The map cannot name another repository.
-  found: `variables.open.map(place, place + variables.known.filter(image, image.startsWith(place[1] + '@') && image.substring(size(place[1]) + 1).matches('^${DIGEST}$'))).filter(place, size(place) > 2)`,
+  // The same, followed by the owner's images for that tag.
+  owned: `variables.open.map(place, place + variables.known.filter(image, image.startsWith(place[1] + '@')))`,
+  // The same, with the fallback if the owner has none. The map cannot name another repository.
+  found: `!variables.isOwned ? [] : variables.owned.map(place, size(place) > 2 ? place : place + ${findFallbacks('variables.fallbacks', "' ' + place[1] + '@'")}.map(digest, place[1] + '@' + digest)).filter(place, size(place) > 2 && place[2].substring(size(place[1]) + 1).matches('^${DIGEST}$'))`,
   hasRoom: `size(${ANNOTATIONS}) <= ${MAX_ANNOTATIONS} && ${ANNOTATIONS}.map(key, size(key) + size(bytes(string(object.metadata.annotations[key])))).sum() < ${MAX_ANNOTATION_BYTES}`,
 }
 

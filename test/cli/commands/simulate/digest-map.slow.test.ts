@@ -61,7 +61,7 @@ test.each<[string, Row, string, string[]]>([
     {},
     'used',
     [
-      "the digest map has the Pod's owner, so it marks the Pod",
+      'the digest map has a digest for the Pod, so it marks the Pod',
       "so it goes to the webhook's twin, which fails open",
       'mutate could not reach the registry, so the digest map supplies the digest of',
       "lists this Pod's images as verified",

@@ -75,6 +75,11 @@ export const LIST_PROBLEMS = {
     meaning: 'The last refresh has left owners of Pods out, because the digest map is full',
     advice: 'Put digests into the manifests of some workloads',
   },
+  'digest-map-outdated': {
+    ...about('list', ['note'], 'plain'),
+    meaning: "The digest map's policy is that of 0.7.0, which reads no fallbacks",
+    advice: 'Run `clusters add` with `--with replacements`, and refresh',
+  },
   'digest-map-left-over': {
     ...about('list', ['note'], 'plain'),
     meaning: '`replacements.tags` is not set, and the cluster still has objects of the digest map',

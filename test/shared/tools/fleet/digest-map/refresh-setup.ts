@@ -8,7 +8,7 @@ import type { JsonObject } from '#shared/json.ts'
 import { OCI_INDEX } from '#shared/registry/manifest.ts'
 import { refreshCluster, syncCluster } from '#shared/tools/fleet/sync/sync.ts'
 import type { SyncOptions } from '#shared/tools/fleet/sync/types.ts'
-import { parseMap } from '#shared/tools/webhook/digest-map/format.ts'
+import { isFallback, parseMap } from '#shared/tools/webhook/digest-map/format.ts'
 import { createMapPolicy } from '#shared/tools/webhook/digest-map/policy.ts'
 import { TOKEN } from '#test/contract/deploy.ts'
 import { type Files, load, ROLE, signal, start, world } from '../verified-list/refresh-setup.ts'
@@ -135,6 +135,19 @@ export function rewritingNatively(): JsonObject[] {
   ]
 }
 
+/** Makes the registry answer these paths with an error. */
+export function fail(on: RegExp, status: number) {
+  const body = JSON.stringify({
+    errors: [{ code: status === 404 ? 'MANIFEST_UNKNOWN' : 'DENIED' }],
+  })
+  const headers = { 'content-type': 'application/json', 'retry-after': '0' }
+  return world.registry.failures.add({ kind: 'status', status, body, headers }, { on })
+}
+
+/** Takes the signatures of a repository away. */
+export const revoke = (name: string) =>
+  fail(new RegExp(`/v2/${name}/.*(\\.sig|referrers/.*)$`), 404)
+
 interface Options extends Pick<SyncOptions, 'mode'> {
   isSync?: boolean
   /** Ends the time for verifying. */
@@ -167,10 +180,16 @@ export async function startWithMap(given: readonly JsonObject[], deployed: Files
     const step = isSync ? syncCluster : refreshCluster
     return step(deployment, config, client, { ...options, ...(mode && { mode }) })
   }
-  /** Each mapped tag, as `OWNER web:1@old`. */
-  const listMapped = () =>
+  /** The owners' tags or the fallbacks, each as `KEY web:1@old`. */
+  const listLines = (ofFallbacks: boolean) => () =>
     parseMap(objects.get(MAP) ?? {})
+      .filter((line) => isFallback(line) === ofFallbacks)
       .map(({ owner, tag, digest }) => `${owner} ${toShortName(tag, digest)}`)
       .sort()
-  return Object.assign(cluster, { add, run, listMapped })
+  return Object.assign(cluster, {
+    add,
+    run,
+    listMapped: listLines(false),
+    listFallbacks: listLines(true),
+  })
 }

@@ -18,10 +18,12 @@ import {
   world,
 } from '../verified-list/refresh-setup.ts'
 import {
+  fail,
   MAP,
   pod,
   push,
   pushIndex,
+  revoke,
   rewritingNatively,
   spec,
   startWithMap,
@@ -262,15 +264,6 @@ async function startMapped(isSync = false) {
 
 type Cluster = Awaited<ReturnType<typeof startMapped>>
 
-function fail(on: RegExp, status: number) {
-  const body = JSON.stringify({
-    errors: [{ code: status === 404 ? 'MANIFEST_UNKNOWN' : 'DENIED' }],
-  })
-  const headers = { 'content-type': 'application/json', 'retry-after': '0' }
-  return world.registry.failures.add({ kind: 'status', status, body, headers }, { on })
-}
-
-const revoke = (name: string) => fail(new RegExp(`/v2/${name}/.*(\\.sig|referrers/.*)$`), 404)
 const addJob = (it: Cluster) => it.add(workload('Job/once', '', spec('db:1')))
 const removeCronJob = (it: Cluster) => it.objects.delete('/apis/batch/v1/cronjobs/night')
 const answer = (it: Cluster, request: string, status: number) => {

@@ -9,10 +9,12 @@ import { loadChain } from '#shared/tools/apiserver/server/load.ts'
 import { listImages } from '#shared/tools/pod-images.ts'
 import {
   DIGEST_MAP,
+  FALLBACK_KEY,
   formatMapRules,
   listOwnerKeys,
 } from '#shared/tools/webhook/digest-map/format.ts'
 import { createMapPolicy } from '#shared/tools/webhook/digest-map/policy.ts'
+import { readFormerMapPolicy } from '#test/fakes/digest-map.ts'
 import { toSpec } from '#test/fakes/workloads.ts'
 import { ownedPod } from '../verified-list/requests.ts'
 
@@ -33,9 +35,15 @@ const marking =
 const SILENT: OtherWebhook = (pod) => pod
 
 /** The images and annotations of the stored Pod. The webhook runs once, between the policy's two passes. */
-async function store(pod: JsonObject, webhook = SILENT, rules: JsonValue = RULES) {
+async function store(
+  pod: JsonObject,
+  webhook = SILENT,
+  rules: JsonValue = RULES,
+  policy?: JsonObject,
+) {
+  const made = { ...createMapPolicy({}, {}), ...(policy && { policy }) }
   const objects: JsonObject[] = [
-    ...JSON.parse(JSON.stringify(Object.values(createMapPolicy({}, {})))),
+    ...JSON.parse(JSON.stringify(Object.values(made))),
     {
       apiVersion: 'rbac.authorization.k8s.io/v1',
       kind: 'ClusterRole',
@@ -142,6 +150,59 @@ describe('the owner', () => {
     expect(await store(pod, SILENT, rules)).toEqual({ images: [WEB], annotations: {} })
   })
 })
+
+describe('a fallback', () => {
+  const OTHER = 'other.test/app:1'
+  const injecting: OtherWebhook = (pod) => ({ ...pod, spec: toSpec([OTHER, PROXY]) })
+  const FALLBACKS = [entry(WEB, FALLBACK_KEY, B), entry(PROXY, FALLBACK_KEY, B)]
+  const ONLY = formatMapRules(FALLBACKS)
+  const BOTH = formatMapRules([entry(WEB), ...FALLBACKS])
+  const INJECTED = formatMapRules([...FALLBACKS, entry(PROXY, FALLBACK_KEY + OTHER, B)])
+  const inVolume = ownedPod({
+    ...toSpec([OTHER]),
+    volumes: [{ name: 'a', image: { reference: WEB } }],
+  })
+  const inInit = ownedPod({ ...toSpec([OTHER]), initContainers: [{ name: 'a', image: WEB }] })
+
+  // biome-ignore format: one row per line
+  test.each<[string, JsonObject, OtherWebhook, JsonValue, string[], string?]>([
+    ['serves an owner that the map lacks', podOf([WEB, OTHER]), SILENT, ONLY, [`${WEB}@${B}`, OTHER], `used ${WEB}`],
+    ["comes after the owner's own digest", podOf([WEB, PROXY]), SILENT, BOTH, [`${WEB}@${A}`, `${PROXY}@${B}`], `used ${WEB} ${PROXY}`],
+    ['serves an init container', inInit, SILENT, ONLY, [OTHER, `${WEB}@${B}`], `used ${WEB}`],
+    ['serves an image volume', inVolume, SILENT, ONLY, [OTHER, `${WEB}@${B}`], `used ${WEB}`],
+    ['serves the sidecar of a Pod that is known by its first image', podOf([OTHER]), injecting, INJECTED, [OTHER, `${PROXY}@${B}`], `used ${PROXY}`],
+    ['gives only what mutate needs', podOf([WEB, PROXY]), marking(`needed ${PROXY}`), ONLY, [WEB, `${PROXY}@${B}`], `used ${PROXY}`],
+    ['gives nothing that mutate does not need', podOf([WEB]), marking('not-needed'), ONLY, [WEB], 'not-needed'],
+    ['gives nothing after a refusal', podOf([WEB]), marking('refused'), ONLY, [WEB], 'refused'],
+    ['marks no Pod that has its digests', podOf([`${WEB}@${B}`]), SILENT, ONLY, [`${WEB}@${B}`]],
+    ['marks no Pod with other tags', podOf([OTHER, 'own.test/web']), SILENT, ONLY, [OTHER, 'own.test/web']],
+    ['marks no Pod in another namespace', podOf([WEB], { namespace: 'kube-public' }), SILENT, ONLY, [WEB]],
+    ['marks no Pod without an owner', podOf([WEB], { ownerReferences: [] }), SILENT, ONLY, [WEB]],
+    ['gives nothing to such a Pod with a forged mark', podOf([WEB], { ownerReferences: [] }), marking('waiting'), ONLY, [WEB], 'waiting'],
+    ['cannot write anything but a digest', podOf([WEB]), SILENT, formatMapRules([entry(WEB, FALLBACK_KEY, `other.test/web@${A}`)]), [WEB], 'waiting'],
+  ])('%s', async (...[, pod, webhook, rules, images, mark]) => {
+    const stored = await store(pod, webhook, rules)
+    expect([stored.images.sort(), stored.annotations[MARK_ANNOTATION]]).toEqual([images.sort(), mark])
+  })
+
+  test("is ignored by 0.7.0's policy, which still reads the owners' digests", async () => {
+    const { images } = await store(podOf([WEB, PROXY]), SILENT, BOTH, readFormerMapPolicy())
+    expect(images).toEqual([`${WEB}@${A}`, PROXY])
+  })
+})
+
+test.each(['1', FALLBACK_KEY])(
+  'every name under the key %s is found, wherever it is in its rule',
+  async (key) => {
+    const tags = Array.from({ length: 421 }, (_, at) => `own.test/app:${at}`)
+    const rules = formatMapRules(tags.map((tag) => entry(tag, key)))
+    for (let at = 0; at < tags.length; at += 150) {
+      const some = tags.slice(at, at + 150)
+      const { images } = await store(podOf(some), SILENT, rules)
+      expect(images).toEqual(some.map((tag) => `${tag}@${A}`))
+    }
+  },
+)
 
 test('rules of another shape do not keep the policy from the others', async () => {
   const others = [
