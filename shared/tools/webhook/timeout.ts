@@ -1,26 +1,43 @@
 import { DEFAULT_TIMEOUT_SECONDS, MAX_TIMEOUT_SECONDS } from '../../limits/review.ts'
 import type { Entry } from './entries.ts'
-import { checksImages } from './sources.ts'
+import { mutates, type PolicySource } from './sources.ts'
 import type { WebhookOptions, WebhookPhase } from './types.ts'
 
-/**
- * With the usual timeout, one image policy on trial would take the time of the twins in a silent
- * network, and so turn the digest map off for the policies that deny.
- */
-const TRIAL_MUTATE_SECONDS = 5
+/** The most seconds that a webhook which enforces nothing gets in each phase. */
+export type TrialLimits = Record<WebhookPhase, number>
 
-export function getTimeout(entry: Entry, phase: WebhookPhase, options: WebhookOptions): number {
-  const isShortened =
-    phase === 'mutate' && options.replacements?.hasDigestMap === true && enforcesNothing(entry)
-  const usual = options.timeouts?.[`${phase}Seconds`] ?? DEFAULT_TIMEOUT_SECONDS
-  const seconds =
-    entry.timeoutSeconds ?? (isShortened ? Math.min(usual, TRIAL_MUTATE_SECONDS) : usual)
-  return Math.min(MAX_TIMEOUT_SECONDS, Math.max(1, seconds))
+/** The limits of the trials that leave time to the twins of the digest map. */
+export interface Shortened {
+  limits: TrialLimits
+  /** The policies of the webhooks that a Pod can meet together with such a twin. */
+  sources: ReadonlySet<PolicySource>
 }
 
-function enforcesNothing({ identity, sources }: Entry): boolean {
+/** With the digest map, no trial gets more in mutate, where a Pod can wait for it twice. */
+export const TRIAL_MUTATE_SECONDS = 5
+
+export function getTimeout(
+  entry: Entry,
+  phase: WebhookPhase,
+  options: WebhookOptions,
+  shortened?: Shortened,
+): number {
+  const usual = options.timeouts?.[`${phase}Seconds`] ?? DEFAULT_TIMEOUT_SECONDS
+  const seconds = Math.min(MAX_TIMEOUT_SECONDS, Math.max(1, entry.timeoutSeconds ?? usual))
+  if (!options.replacements?.hasDigestMap || !enforcesNothing(entry)) return seconds
+  if (shortened && entry.sources.some((each) => shortened.sources.has(each)))
+    return Math.min(seconds, shortened.limits[phase])
+
+  return phase === 'mutate' ? Math.min(seconds, TRIAL_MUTATE_SECONDS) : seconds
+}
+
+/**
+ * True if a call that times out changes no verdict. Any other webhook that fails open would admit
+ * more, or mutate less, with a shorter timeout.
+ */
+export function enforcesNothing({ identity, sources }: Entry): boolean {
   return (
     identity.failure === 'ignore' &&
-    sources.every((each) => checksImages(each) && !each.base.validationActions.includes('Deny'))
+    sources.every((each) => !mutates(each) && !each.base.validationActions.includes('Deny'))
   )
 }

@@ -7,7 +7,7 @@ import { ownRequestsCondition } from './own-requests.ts'
 import { ownedCondition } from './owned.ts'
 import { mutatingRules, toWebhookRules } from './rules.ts'
 import type { PolicySource } from './sources.ts'
-import { getTimeout } from './timeout.ts'
+import { getTimeout, type Shortened } from './timeout.ts'
 import type {
   ByPhase,
   ClientConfig,
@@ -28,6 +28,7 @@ export interface Run {
   options: WebhookOptions
   lists: readonly PlannedList[]
   passing: readonly PassingList[]
+  shortened?: Shortened | undefined
   hashes?: ReadonlyMap<PolicySource, string>
 }
 
@@ -57,7 +58,7 @@ export function buildWebhook(
     ...(phase === 'mutate' ? { reinvocationPolicy: 'IfNeeded' as const } : {}),
     // A call stores nothing. With `Some` or `Unknown` the API server would refuse every dry run.
     sideEffects: 'NoneOnDryRun',
-    timeoutSeconds: getTimeout(entry, phase, options),
+    timeoutSeconds: getTimeout(entry, phase, options, run.shortened),
     admissionReviewVersions: ['v1'],
   }
 }

@@ -1,29 +1,19 @@
-import { WRITE_TIMEOUT_MS } from '../../../limits/api-server.ts'
 import { deniesBareTags } from '../../../policy/bare-tags.ts'
 import { policyId } from '../../../policy/types.ts'
 import { type Entry, groupIntoEntries, type Prepared } from '../entries.ts'
-import { groupInOrder, isReinvoked } from '../mutating.ts'
-import { mergeSelectors, selectsNothing } from '../selectors.ts'
+import { groupInOrder } from '../mutating.ts'
 import { checksImages, mutates } from '../sources.ts'
-import { getTimeout } from '../timeout.ts'
+import { getTimeout, type Shortened } from '../timeout.ts'
 import type { WebhookOptions } from '../types.ts'
-import { matchesWorkload, PODS } from '../workloads.ts'
 import { type FilterTerm, leavesTags } from './filter/plan.ts'
 import { findList, type PlannedList } from './lists.ts'
 import { HAS_NO_TWIN, type Obstacle } from './obstacles.ts'
-
-/** What the webhooks of one request may take, in seconds. The rest is for the API server's own work. */
-const REQUEST_SECONDS = WRITE_TIMEOUT_MS / 1000 - 2
-
-/** A twin with fewer seconds would often fail open while the functions are up. */
-const MIN_TWIN_SECONDS = 3
-
-/** The API server calls a webhook that pins once more if the Pod has changed since. */
-const ROUNDS = 2
+import { failsOpen, fitTimeout, maySharePod, shortenTrials } from './twin-time.ts'
 
 interface Plan {
   lists: PlannedList[]
   obstacles: Obstacle[]
+  shortened?: Shortened
 }
 
 /**
@@ -34,7 +24,7 @@ interface Plan {
  * those Pods itself, and its policies are obstacles.
  *
  * For the Pods that the digest map has marked, a webhook gets a twin only if validate denies each
- * tag that the twin leaves bare.
+ * tag that the twin leaves bare. Trials are shortened to leave time for those twins.
  *
  * @param inMutate those of `policies` that get a mutating webhook
  */
@@ -66,9 +56,12 @@ export async function planTwins(
   }
   const listClosed = (some: typeof candidates) =>
     some.map(({ entry }) => entry).filter((entry) => !failsOpen(entry))
+  const mapped = candidates.filter(({ mayMap }) => mayMap).map(({ entry }) => entry)
+  const shortened = shortenTrials(mapped, listClosed(candidates), { open, options })
+  const waits = { open, options, shortened }
   // The twins of the digest map must not take the time that those of exempt tags need.
   const crowded = listClosed(candidates.filter(({ terms }) => terms.length > 0)).filter(
-    (entry) => fitTimeout(entry, listClosed(candidates), open, options) === undefined,
+    (entry) => fitTimeout(entry, listClosed(candidates), waits) === undefined,
   )
   const wanted = candidates.filter(
     ({ entry, terms }) => terms.length > 0 || !crowded.some((other) => maySharePod(other, entry)),
@@ -78,7 +71,7 @@ export async function planTwins(
     const isOpen = failsOpen(entry)
     const twinSeconds = isOpen
       ? getTimeout(entry, 'mutate', options)
-      : fitTimeout(entry, closed, open, options)
+      : fitTimeout(entry, closed, waits)
     const exemptTags = {
       terms,
       twinSeconds: isOpen ? undefined : twinSeconds,
@@ -105,6 +98,7 @@ export async function planTwins(
       ...planned.find((each) => each.list === list)?.changes,
     })),
     obstacles: [...plan.obstacles, ...blocking],
+    shortened,
   }
 }
 
@@ -114,45 +108,4 @@ function listPinnedTerms({ filter }: PlannedList, { sources }: Entry): FilterTer
   return filter.terms
     .filter((term) => ids.includes(term.policy) && !leavesTags(term))
     .filter(({ kind, pattern }) => kind !== 'named' || !pattern.includes('@'))
-}
-
-function failsOpen({ identity }: Entry): boolean {
-  return identity.failure === 'ignore'
-}
-
-/**
- * Shares the time that the `open` webhooks leave among the twins that one Pod can meet. A webhook
- * that fails closed takes none of it, because a Pod that comes back skips that webhook.
- */
-function fitTimeout(
-  entry: Entry,
-  twinned: readonly Entry[],
-  open: Record<'mutating' | 'pinning' | 'validating', readonly Entry[]>,
-  options: WebhookOptions,
-): number | undefined {
-  const meet = (others: readonly Entry[]) => others.filter((other) => maySharePod(entry, other))
-  const inTurn = [
-    ...meet(open.mutating).map(
-      (each) => getTimeout(each, 'mutate', options) * (isReinvoked(each) ? ROUNDS : 1),
-    ),
-    ...meet(open.pinning).map((each) => getTimeout(each, 'mutate', options) * ROUNDS),
-    // Validating webhooks are called in parallel.
-    Math.max(0, ...meet(open.validating).map((each) => getTimeout(each, 'validate', options))),
-  ]
-  const left = inTurn.reduce((rest, seconds) => rest - seconds, REQUEST_SECONDS)
-  const share = Math.floor(left / ROUNDS / Math.max(1, meet(twinned).length))
-  const own = getTimeout(entry, 'mutate', options)
-  return share < Math.min(own, MIN_TWIN_SECONDS) ? undefined : Math.min(own, share)
-}
-
-/** False only if the other webhook gets no new Pod that this one gets. */
-function maySharePod({ selectors }: Entry, other: Entry): boolean {
-  const both = {
-    namespaceSelector: mergeSelectors(
-      selectors.namespaceSelector,
-      other.selectors.namespaceSelector,
-    ),
-    objectSelector: mergeSelectors(selectors.objectSelector, other.selectors.objectSelector),
-  }
-  return selectsNothing(both) === undefined && matchesWorkload(other.rules, PODS, ['CREATE'])
 }

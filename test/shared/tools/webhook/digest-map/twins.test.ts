@@ -11,6 +11,7 @@ import { selectHook } from '#shared/tools/apiserver/webhooks/select.ts'
 import { getWebhooks } from '#shared/tools/fleet/inspect/cluster/objects.ts'
 import { generateObjects } from '#shared/tools/fleet/inspect/wanted.ts'
 import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.ts'
+import { POD_RULE, policyDocument } from '../policies.ts'
 import { covering, exempting, NOW, toSpec } from '../verified-list/filter-setup.ts'
 import { ownedPod } from '../verified-list/requests.ts'
 import { type Settings, subjectOf, withCondition } from '../verified-list/setup.ts'
@@ -95,7 +96,8 @@ test('the twins of the map take no time that exempt tags need', async () => {
 // biome-ignore format: one row per line
 test.each<[string, object, object, number]>([
   ['on trial gets five seconds', { validationActions: ['Warn'] }, {}, 5],
-  ['on trial keeps its own timeout', { validationActions: ['Warn'], webhookConfiguration: { timeoutSeconds: 7 } }, {}, 7],
+  ['on trial gets no more if it states more', { validationActions: ['Warn'], webhookConfiguration: { timeoutSeconds: 7 } }, {}, 5],
+  ['on trial keeps a shorter timeout', { validationActions: ['Warn'], webhookConfiguration: { timeoutSeconds: 2 } }, {}, 2],
   ['on trial keeps the usual timeout without the map', { validationActions: ['Warn'] }, { replacements: {} }, 10],
   ['meant to deny keeps the usual timeout', {}, {}, 10],
 ])('in mutate, a policy that fails open and is %s', async (_, spec, cluster, seconds) => {
@@ -103,6 +105,45 @@ test.each<[string, object, object, number]>([
   const { wanted } = await generate([policy('p'), open], { cluster })
   const own = wanted.flatMap(getWebhooks).find((each) => getPolicies(each) === 'q')
   expect(own?.timeoutSeconds).toBe(seconds)
+})
+
+describe('beside the twins', () => {
+  const SLOW = { failurePolicy: 'Ignore', webhookConfiguration: { timeoutSeconds: 30 } }
+  const trial = (name: string, spec = {}) =>
+    policy(name, { ...SLOW, validationActions: ['Audit'], ...spec })
+  const apart = (name: string) => policy(name, { webhookConfiguration: { timeoutSeconds: 10 } })
+  const rule = (spec: object) =>
+    policyDocument({
+      name: 't',
+      isValidating: true,
+      spec: { ...SLOW, validationActions: ['Warn'], ...spec },
+    })
+  const SERVICES = {
+    matchConstraints: { resourceRules: [{ ...POD_RULE, resources: ['services'] }] },
+  }
+
+  // The seconds are those of p's twin, and of t in mutate and in validate.
+  // biome-ignore format: one row per line
+  test.each<[string, object[], (number | undefined)[], object?]>([
+    ['a trial that states 30 seconds gets the usual ones', [trial('t')], [6, 5, 10]],
+    ['two trials get less in mutate', [trial('t'), trial('u')], [5, 3, 10]],
+    ['four trials get less in validate too', [...'tuvw'].map((name) => trial(name)), [5, 2, 5]],
+    ['twelve trials still leave a twin', [...'tabcdefghijk'].map((name) => trial(name)), [3, 1, 1]],
+    ['a trial leaves time for three twins', [apart('q'), apart('r'), trial('t')], [3, 3, 5]],
+    ['a ValidatingPolicy on trial is shortened too', [rule({})], [10, undefined, 10]],
+    ['one that gets no Pod keeps its timeout', [rule(SERVICES)], [10, undefined, 30]],
+    ['an image policy that denies and fails open is never shortened', [trial('t', { validationActions: ['Deny'] })], [undefined, 30, 30]],
+    ['nor is such a ValidatingPolicy', [rule({ validationActions: ['Deny'] })], [undefined, undefined, 30]],
+    ['nor one that audits and fails closed', [trial('t', { failurePolicy: 'Fail' })], [10, 30, 30]],
+    ['nothing is shortened without the map', [trial('t')], [undefined, 30, 30], { replacements: {} }],
+  ])('%s', async (_, others, seconds, cluster) => {
+    const { subject } = await generate([policy('p'), ...others], { cluster: cluster ?? {} })
+    const all = (await generateObjects(subject, 'token', undefined)).wanted.flatMap(getWebhooks)
+    const find = (name: string, start: RegExp) =>
+      all.find((each) => getPolicies(each) === name && start.test(stringAt(each, 'name')))
+    const found = [find('p', /^twin-/), find('t', /\.mutate\./), find('t', /\.validate\./)]
+    expect(found.map((each) => each?.timeoutSeconds)).toEqual(seconds)
+  })
 })
 
 test("a policy's own conditions leave room for the one about marks", async () => {

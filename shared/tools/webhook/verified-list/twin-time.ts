@@ -1,0 +1,115 @@
+import { WRITE_TIMEOUT_MS } from '../../../limits/api-server.ts'
+import type { Entry } from '../entries.ts'
+import { isReinvoked } from '../mutating.ts'
+import { mergeSelectors, selectsNothing } from '../selectors.ts'
+import {
+  enforcesNothing,
+  getTimeout,
+  type Shortened,
+  TRIAL_MUTATE_SECONDS,
+  type TrialLimits,
+} from '../timeout.ts'
+import type { WebhookOptions } from '../types.ts'
+import { matchesWorkload, PODS } from '../workloads.ts'
+
+// In a silent network, a Pod waits for each webhook that fails open until its timeout. It comes
+// back only if all of them together end before the API server gives up on the request.
+
+/** What the webhooks of one request may take, in seconds. The rest is for the API server's own work. */
+const REQUEST_SECONDS = WRITE_TIMEOUT_MS / 1000 - 2
+
+/** A twin with fewer seconds would often fail open while the functions are up. */
+const MIN_TWIN_SECONDS = 3
+
+/** The API server calls a webhook that pins once more if the Pod has changed since. */
+const ROUNDS = 2
+
+const SHORTEST: TrialLimits = { mutate: 1, validate: 1 }
+
+/**
+ * The limits that are tried for the trials, in this order. Validate keeps the usual timeout for as
+ * long as possible, since it reports what a trial finds. It cannot keep a longer one: 30 seconds
+ * there would leave nothing to a twin, however short the trial's mutate.
+ */
+const TRIAL_LIMITS: readonly TrialLimits[] = [
+  { mutate: TRIAL_MUTATE_SECONDS, validate: 10 },
+  { mutate: 4, validate: 10 },
+  { mutate: 3, validate: 10 },
+  { mutate: 3, validate: 5 },
+  { mutate: 2, validate: 5 },
+  { mutate: 1, validate: 5 },
+]
+
+/** The webhooks that a Pod may have to wait for. */
+export interface Waits {
+  /** Those that fail open. */
+  open: Record<'mutating' | 'pinning' | 'validating', readonly Entry[]>
+  options: WebhookOptions
+  shortened?: Shortened | undefined
+}
+
+export function failsOpen({ identity }: Entry): boolean {
+  return identity.failure === 'ignore'
+}
+
+/**
+ * Reserves the time of the twins, and gives the rest to the trials that a Pod of the digest map can
+ * meet. Each twin gets as long as a trial has in mutate, unless even the shortest trials leave less.
+ *
+ * @param mapped the webhooks that need a twin for the digest map
+ * @param twinned all webhooks that fail closed and need a twin
+ */
+export function shortenTrials(
+  mapped: readonly Entry[],
+  twinned: readonly Entry[],
+  waits: Waits,
+): Shortened {
+  const trials = [...waits.open.pinning, ...waits.open.validating]
+    .filter(enforcesNothing)
+    .filter((trial) => mapped.some((entry) => maySharePod(entry, trial)))
+  const sources = new Set(trials.flatMap((trial) => trial.sources))
+  const getSeconds = (entry: Entry, limits: TrialLimits) =>
+    fitTimeout(entry, twinned, { ...waits, shortened: { limits, sources } }) ?? 0
+  const isEnough = (limits: TrialLimits) =>
+    twinned.every((entry) => {
+      const reserved = Math.max(MIN_TWIN_SECONDS, limits.mutate)
+      return getSeconds(entry, limits) >= Math.min(reserved, getSeconds(entry, SHORTEST))
+    })
+  return { limits: (sources.size > 0 && TRIAL_LIMITS.find(isEnough)) || SHORTEST, sources }
+}
+
+/**
+ * Shares the time that the open webhooks leave among the twins that one Pod can meet. A webhook
+ * that fails closed takes none of it, because a Pod that comes back skips that webhook.
+ */
+export function fitTimeout(
+  entry: Entry,
+  twinned: readonly Entry[],
+  { open, options, shortened }: Waits,
+): number | undefined {
+  const meet = (others: readonly Entry[]) => others.filter((other) => maySharePod(entry, other))
+  const inMutate = (each: Entry) => getTimeout(each, 'mutate', options, shortened)
+  const inValidate = (each: Entry) => getTimeout(each, 'validate', options, shortened)
+  const inTurn = [
+    ...meet(open.mutating).map((each) => inMutate(each) * (isReinvoked(each) ? ROUNDS : 1)),
+    ...meet(open.pinning).map((each) => inMutate(each) * ROUNDS),
+    // Validating webhooks are called in parallel.
+    Math.max(0, ...meet(open.validating).map(inValidate)),
+  ]
+  const left = inTurn.reduce((rest, seconds) => rest - seconds, REQUEST_SECONDS)
+  const share = Math.floor(left / ROUNDS / Math.max(1, meet(twinned).length))
+  const own = inMutate(entry)
+  return share < Math.min(own, MIN_TWIN_SECONDS) ? undefined : Math.min(own, share)
+}
+
+/** False only if the other webhook gets no new Pod that this one gets. */
+export function maySharePod({ selectors }: Entry, other: Entry): boolean {
+  const both = {
+    namespaceSelector: mergeSelectors(
+      selectors.namespaceSelector,
+      other.selectors.namespaceSelector,
+    ),
+    objectSelector: mergeSelectors(selectors.objectSelector, other.selectors.objectSelector),
+  }
+  return selectsNothing(both) === undefined && matchesWorkload(other.rules, PODS, ['CREATE'])
+}
