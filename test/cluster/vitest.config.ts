@@ -24,6 +24,7 @@ const FIRST = [
   'verified-list',
   'outages',
   'digest-map',
+  'digest-map-setups',
   'pinning',
   'audit',
   'known-signers',

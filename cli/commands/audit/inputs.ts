@@ -38,6 +38,7 @@ import { matchesResource } from '#shared/tools/fleet/audit/objects/list.ts'
 import { Pauses } from '#shared/tools/fleet/audit/pauses.ts'
 import { DUMP_COMMAND } from '#shared/tools/fleet/audit/resources.ts'
 import { checkStaticWebhooks } from '#shared/tools/fleet/audit/static-webhooks.ts'
+import { warnOfBlockedMap } from '#shared/tools/fleet/inspect/blocked-map.ts'
 import {
   type AppliedWebhooks,
   checkWebhooks,
@@ -132,7 +133,14 @@ async function loadProposed(
     const { imageReview: _, ...other } = each
     return { ...other, policies: [], exceptions: [] }
   })
-  await createDeployment({ ...config, clusters: audited }, loaded.policies, loaded.background)
+  const deployment = await createDeployment(
+    { ...config, clusters: audited },
+    loaded.policies,
+    loaded.background,
+  )
+  for (const cluster of clusters)
+    for (const warning of await warnOfBlockedMap({ deployment, cluster, hash: nodeHash }))
+      io.err(`countersign audit: in cluster ${cluster.name}, ${warning}\n`)
   for (const key of policyKeys(policies)) {
     if (clusters.some((each) => each.policies?.includes(key) ?? true)) continue
     io.err(`countersign audit: policy ${key} is left out: no audited cluster lists it\n`)

@@ -81,6 +81,7 @@ export async function lintFiles(
   // A released config may run with `--strict`, so what later versions find must not fail it.
   const newFindings = [
     ...(await lintConditions(loaded)),
+    ...(await lintDigestMap(deployment)),
     ...(await findMistakes(loaded, files, config?.read?.config)),
     ...differences.filter((each) => !isRefusal(each)).map(locatePolicyError),
   ]
@@ -161,6 +162,12 @@ async function lintDefaultDeny(subject: Subject): Promise<LintDiagnostic[]> {
   const { warnAboutDefaultDeny } = await import('./default-deny.ts')
   const notes = await warnAboutDefaultDeny(subject)
   return notes.map((note) => toDiagnostic(note, 'warning', 'POLICY_NOTE'))
+}
+
+async function lintDigestMap(deployment: Deployment | undefined): Promise<Diagnostic[]> {
+  if (!deployment?.config.clusters.some(({ replacements }) => replacements?.tags)) return []
+  const { warnAboutDigestMap } = await import('./digest-map.ts')
+  return warnAboutDigestMap(deployment)
 }
 
 /** Reads the policy files. A read error is thrown, or with `hasOtherErrors` made a diagnostic. */

@@ -12,7 +12,8 @@ export function mayTakeEvidence(policy: CompiledPolicy, other: CompiledPolicy): 
   return policy.required && mayShareImages(policy, other) && !verifiesEveryImage(policy)
 }
 
-function mayShareImages(one: CompiledPolicy, other: CompiledPolicy): boolean {
+/** False only if no image matches the globs of both policies. */
+export function mayShareImages(one: CompiledPolicy, other: CompiledPolicy): boolean {
   const others = listFolders(other)
   return listFolders(one).some((folder) =>
     others.some((each) => folder.every((part, at) => part === (each[at] ?? part))),

@@ -8,6 +8,7 @@ import type { Deployment } from '#shared/deployment/deployment.ts'
 import { type Description, describeDeployment } from '#shared/deployment/description.ts'
 import { findRevoked, listTrusted } from '#shared/deployment/trusted.ts'
 import { counted } from '#shared/numbers.ts'
+import { warnOfBlockedMap } from '#shared/tools/fleet/inspect/blocked-map.ts'
 import { getWebhooks } from '#shared/tools/fleet/inspect/cluster/objects.ts'
 import { isStaticCluster } from '#shared/tools/fleet/inspect/static-webhooks.ts'
 import type { Job } from '../job.ts'
@@ -93,12 +94,20 @@ export async function checkFiles(job: Job, baseline: Baseline): Promise<Fault[]>
   const callers = serving ? await compareCallers(job, deployment, clusters, serving) : []
   const stale = answered.flatMap((read) => checkAppliedWebhooks(read, serving?.description, files))
   const { faults, open } = await workloads.compare(listChanges(baseline))
-  const all = [...callers, ...stale, ...faults]
+  const all = [...callers, ...stale, ...faults, ...(await noteBlockedMaps(deployment))]
   if (open === 0 || all.every(({ kind }) => kind === 'note' || kind === 'earlier')) return all
   const message = `${counted(open, 'more workload')} can only be checked once the new version is uploaded. With --force, the deployment continues even if the new version denies more workloads`
   return job.isForced || job.config.deployCheck !== 'stop'
     ? all
     : [...all, { kind: 'note', message }]
+}
+
+async function noteBlockedMaps(deployment: Deployment): Promise<Fault[]> {
+  const notes = deployment.config.clusters.map(async (cluster) => {
+    const messages = await warnOfBlockedMap({ deployment, cluster, hash: nodeHash })
+    return messages.map((message): Fault => ({ kind: 'note', cluster: cluster.name, message }))
+  })
+  return (await Promise.all(notes)).flat()
 }
 
 /**

@@ -10,6 +10,7 @@ const LIST_FAILURES: readonly ProblemType[] = [
   'replacements-end',
   'replacements-not-granted',
   'digest-map-unsupported',
+  'digest-map-blocked',
   'digest-map-missing',
   'digest-map-no-twin',
 ]

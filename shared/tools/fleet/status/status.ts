@@ -1,6 +1,7 @@
 import { toAdmissionError } from '../../../errors.ts'
 import { withTimeout } from '../../../timeout.ts'
 import { selectPolicies } from '../../webhook/cluster-options.ts'
+import { findBlockedMap } from '../inspect/blocked-map.ts'
 import { describeFiles } from '../inspect/functions/compare.ts'
 import { TokenMask } from '../inspect/mask.ts'
 import { type Commands, type Problem, unknown } from '../inspect/problems.ts'
@@ -49,6 +50,7 @@ export async function readStatus(options: StatusOptions): Promise<ClusterStatus>
     if (cluster.replacements !== undefined) {
       const { obstacles, problems } = await listObstacles(options)
       record({ replacements: { state: 'unknown', obstacles }, problems })
+      record({ problems: (await findBlockedMap(options)).map(({ problem }) => problem) })
     }
     const obstacles = result.replacements?.obstacles ?? []
     const call = { what: 'the cluster', code: 'CLUSTER_UNAVAILABLE' } as const

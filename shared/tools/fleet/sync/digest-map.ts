@@ -1,7 +1,9 @@
-import type { KubeClient } from '../../../cluster/kube-client.ts'
+import { isForbidden, type KubeClient } from '../../../cluster/kube-client.ts'
 import { toAdmissionError } from '../../../errors.ts'
 import { hasNotMarked } from '../../apiserver/verified-list.ts'
 import { DIGEST_MAP } from '../../webhook/digest-map/format.ts'
+import { EMPTY_MAP } from '../digest-map/refresh.ts'
+import { openMap } from '../digest-map/store.ts'
 import type { Applied, Change } from '../inspect/cluster/applied.ts'
 import {
   checkMapSupport,
@@ -13,6 +15,7 @@ import { getWebhooks } from '../inspect/cluster/objects.ts'
 import { formatProblem } from '../inspect/problems.ts'
 import { getCollection } from '../rbac/apply.ts'
 import { formatMapDeletion, MAP_KINDS } from '../rbac/digest-map.ts'
+import { NoRightError } from '../role-store.ts'
 import { listVerifiedListConditions } from '../verified-list/conditions.ts'
 import { record } from './run.ts'
 import type { Run, SyncResult } from './types.ts'
@@ -48,14 +51,27 @@ export async function warnOfLeftMap({ client, cluster }: Run, { own }: Applied):
   ]
 }
 
-type Deletions = Pick<SyncResult, 'changes' | 'warnings'>
+/** The objects of the map that stay in the cluster, and why. */
+interface Kept {
+  kinds: readonly string[]
+  thrown: unknown
+}
+
+interface MapRemoval {
+  changes: Change[]
+  /** Present if the cluster may have a map, and the login cannot tell. */
+  unread?: Kept
+}
 
 /** The deletions of the map's objects, unless the verified list is another deployment's. */
-export async function planMapRemoval(run: Run, { all, own }: Applied): Promise<Deletions> {
+export async function planMapRemoval(run: Run, { all, own }: Applied): Promise<MapRemoval> {
+  const { client, cluster } = run
   if (listVerifiedListConditions(all).length > listVerifiedListConditions(own).length)
-    return { changes: [], warnings: [] }
+    return { changes: [] }
+  // The key may have left the config before the webhooks were synced.
+  const read = own.flatMap(getWebhooks).some(hasNotMarked) ? readMapObjects : listMapObjects
   try {
-    const changes = (await listMapObjects(run.client, run.cluster)).map(
+    const changes = (await read(client, cluster)).map(
       ({ kind, metadata }): Change => ({
         action: 'delete',
         kind,
@@ -63,32 +79,57 @@ export async function planMapRemoval(run: Run, { all, own }: Applied): Promise<D
         before: { kind, metadata },
       }),
     )
-    return { changes, warnings: [] }
+    return { changes }
   } catch (thrown) {
-    return { changes: [], warnings: [describeKept(thrown, await guessKinds(run.client))] }
+    return { changes: [], unread: { kinds: await guessKinds(client), thrown } }
   }
 }
 
-/** Returns the deletions that were made. They need an administrator, since no login of ours has that right. */
-export async function removeMap({ client }: Run, changes: readonly Change[]): Promise<Deletions> {
+type Ending = Pick<SyncResult, 'changes' | 'warnings' | 'error'>
+
+/**
+ * Returns the deletions that were made. They need an administrator, since no login of ours has that
+ * right. Any other login empties the map: without webhooks, nothing answers the policy's mark, so
+ * it would give every new Pod the digest of the last refresh for ever.
+ */
+export async function removeMap(run: Run, { changes, unread }: MapRemoval): Promise<Ending> {
+  if (unread) return { changes: [], ...(await emptyKeptMap(run, unread)) }
   const kinds = changes.map(({ kind }) => kind)
   for (const [at, kind] of kinds.entries())
     try {
-      await client.delete(getCollection(kind), DIGEST_MAP)
+      await run.client.delete(getCollection(kind), DIGEST_MAP)
     } catch (thrown) {
-      return { changes: changes.slice(0, at), warnings: [describeKept(thrown, kinds.slice(at))] }
+      const kept = { kinds: kinds.slice(at), thrown }
+      return { changes: changes.slice(0, at), ...(await emptyKeptMap(run, kept)) }
     }
-  return { changes: [...changes], warnings: [] }
+  return { changes, warnings: [] }
+}
+
+async function emptyKeptMap(run: Run, kept: Kept): Promise<Omit<Ending, 'changes'>> {
+  // The map changes no Pod once one of its three objects is gone.
+  if (kept.kinds.length < MAP_KINDS.length) return { warnings: [describeKeptMap(kept)] }
+  const store = openMap(run)
+  try {
+    await store.update(() => EMPTY_MAP)
+    return { warnings: [describeKeptMap(kept, 'is empty, but was not deleted')] }
+  } catch (thrown) {
+    if (store.known === null) return { warnings: [describeKeptMap(kept)] }
+    const isRefused = isForbidden(thrown) || thrown instanceof NoRightError
+    const { message } = toAdmissionError(thrown, 'emptying the digest map')
+    const why = isRefused ? 'this login may not update it' : message
+    const error = `the webhooks are gone, but the digest map was neither deleted nor emptied (${why}), so new Pods still get the digests of its last refresh, even if their tags have moved: ${adviseDeletion(kept.kinds)}`
+    return { warnings: [], error }
+  }
+}
+
+export function describeKeptMap({ kinds, thrown }: Kept, state = 'was not deleted'): string {
+  const { message } = toAdmissionError(thrown, 'deleting the digest map')
+  return `the digest map ${state} (${message}): ${adviseDeletion(kinds)}`
 }
 
 /** The kinds that the cluster may have, for a login that cannot read the objects. */
 function guessKinds(client: KubeClient): Promise<readonly string[]> {
   return listMapKinds(client).catch(() => MAP_KINDS)
-}
-
-function describeKept(thrown: unknown, kinds: readonly string[]): string {
-  const { message } = toAdmissionError(thrown, 'deleting the digest map')
-  return `the digest map was not deleted (${message}): ${adviseDeletion(kinds)}`
 }
 
 function adviseDeletion(kinds: readonly string[]): string {

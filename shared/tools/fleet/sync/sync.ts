@@ -2,6 +2,7 @@ import type { KubeClient } from '../../../cluster/kube-client.ts'
 import type { ClusterConfig } from '../../../deployment/config.ts'
 import type { Deployment } from '../../../deployment/deployment.ts'
 import { AdmissionError } from '../../../errors.ts'
+import { warnOfBlockedMap } from '../inspect/blocked-map.ts'
 import { type Applied, compareObjects, readApplied } from '../inspect/cluster/applied.ts'
 import { notePlatform } from '../inspect/cluster/platform.ts'
 import { listNamespaces } from '../inspect/dry-run/namespaces.ts'
@@ -9,7 +10,13 @@ import type { Deployed } from '../inspect/functions/compare.ts'
 import { formatProblem } from '../inspect/problems.ts'
 import { isStaticCluster } from '../inspect/static-webhooks.ts'
 import { generateObjects } from '../inspect/wanted.ts'
-import { planMapRemoval, refuseUnsupportedMap, removeMap, warnOfLeftMap } from './digest-map.ts'
+import {
+  describeKeptMap,
+  planMapRemoval,
+  refuseUnsupportedMap,
+  removeMap,
+  warnOfLeftMap,
+} from './digest-map.ts'
 import { checkFunctions, checkThroughCluster, refuseOlderBundle } from './functions.ts'
 import { describeTakingBack, leaveToTool, takeBack, warnOfReapplying } from './gitops.ts'
 import {
@@ -44,6 +51,7 @@ export function syncCluster(
     const run = { ...options, mask, deployment, cluster, client }
     const applied = await readApplied(run, client, mask)
     record(result, describeApplied(applied))
+    record(result, { warnings: await warnOfBlockedMap(run) })
     let isSynced = false
     try {
       const status = await syncWebhooks(run, applied, result)
@@ -72,6 +80,7 @@ export function refreshCluster(
 ): Promise<SyncResult> {
   return runSteps(cluster, async (mask, result) => {
     const run = { ...options, mask, deployment, cluster, client }
+    record(result, { warnings: await warnOfBlockedMap(run) })
     record(result, await refresh(run, options.mode ?? 'apply'))
     const { status, written } = result.replacements ?? {}
     const unlessFailed = written ? 'synced' : 'unchanged'
@@ -94,9 +103,9 @@ export function removeWebhooks(
     record(result, { warnings: warnOfReapplying(applied.own) })
     const ofList = await planListRemoval(run, applied)
     const ofMap = await planMapRemoval(run, applied)
-    record(result, { warnings: ofMap.warnings })
     const { changes } = compareObjects(applied, [], cluster)
     if ((options.mode ?? 'apply') !== 'apply') {
+      record(result, { warnings: ofMap.unread ? [describeKeptMap(ofMap.unread)] : [] })
       record(result, { ...ofList, changes: [...changes, ...ofList.changes, ...ofMap.changes] })
       return result.changes.length === 0 ? 'unchanged' : 'drift'
     }
@@ -105,8 +114,9 @@ export function removeWebhooks(
     if (result.error !== undefined) return 'failed'
     const removed = await removeList(run, ofList.changes)
     record(result, { ...removed, changes: [...changes, ...removed.changes] })
-    const { changes: deleted, warnings } = await removeMap(run, ofMap.changes)
-    record(result, { warnings, changes: [...result.changes, ...deleted] })
+    const ended = await removeMap(run, ofMap)
+    record(result, { ...ended, changes: [...result.changes, ...ended.changes] })
+    if (result.error !== undefined) return 'failed'
     return result.changes.length === 0 ? 'unchanged' : 'synced'
   })
 }

@@ -54,6 +54,12 @@ export const LIST_PROBLEMS = {
       '`replacements.tags` is set, and the cluster does not serve MutatingAdmissionPolicy v1',
     advice: 'Remove the key, or upgrade to Kubernetes 1.36',
   },
+  'digest-map-blocked': {
+    ...about('list', ['fail'], 'plain'),
+    meaning:
+      '`replacements.tags` is set, and the policies or their timeouts keep the digest map from working. `lint`, a what-if, `deploy` and `sync` warn of it.',
+    advice: 'Change the policy or the timeout that the problem names',
+  },
   'digest-map-missing': {
     ...about('list', ['fail'], 'plain'),
     meaning: "The digest map's role, policy or binding is missing",

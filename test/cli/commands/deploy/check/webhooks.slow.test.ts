@@ -5,6 +5,20 @@ import { good, PASSES, signed, testRows, useImages, WARNS } from './rows.ts'
 
 useImages()
 
+describe('a digest map that cannot work', () => {
+  const spec = '  validationConfigurations: {verifyDigest: false}'
+  testRows([
+    [
+      'is warned of, and stops nothing',
+      () => ({
+        after: { policies: [signed({ spec })], cluster: { replacements: { tags: true } } },
+      }),
+      PASSES,
+      /^warning: prod: the digest map cannot work for policy signed/m,
+    ],
+  ])
+})
+
 describe('a webhook that names a policy which the new version lacks', () => {
   const route = 'mpol/mutate/first'
   const evaluating = () => good({ config: { staleWebhooks: 'evaluate' } })
