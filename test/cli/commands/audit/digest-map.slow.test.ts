@@ -192,7 +192,7 @@ test.each<[string, Row, string]>([
   ['also has a policy that audits and fails closed', { documents: [policy(), auditing('Fail')] }, '0 of 1, map-policy trial'],
   ['also has one that audits and fails open', { documents: [policy(), auditing('Ignore')] }, '1 of 1'],
   ['also has one that audits with a long timeout', { documents: [policy(), auditing('Ignore', { webhookConfiguration: { timeoutSeconds: 30 } })] }, '1 of 1'],
-  ['also has one that denies and fails open', { documents: [policy(), auditing('Ignore', { validationActions: ['Deny'], matchImageReferences: [{ glob: 'other.test/*' }] })] }, '0 of 1, map-timeouts signed'],
+  ['also has one that denies and fails open', { documents: [policy(), validatingDocument({ validations: [{ expression: 'true' }], failurePolicy: 'Ignore', webhookConfiguration: { timeoutSeconds: 30 } })] }, '0 of 1, map-timeouts signed'],
   ['also has one that audits, with the advised settings', { documents: [policy(), auditing('Ignore', { webhookConfiguration: { timeoutSeconds: 5 } })] }, '1 of 1'],
   ['must have a digest for a ValidatingPolicy', { documents: [policy(), rule(HAS_DIGESTS)] }, '1 of 1'],
   ['gets a mark that a ValidatingPolicy denies', { documents: [policy(), rule(UNMARKED)] }, '0 of 1, map-mark rule'],
