@@ -61,7 +61,7 @@ function testSetups(): void {
     const synced = await release({ ...SLOW, failurePolicy: 'Ignore' })
     const said = expect.stringContaining(CANNOT_WORK)
     expect(synced).toEqual(said)
-    expect(await runAndRead('lint --strict')).toEqual([1, said])
+    expect(await runAndRead('lint')).toEqual([0, said])
     expect(await runAndRead('audit --policies policies')).toEqual([0, said])
     expect(await runAndRead('status')).toEqual([1, said])
     expect(await tryWhile(DOWN)).toHaveProperty('refusal')

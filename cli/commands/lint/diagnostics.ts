@@ -81,7 +81,6 @@ export async function lintFiles(
   // A released config may run with `--strict`, so what later versions find must not fail it.
   const newFindings = [
     ...(await lintConditions(loaded)),
-    ...(await lintDigestMap(deployment)),
     ...(await findMistakes(loaded, files, config?.read?.config)),
     ...differences.filter((each) => !isRefusal(each)).map(locatePolicyError),
   ]
@@ -117,6 +116,7 @@ export async function lintFiles(
     ...absent,
     ...kyverno.notes.map(locatePolicyError).map(joinField),
     ...(warnsOfNew ? [] : newFindings.map(joinField)),
+    ...(await lintDigestMap(deployment)),
   ]
   return {
     files,
@@ -164,10 +164,11 @@ async function lintDefaultDeny(subject: Subject): Promise<LintDiagnostic[]> {
   return notes.map((note) => toDiagnostic(note, 'warning', 'POLICY_NOTE'))
 }
 
+/** These are notes, because `--strict` passes such a project under every released `defaults`. */
 async function lintDigestMap(deployment: Deployment | undefined): Promise<Diagnostic[]> {
   if (!deployment?.config.clusters.some(({ replacements }) => replacements?.tags)) return []
-  const { warnAboutDigestMap } = await import('./digest-map.ts')
-  return warnAboutDigestMap(deployment)
+  const { findDigestMapNotes } = await import('./digest-map.ts')
+  return findDigestMapNotes(deployment)
 }
 
 /** Reads the policy files. A read error is thrown, or with `hasOtherErrors` made a diagnostic. */

@@ -6,11 +6,11 @@ import { formatProblem } from '#shared/tools/fleet/inspect/problems.ts'
 import { groupsOf } from '#shared/tools/grouped.ts'
 import { joinFirst } from '#shared/tools/listing.ts'
 
-/** A warning names at most this many clusters. */
+/** A note names at most this many clusters. */
 const MAX_NAMES = 3
 
-/** Warns if a cluster asks for the digest map, and the policies keep it from working. */
-export async function warnAboutDigestMap(deployment: Deployment): Promise<Diagnostic[]> {
+/** Says so if a cluster asks for the digest map, and the policies keep it from working. */
+export async function findDigestMapNotes(deployment: Deployment): Promise<Diagnostic[]> {
   const found = []
   for (const cluster of deployment.config.clusters)
     for (const { problem, policy } of await findBlockedMap({ deployment, cluster, hash: nodeHash }))
@@ -22,6 +22,6 @@ export async function warnAboutDigestMap(deployment: Deployment): Promise<Diagno
       MAX_NAMES,
     )
     const message = `in ${same.length === 1 ? 'cluster' : 'the clusters'} ${names}, ${text}`
-    return { path: `${policy.source}:1`, field: 'spec', message }
+    return { path: `${policy.source}:1`, message }
   })
 }

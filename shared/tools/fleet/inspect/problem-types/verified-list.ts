@@ -57,7 +57,7 @@ export const LIST_PROBLEMS = {
   'digest-map-blocked': {
     ...about('list', ['fail'], 'plain'),
     meaning:
-      '`replacements.tags` is set, and the policies or their timeouts keep the digest map from working. `lint`, a what-if, `deploy` and `sync` warn of it.',
+      '`replacements.tags` is set, and the policies or their timeouts keep the digest map from working. `lint`, a what-if, `deploy` and `sync` say so too.',
     advice: 'Change the policy or the timeout that the problem names',
   },
   'digest-map-missing': {
