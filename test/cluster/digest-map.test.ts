@@ -164,6 +164,23 @@ function testOutages(): void {
     expect(await tryWhile(DOWN, pod)).toEqual(fromMap(running.web, images.alsoSigned))
   })
 
+  test("the guide's rehearsal admits a Pod that names a tag", () =>
+    follow('Rehearse an outage', { hasMap: true, workload: 'revoked' }))
+
+  test(
+    'without the registry, a restart is refused while a deleted Pod comes back',
+    FULL_ONLY,
+    async () => {
+      await forgetAnswers()
+      const [refusal, fate] = await stage.registry.while('down', async () => [
+        await shop.ns.refusal('rollout restart deployment/revoked'),
+        await shop.tryPod(shop.nextPod('revoked')),
+      ])
+      await forgetAnswers()
+      expect([refusal, fate]).toEqual([DENIED.refusal, fromMap(running.revoked)])
+    },
+  )
+
   test('a forged mark gains the listed digest', async () => {
     expect(await shop.tryPod(shop.nextPod('gone', marked('waiting')))).toEqual(
       fromMap(running.gone),

@@ -61,8 +61,8 @@ describeCluster("replacement Pods, under init's policy and all built-in librarie
 
   test('a login without a right on webhooks refreshes, and cannot give itself more', async () => {
     await follow('Refresh on a schedule')
+    await follow('Refresh on a schedule', { index: 1 })
     await shop.useLeastRights('countersign-refresh')
-    await follow('Refresh on a schedule', { index: 1, env: 'export KUBECONFIG=refresh.kubeconfig' })
     const rule = { apiGroups: [''], resources: ['secrets'], verbs: ['get'] }
     const role = JSON.parse(await shop.kubectl('get clusterrole countersign-verified -o json'))
     for (const [line, input] of [
@@ -70,7 +70,10 @@ describeCluster("replacement Pods, under init's policy and all built-in librarie
       ['create clusterrolebinding other --clusterrole=countersign-verified --user=a', ''],
       ['replace --validate=false -f -', { ...role, rules: [rule] }],
     ] as const) {
-      const { stderr } = await stage.plane.kubectl(`--kubeconfig=refresh.kubeconfig ${line}`, input)
+      const { stderr } = await stage.plane.kubectl(
+        `--kubeconfig=out/refresh.kubeconfig --context=prod-eu ${line}`,
+        input,
+      )
       expect(stderr).toContain('forbidden')
     }
   })

@@ -49,7 +49,7 @@ const WILDCARD_POLICY = "'countersign-rbac-wildcards'"
 
 const SECOND_ROLE = getAccountName('controller') + VERIFIED_LIST_SUFFIX
 
-const PINNING_GUIDE = 'docs/guides/outage.md#pin-the-workloads'
+const PINNING_GUIDE = 'docs/reference/verified-list.md#pin-the-workloads'
 
 /** The command only proposes `pin: workloads`, because it cannot know which tools write the workloads. */
 function warnOfTags({ name, pin, replacements }: ClusterConfig): string[] {

@@ -36,7 +36,7 @@ interface Outcome {
 
 /**
  * Verifies a cluster's workloads, and writes what has passed into its verified list and its digest
- * map. The rules are in docs/guides/outage.md. It reports failures and never throws.
+ * map. The rules are in docs/reference/verified-list.md. It reports failures and never throws.
  */
 export async function refreshList(options: RefreshOptions): Promise<ListResult> {
   const store = openList(options)

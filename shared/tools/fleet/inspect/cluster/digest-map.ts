@@ -18,7 +18,7 @@ import { fail, PINNING_COST, type Problem } from '../problems.ts'
 export const MAP_UNSUPPORTED = fail(
   'digest-map-unsupported',
   `replacements.tags is set, but the cluster does not serve MutatingAdmissionPolicy v1, which came with Kubernetes 1.${DIGEST_MAP_MINOR}`,
-  `remove tags from the cluster's replacements, and pin its workloads instead (docs/guides/outage.md); ${PINNING_COST}`,
+  `remove tags from the cluster's replacements, and pin its workloads instead (docs/reference/verified-list.md#pin-the-workloads); ${PINNING_COST}`,
 )
 
 /** Asks the discovery, since an emulated version or a flag can take the kind from a newer server. */

@@ -62,7 +62,7 @@ export const CLUSTER_PROBLEMS = {
     ...about('webhooks', ['note'], 'plain'),
     meaning: 'Workloads of Argo CD or Flux would get no new Pods while the functions are down',
     advice:
-      '[Use the verified list, or exclude their namespace](docs/guides/outage.md#keep-argo-cd-and-flux-running)',
+      '[Use the verified list, or exclude their namespace](docs/reference/verified-list.md#keep-argo-cd-and-flux-running)',
   },
   'gitops-unread': {
     ...about('webhooks', ['note'], 'plain'),
