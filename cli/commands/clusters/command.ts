@@ -90,7 +90,7 @@ secrets.env and controller.env beside the config.
 
 --with replacements sets that key, and creates the list's role and binding. It also restores a
 binding that was deleted. Together with controller, it lets the controller refresh the list.
-Under defaults: "0.7" and from Kubernetes 1.36, a new list also gets replacements.tags. With that
+From defaults: "0.7" and Kubernetes 1.36 on, a new list also gets replacements.tags. With that
 key, the command creates or repairs the digest map's role, policy and binding.
 
 ${EXIT_CODES}
