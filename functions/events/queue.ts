@@ -13,8 +13,11 @@ export const SINK_PAUSE_MS = 10_000
 /** The time to read an answer that has arrived during a freeze, milliseconds. */
 const THAW_MS = 50
 
-/** After so many deliveries in a row that a freeze has cut short, the log says why events are late. */
-const CUT_SHORT_UNTIL_LOGGED = 3
+/** So many deliveries in a row that a freeze has cut short get a warning, because the sink may hang. */
+const CUT_SHORT_UNTIL_WARNING = 3
+
+const FROZEN =
+  'the sink has not answered before the instance was frozen, so its events stay queued; check the sink, and turn on the pings'
 
 export interface QueueOptions {
   /** Epoch milliseconds. */
@@ -148,9 +151,7 @@ export class SinkQueue<Event = PolicyEvent> {
 
   #putBack(batch: readonly Waiting<Event>[], { refused }: Failure): void {
     this.#requeue(batch.filter(({ event }) => refused?.includes(event) ?? true))
-    const reason = 'the instance is frozen before the sink answers, so events wait for a ping'
-    if (this.#dropped > 0) this.#report(reason)
-    else if (++this.#cutShort === CUT_SHORT_UNTIL_LOGGED) this.#report(reason, 'info')
+    if (++this.#cutShort % CUT_SHORT_UNTIL_WARNING === 0 || this.#dropped > 0) this.#report(FROZEN)
   }
 
   #failed(batch: readonly Waiting<Event>[], { reason, isTransient, refused }: Failure): void {
@@ -174,12 +175,12 @@ export class SinkQueue<Event = PolicyEvent> {
     this.#dropped += count
   }
 
-  #report(reason: string, level: 'info' | 'warn' = 'warn'): void {
+  #report(reason: string): void {
     const { name } = this.#sink
     const dropped = this.#dropped
     this.#dropped = 0
     const waiting = this.#waiting.length
-    this.#options.log({ level, event: 'sink', sink: name, reason, waiting, dropped })
+    this.#options.log({ level: 'warn', event: 'sink', sink: name, reason, waiting, dropped })
   }
 }
 

@@ -58,8 +58,8 @@ describe('events on a frozen instance', () => {
   }
 
   test.each([
-    ['a broken connection is no try', 200, BROKEN, 5, ['info']],
-    ['no answer of a cluster is no try', 200, new NoAnswerError('no answer'), 5, ['info']],
+    ['a broken connection is no try, and only each third one warns', 200, BROKEN, 5, ['warn']],
+    ['no answer of a cluster is no try', 200, new NoAnswerError('no answer'), 5, ['warn']],
     ['an error status is a try', 200, new DeliveryError('answered 503', true), 2, ['warn', 'warn']],
     ['no answer during a whole ping is a try', 2000, BROKEN, 2, ['warn', 'warn']],
   ])('%s', async (_, awakeMs, error, copies, levels) => {
