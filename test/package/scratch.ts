@@ -13,6 +13,8 @@ const ENV = {
   ...AWS_ENV,
   NO_COLOR: '1',
   GIT_CONFIG_GLOBAL: '/dev/null',
+  // Git's maintenance runs in the background, and would write into a folder that is being removed.
+  GIT_CONFIG_PARAMETERS: "'maintenance.auto=false' 'gc.auto=0'",
   GIT_AUTHOR_NAME: 'Test',
   GIT_AUTHOR_EMAIL: 'test@example.com',
   GIT_COMMITTER_NAME: 'Test',
