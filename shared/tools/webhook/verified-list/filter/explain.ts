@@ -1,3 +1,4 @@
+import { withoutDigest } from '../../../../image/pin.ts'
 import { textsOf } from '../../../../policy/exception-spellings.ts'
 import { isExpired } from '../../../../policy/exemption.ts'
 import { compileGlob } from '../../../../policy/glob.ts'
@@ -107,13 +108,24 @@ function explainCause(
       'write its registry in lower case, without :443 and without leading zeros in the port, or sign the image',
     ]
   }
-  return listExemptTerms(policy, exception).some((term) => excludesImage(term, created))
+  const terms = listExemptTerms(policy, exception)
+  const matches = (image: string) =>
+    terms.some((term) => excludesImage(term, { ...created, image }))
+  if (matches(created.image)) {
+    return [
+      "the patterns of the policies' exceptions are too long for a match condition",
+      'delete the exceptions that have expired, or cover several repositories with one pattern, which also exempts whatever else it matches',
+    ]
+  }
+  const patterns =
+    "the patterns 'REPOSITORY:*' and 'REPOSITORY@*', which exempt every image of that repository"
+  return matches(withoutDigest(created.image))
     ? [
-        "the patterns of the policies' exceptions are too long for a match condition",
-        'delete the exceptions that have expired, or cover several repositories with one pattern, which also exempts whatever else it matches',
+        'it names only the tag, and the Pod has that tag with a digest, which admission may have added',
+        `write ${patterns}, or give the image as REPOSITORY@sha256:… both to the Pod and to the exception`,
       ]
     : [
         'none of its patterns matches the image as the Pod writes it, without asking the registry',
-        "write the image's exact text, or the patterns 'REPOSITORY:*' and 'REPOSITORY@*', which exempt every image of that repository",
+        `write the image's exact text, or ${patterns}`,
       ]
 }
