@@ -268,6 +268,7 @@ function testMap(): void {
     await expect.poll(() => tryWhile(DOWN, pod)).toHaveProperty('images')
     await stage.plane.send('DELETE', where)
     await expect.poll(() => tryWhile(DOWN, pod)).toHaveProperty('refusal')
+    if (!isMissing('flux')) expect(await listControllersInStatus()).toEqual(['source-controller'])
     expect(await shop.tryPod(pod)).toEqual({
       images: [running.web.pinned, images.alsoSigned.pinned],
       mark: undefined,

@@ -56,9 +56,7 @@ export function listNamedControllers(text: string): string[] {
 }
 
 export async function listControllersInStatus(): Promise<string[]> {
-  const report: StatusReport = JSON.parse(
-    (await stage.project.countersign('status -o json')).stdout,
-  )
+  const report: StatusReport = JSON.parse((await stage.project.run('status -o json')).stdout)
   const problems = report.clusters.flatMap((each) => each.problems)
   expect(problems.map(({ type }) => type)).not.toContain('gitops-unread')
   return listNamedControllers(JSON.stringify(problems))

@@ -15,7 +15,6 @@ import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
 import { hashSettings } from '#shared/deployment/settings-hash.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { noteGitOpsPods } from '#shared/tools/fleet/gitops-pods/problems.ts'
-import { listAdmissionObjects } from '#shared/tools/fleet/inspect/cluster/installation.ts'
 import { formatProblem } from '#shared/tools/fleet/inspect/problems.ts'
 import { adviseUpdate } from '#shared/tools/fleet/inspect/static-webhooks.ts'
 import { findPlatformRisks } from '#shared/tools/webhook/platforms.ts'
@@ -215,8 +214,12 @@ async function warnOfGitOpsPods({
   const read = async () => {
     // Warnings about the policies are left to `lint`.
     const { deployment } = await loadDeployment(flags.config, () => undefined)
-    const stored = cluster.replacements ? await listAdmissionObjects(client) : []
-    return { deployment: { ...deployment, config }, hash: nodeHash, stored, now: Date.now() }
+    return {
+      deployment: { ...deployment, config },
+      hash: nodeHash,
+      assumesSync: true,
+      now: Date.now(),
+    }
   }
   const problems = await noteGitOpsPods({ client, cluster, update: adviseUpdate(cluster), read })
   return problems.map(formatProblem)

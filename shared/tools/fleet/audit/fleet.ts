@@ -162,8 +162,7 @@ export async function listTarget(
   const native = await openNativePolicies(source, NATIVE_KINDS, cluster.kubernetes)
   const audited: AuditedCluster = { ...cluster, mode, reviewed, addedTerms }
   const listing = await listCluster(audited, source, options, native)
-  const { listConditions, mappedHashes } = applied ?? {}
-  return { ...listing, webhooks, listConditions, mappedHashes }
+  return { ...listing, webhooks }
 }
 
 async function auditTarget(

@@ -1,5 +1,4 @@
 import { withOwnListeners } from '../../../timeout.ts'
-import type { AppliedWebhooks } from '../inspect/cluster/other-cluster.ts'
 import { createNativeAdmission, type NativeAdmission } from '../native/admission.ts'
 import type { NativePolicies } from '../native/open.ts'
 import { type Contents, listContents } from './contents.ts'
@@ -20,9 +19,7 @@ export interface ListingOptions {
 export type ListingPorts = EvaluationPorts & Pick<ListingOptions, 'onProgress'>
 
 /** What has been read of a cluster, for the policies of a plan. */
-export interface Listing
-  extends Pick<ObjectSource, 'client'>,
-    Pick<AppliedWebhooks, 'listConditions' | 'mappedHashes'> {
+export interface Listing extends Pick<ObjectSource, 'client'> {
   cluster: AuditedCluster
   shared: SharedPlan
   contents: Contents

@@ -8,6 +8,10 @@ export interface OutageForecast {
   /** The top owners of Pods and templates. Pods without a controller are not counted. */
   workloads: number
   comeBack: number
+  /** Something was assumed because it could not be read or resolved, so fewer may come back. */
+  isUpperBound?: true
+  /** Why the webhooks could not be read. `comeBack` is then for those that the files generate. */
+  webhooksUnread?: string
   /** Why the verified list could not be read. `comeBack` then counts what a refresh would list. */
   listUnread?: string
   /** Why the digest map could not be read. `comeBack` then counts what a refresh would map. */
@@ -25,6 +29,8 @@ export type BlockReason =
   | 'shared-webhook'
   | 'match-condition'
   | 'job'
+  | 'scaling'
+  | 'unknown-injector'
   | 'tag'
   | 'pin-pods'
   | 'foreign-tag'

@@ -1,5 +1,5 @@
 import type { KubeClient } from '../../../cluster/kube-client.ts'
-import { fieldAt, getName, objectAt, stringAt } from '../../../json/fields.ts'
+import { fieldAt, getName, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { labelsIn } from '../../../policy/selector.ts'
 import { compareTexts } from '../../../policy/types.ts'
@@ -46,22 +46,4 @@ function readWorkload(object: JsonObject): GitOpsWorkload[] {
   if (tool === undefined || fieldAt(object, 'spec', 'replicas') === 0) return []
   const namespace = stringAt(object, 'metadata', 'namespace')
   return [{ tool, namespace, name: getName(object), object }]
-}
-
-/** Reads the workload's newest Pod, which shows its owner and what other webhooks add. */
-export async function readNewestPod(
-  client: KubeClient,
-  { namespace, object }: GitOpsWorkload,
-): Promise<JsonObject | undefined> {
-  const labelSelector = Object.entries(objectAt(object, 'spec', 'selector', 'matchLabels'))
-    .map((label) => label.join('='))
-    .join(',')
-  if (labelSelector === '') return undefined
-  const pods = await client.list(
-    { apiVersion: 'v1', resource: 'pods', namespace },
-    (pod): JsonObject => ({ ...pod, apiVersion: 'v1', kind: 'Pod' }),
-    { labelSelector },
-  )
-  const getTime = (pod: JsonObject) => stringAt(pod, 'metadata', 'creationTimestamp')
-  return pods.sort((a, b) => compareTexts(getTime(b), getTime(a)))[0]
 }

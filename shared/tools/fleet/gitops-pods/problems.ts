@@ -29,9 +29,7 @@ export async function noteGitOpsPods(options: Options): Promise<Problem[]> {
     if (workloads.length === 0) return []
     // Only a cluster that has such a tool pays for loading the model of the API server.
     const { selectRefused } = await import('./forecast.ts')
-    const refused = cluster.imageReview
-      ? workloads
-      : await selectRefused(workloads, { ...(await options.read()), client, cluster })
+    const refused = await selectRefused(workloads, { ...(await options.read()), client, cluster })
     return groupsOf(refused, ({ tool, namespace }) => `${namespace} ${tool}`).map((same) =>
       describeRefused(same, options),
     )
@@ -40,7 +38,7 @@ export async function noteGitOpsPods(options: Options): Promise<Problem[]> {
     return [
       note(
         'gitops-unread',
-        `could not tell whether Pods of Argo CD or Flux would come back in an outage: ${isForbidden(thrown) ? 'this login may not list workloads and Pods, or read the digest map' : thrown.message}`,
+        `could not tell whether Pods of Argo CD or Flux would come back in an outage: ${isForbidden(thrown) ? 'this login may not list workloads and Pods' : thrown.message}`,
         isForbidden(thrown)
           ? `use a login that may, such as that of \`countersign rbac --cluster ${cluster.name} --for sync audit\``
           : undefined,

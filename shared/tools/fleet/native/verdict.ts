@@ -114,7 +114,7 @@ function validateRunning(native: NativeAdmission, pod: JsonObject, sender: strin
  * Returns a running Pod as it would be created again: unscheduled, and with the images of `next`.
  * With `keepsPins`, it keeps the digests that admission has added to those images.
  */
-function asNextPod(running: JsonObject, next: JsonObject, keepsPins: boolean): JsonObject {
+export function asNextPod(running: JsonObject, next: JsonObject, keepsPins: boolean): JsonObject {
   const { nodeName: _, ephemeralContainers: __, ...spec } = objectAt(running, 'spec')
   const nodeName = stringAt(next, 'spec', 'nodeName')
   const images = readContainerImages(next)

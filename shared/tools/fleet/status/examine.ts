@@ -178,11 +178,10 @@ async function checkRunningPods(
 }
 
 /** It reads nothing in a cluster where an outage stops nothing, as during a trial. */
-async function checkGitOpsPods(run: Run, { wanted, stored }: Omit<Known, 'outcomes'>) {
+async function checkGitOpsPods(run: Run, { wanted }: Omit<Known, 'outcomes'>) {
   const hasClosed = wanted.flatMap(getWebhooks).some((each) => each.failurePolicy !== 'Ignore')
   if (!hasClosed && !run.cluster.imageReview) return []
-  const read = async () => ({ ...run, stored })
-  return noteGitOpsPods({ ...run, update: run.commands.update, read })
+  return noteGitOpsPods({ ...run, update: run.commands.update, read: async () => run })
 }
 
 function hasLogins({ deployment, cluster }: Run): boolean {

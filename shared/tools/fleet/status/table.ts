@@ -107,8 +107,8 @@ function describeCoverage({ coverage }: ClusterStatus): string {
 
 function describeForecast({ replacements }: ClusterStatus): string {
   if (replacements?.forecast === undefined) return '-'
-  const { comeBack, workloads, time, ignoresNativePolicies } = replacements.forecast
-  const bound = ignoresNativePolicies && comeBack > 0 ? 'up to ' : ''
+  const { comeBack, workloads, time, isUpperBound } = replacements.forecast
+  const bound = isUpperBound && comeBack > 0 ? 'up to ' : ''
   return `${bound}${numberText(comeBack)} of ${numberText(workloads)} at ${time.replace(/:\d\dZ$/, 'Z')}`
 }
 

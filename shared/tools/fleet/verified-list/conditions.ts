@@ -1,7 +1,6 @@
 import { objectsAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
-import { hasNotMarked } from '../../apiserver/verified-list.ts'
-import { asksForHash, findAskedHash, usesList } from '../../webhook/verified-list/read.ts'
+import { asksForHash, usesList } from '../../webhook/verified-list/read.ts'
 import { getWebhooks } from '../inspect/cluster/objects.ts'
 
 /**
@@ -19,13 +18,4 @@ export function listVerifiedListConditions(objects: readonly JsonObject[]): stri
 /** True if one of these webhooks looks Pods up in the verified list under this hash. */
 export function asksFor(objects: readonly JsonObject[], hash: string): boolean {
   return listVerifiedListConditions(objects).some((expression) => asksForHash(expression, hash))
-}
-
-/** Lists the hashes that are looked up by a webhook which leaves marked Pods to its twin. */
-export function listMappedHashes(objects: readonly JsonObject[]): string[] {
-  return objects
-    .flatMap(getWebhooks)
-    .filter(hasNotMarked)
-    .flatMap((webhook) => objectsAt(webhook, 'matchConditions'))
-    .flatMap((condition) => findAskedHash(stringAt(condition, 'expression')) ?? [])
 }

@@ -2,6 +2,7 @@ import { toAdmissionError } from '../../../errors.ts'
 import type { ImageList } from '../../webhook/verified-list/lists.ts'
 import type { Namespaces } from '../audit/coverage.ts'
 import { type Listing, type ListingPorts, toRunPorts } from '../audit/listing.ts'
+import { listWorkloadsOnce } from '../audit/replaced.ts'
 import { planChoices } from '../digest-map/choices.ts'
 import { findGeneralPolicies } from '../digest-map/general-policies.ts'
 import { listTagOwners, type TagOwner } from '../digest-map/owners.ts'
@@ -12,7 +13,7 @@ import { getValidity } from './role.ts'
 import { verifyInTurns } from './turns.ts'
 import type { EntryVerifier } from './verdicts.ts'
 import { createNameVerifier, type NameVerifier } from './verify-entry.ts'
-import { formatWorkload, listReplacedWorkloads, type ReplacedWorkload } from './workloads.ts'
+import { formatWorkload, type ReplacedWorkload } from './workloads.ts'
 
 /** What a cluster's Pods and templates need. */
 interface Candidates {
@@ -68,7 +69,7 @@ async function listCandidates(
   try {
     const listing = await list()
     const { namespaces, templateGaps } = listing.contents
-    const workloads = await listReplacedWorkloads(listing, ports)
+    const workloads = await listWorkloadsOnce(listing, ports)
     const [now, validHours] = [ports.now(), listing.cluster.replacements?.validHours ?? 0]
     const hasMap = lists.some(({ digestMap }) => digestMap)
     const findTags = hasMap && (await createTagFinder(lists, listing, now))

@@ -38,6 +38,8 @@ export interface ExpectedPod {
   ownerKey?: string | undefined
   /** The MutatingPolicies could not be run to their end, so it may get other images. */
   isInDoubt?: boolean
+  /** No running or finished Pod shows what other webhooks add to it. */
+  isUnseen?: boolean
 }
 
 /**

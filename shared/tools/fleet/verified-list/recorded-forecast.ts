@@ -74,8 +74,14 @@ export function readForecast(
     (until === undefined || Date.parse(until) > subject.now) &&
     fields.get('basis') === hashBasis(subject, files, objectsAt(role, 'rules'), mapped)
   if (!isValid) return undefined
-  const count = { workloads, comeBack, time: formatEnd(time) }
-  return fields.has('ignoresNativePolicies') ? { ...count, ignoresNativePolicies: true } : count
+  const ignores = fields.has('ignoresNativePolicies')
+  return {
+    workloads,
+    comeBack,
+    time: formatEnd(time),
+    ...((ignores || fields.has('isUpperBound')) && { isUpperBound: true }),
+    ...(ignores && { ignoresNativePolicies: true }),
+  }
 }
 
 /** Rules under other hashes are left out, because the webhooks of these files do not read them. */

@@ -152,7 +152,10 @@ async function countWorkloads(
  * Adds a passing entry for each webhook of ValidatingPolicies. The API server evaluates those
  * policies itself, so the entry only confirms that the functions still run them.
  */
-function addValidatingPolicyEntries(results: EntryResults, { passing }: Lists): EntryResults {
+export function addValidatingPolicyEntries(
+  results: EntryResults,
+  { passing }: Lists,
+): EntryResults {
   const verdict = { status: 'pass', isUncovered: true } as const
   const current = passing.map(({ hash }) => ({ hash, name: CURRENT_NAME, workloads: [], verdict }))
   return { ...results, entries: [...results.entries, ...current] }

@@ -52,6 +52,8 @@ export interface EntryResult {
 export interface WorkloadCount {
   workloads: number
   comeBack: number
+  /** Something was assumed because it could not be read or resolved, so fewer may come back. */
+  isUpperBound?: true
   /** The cluster's own admission policies could not be read, and may stop some of those. */
   ignoresNativePolicies?: true
 }

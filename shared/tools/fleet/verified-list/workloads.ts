@@ -1,6 +1,6 @@
 import pLimit from 'p-limit'
 import { findController, type Owner } from '../../../admission/owner.ts'
-import { objectAt, stringAt } from '../../../json/fields.ts'
+import { fieldAt, objectAt, stringAt } from '../../../json/fields.ts'
 import { isJsonEqual, type JsonObject } from '../../../json.ts'
 import { compareTexts } from '../../../policy/types.ts'
 import { grouped, groupsOf } from '../../grouped.ts'
@@ -38,22 +38,27 @@ export interface ReplacedWorkload {
   next: readonly ExpectedPod[]
   /** The Jobs that a CronJob has to create first. */
   jobs: readonly JsonObject[]
+  /** The ReplicaSets that a Deployment without replicas has to scale up first. */
+  idle: readonly JsonObject[]
   /** Admission writes no digest into its templates. */
   pinsOnlyPods: boolean
   /** A controller, such as an operator, writes its templates and would undo an edit. */
   hasOwnedTemplate: boolean
 }
 
-/** The workloads of a listing, in the order of namespace, kind and name. */
+/**
+ * The workloads of a listing, in the order of namespace, kind and name. Without `options`, no
+ * MutatingPolicy runs.
+ */
 export async function listReplacedWorkloads(
   listing: Listing,
-  options: ListingPorts,
+  options?: ListingPorts,
 ): Promise<ReplacedWorkload[]> {
   const { cluster, shared, contents } = listing
   const { namespaces, findTopOwner } = contents
   const native = getNativeMutations(listing)
-  const ports = { ...toRunPorts(listing, options), native }
-  const mutate = createPodMutator(shared.mutations, shared, ports)
+  const ports = options && { ...toRunPorts(listing, options), native }
+  const mutate = ports && createPodMutator(shared.mutations, shared, ports)
   const members = [
     ...contents.templates.map((template) => ({ ...template, template, pod: undefined })),
     ...contents.pods
@@ -65,7 +70,7 @@ export async function listReplacedWorkloads(
   const workloads = await pLimit(CONCURRENT_PODS).map(
     sorted,
     async ([, own]): Promise<ReplacedWorkload> => {
-      await options.onProgress?.('evaluated', 0)
+      await options?.onProgress?.('evaluated', 0)
       const [{ namespace, owner }] = own
       const templates = own.flatMap(({ template }) => template ?? [])
       const pods = own.flatMap(({ pod }) => pod ?? [])
@@ -93,6 +98,7 @@ export async function listReplacedWorkloads(
               ownerKey: listOwnerKeys(pod)[0],
             })),
         jobs: made.flatMap(({ job }) => (job ? [job] : [])),
+        idle: made.flatMap(({ idle }) => idle),
         pinsOnlyPods: pinsOnlyPods(templates, cluster),
         hasOwnedTemplate: templates.every(({ object }) => findController(object) !== undefined),
       }
@@ -138,7 +144,7 @@ async function listTemplatePods(
       isInDoubt: result?.verdict.findings.some(({ type }) => type === 'unknown') ?? false,
     }
     const plain: ExpectedPod = { ...expectPod(pod, sender, [], []), ...known }
-    if (example === undefined) return plain
+    if (example === undefined) return { ...plain, isUnseen: !template.hasRun }
     const [merged, own] = [addInjected(pod, example), listImages(pod)]
     // A policy that is reinvoked also sees the containers that other webhooks have added.
     const isInjected = native !== undefined && !isJsonEqual(listImages(merged), own)
@@ -156,7 +162,12 @@ async function listTemplatePods(
   })
   const getKey = (pod: ExpectedPod) =>
     `${pod.mutated === undefined} ${toEntryName(template.namespace, objectAt(pod.object, 'spec'))}`
-  return { job: bare.job, pods: groupsOf(all, getKey).map(([first]) => first) }
+  const isIdle = owned?.kind === 'ReplicaSet' && fieldAt(template.object, 'spec', 'replicas') === 0
+  return {
+    job: bare.job,
+    idle: isIdle ? [owned] : [],
+    pods: groupsOf(all, getKey).map(([first]) => first),
+  }
 }
 
 function listItemNames(pod: JsonObject): string[] {

@@ -2,7 +2,6 @@ import { NOT_LISTED } from '../../apiserver/verified-list.ts'
 import { IS_MARKED } from '../digest-map/conditions.ts'
 import type { WebhookCondition } from '../types.ts'
 import { NOT_THE_LIST_FORMS } from './conditions.ts'
-import { IF_PINNED } from './filter/apply.ts'
 import { GRANT_REASON, VERIFIED_GROUP } from './names.ts'
 import { formatStart, IS_EXCUSED } from './passing/condition.ts'
 
@@ -42,11 +41,6 @@ export function blankAskedHashes(expression: string): string {
 export function differOnlyInHash(one: WebhookCondition, other: WebhookCondition): boolean {
   const strip = ({ expression }: WebhookCondition) => expression.replace(ASKED_HASH, '')
   return one.name === NOT_LISTED && strip(one) === strip(other)
-}
-
-/** Turns a condition that keeps exempt tags in a Pod's name into one that gives it its entry's name. */
-export function dropPinnedOnly(expression: string): string {
-  return expression.replaceAll(IF_PINNED, '')
 }
 
 /** True for both forms of the condition that `notTheListCondition` returns. */

@@ -5,6 +5,7 @@ import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { auditClusters } from '#functions/fleet/audit.ts'
 import { MARK_ANNOTATION } from '#shared/admission/digest-mark.ts'
 import { KubeClient, type KubeTransport } from '#shared/cluster/kube-client.ts'
+import { objectAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import { LEFT_OUT_ANNOTATION } from '#shared/tools/fleet/digest-map/role.ts'
@@ -22,9 +23,16 @@ import { deploymentOf, ENV, TOKEN } from '#test/contract/deploy.ts'
 import { storedNamespace } from '#test/fakes/running.ts'
 import { ownedPod, serveObjects, storedWorkload } from '#test/fakes/workloads.ts'
 import { validatingDocument } from '#test/shared/policy/documents.ts'
-import { deployed, PINNED, startForecasts, summarize, web } from './verified-list-setup.ts'
+import {
+  deployed,
+  exception,
+  PINNED,
+  startForecasts,
+  summarize,
+  web,
+} from './verified-list-setup.ts'
 
-const { host, policy, signed, world, run } = await startForecasts()
+const { host, policy, signed, unsigned, world, run } = await startForecasts()
 
 /** Pushes a signed image, and moves its tag to another build. */
 async function pushMoved(name: string, isSigned: boolean) {
@@ -99,6 +107,8 @@ async function serveCluster(row: Row): Promise<KubeTransport> {
   const tags = row.second ? [tag, row.second] : [tag]
   const pin = (by: string) => tags.map((each) => `${each}@${by}`)
   const names = listed.map((each) => `shop ${tags.length}=${pin(each).join()} 0= 0=`)
+  // A Pod without a covered image needs an entry too.
+  names.push('shop 0= 0= 0=')
   const entries = [
     ...lists.flatMap(({ hash }) => names.map((name) => ({ hash, name }))),
     ...passing.map(({ hash }) => ({ hash, name: CURRENT_NAME })),
@@ -120,7 +130,7 @@ async function serveCluster(row: Row): Promise<KubeTransport> {
   const status = { allowed: true, reason: GRANT_REASON }
   return async (address, init) => {
     const [path = ''] = address.split('?')
-    if (row.refused && path.endsWith(row.refused)) return Response.json({}, { status: 403 })
+    if (row.refused && path.includes(row.refused)) return Response.json({}, { status: 403 })
     if (path.includes('subjectaccessreviews')) return Response.json({ status })
     return path in DISCOVERY ? Response.json(DISCOVERY[path]) : serve(address, init)
   }
@@ -163,6 +173,42 @@ const OF_BOTH = policy({ matchImageReferences: [{ glob: `${host}/*` }, { glob: `
 const TWO_TAGS = [storedWorkload('ReplicaSet', 'web-1', [moved.tagged, aliased])]
 const SIGNED_SIDECAR = deployed(signed.tagged, [signed.pinned, `${twin}@${signed.digest}`], PINNED)
 const SIDECAR = deployed('other.test/app:1', ['other.test/app:1', signed.pinned], PINNED)
+const UNCOVERED = 'other.test/app:1'
+const IDLE = deployed(signed.tagged, [])
+  .slice(0, 2)
+  .map((each) => ({ ...each, spec: { ...objectAt(each, 'spec'), replicas: 0 } }))
+const creating = {
+  apiGroups: [''],
+  apiVersions: ['v1'],
+  operations: ['CREATE'],
+  resources: ['pods'],
+}
+const injector = (selectors = {}) => ({
+  apiVersion: `${ADMISSION}/v1`,
+  kind: 'MutatingWebhookConfiguration',
+  metadata: { name: 'mesh' },
+  webhooks: [{ name: 'inject.mesh.test', rules: [creating], ...selectors }],
+})
+const INJECTOR = injector()
+const neighbour = (sidecars: string[], name = 'next', labels = {}) => [
+  storedWorkload('Deployment', name, [UNCOVERED], { labels }),
+  storedWorkload('ReplicaSet', `${name}-1`, [UNCOVERED], {
+    labels,
+    owner: ['apps/v1', 'Deployment', name],
+  }),
+  ownedPod(`${name}-1-a`, [UNCOVERED, ...sidecars.map((each) => `${each}0`)], {
+    labels,
+    owner: ['apps/v1', 'ReplicaSet', `${name}-1`],
+  }),
+]
+const OF_SCALING = validatingDocument({
+  matchConstraints: {
+    resourceRules: [
+      { ...creating, apiGroups: ['apps'], operations: ['UPDATE'], resources: ['replicasets'] },
+    ],
+  },
+  validations: [{ expression: "request.userInfo.username != 'x' && time.now().getHours() < 25" }],
+})
 
 // biome-ignore format: one row for each case
 test.each<[string, Row, string]>([
@@ -181,13 +227,21 @@ test.each<[string, Row, string]>([
   ['has moved in two registries', { documents: [OF_BOTH], image: moved, second: aliased, objects: TWO_TAGS, listed: [moved.digest, moved.next] }, '0 of 1, moved-tags'],
   ['has moved to an unsigned build', { image: spoiled }, '0 of 1, rejected signed'],
   ['was deleted', { image: gone }, '0 of 1, missing-tag'],
-  ['cannot be resolved', { registry: 401 }, '0 of 1, unavailable'],
+  ['cannot be resolved', { registry: 401 }, 'up to 1 of 1'],
+  ['cannot be resolved, and is not mapped', { registry: 401, owner: 'other' }, '0 of 1, unavailable'],
   ['lacks the role', { lacks: 'role' }, '0 of 1, no-map'],
   ['lacks the binding', { lacks: 'binding' }, '0 of 1, no-map'],
   ['is left out by a changed binding', { matchResources: ELSEWHERE }, '0 of 1, map-skipped'],
   ['meets webhooks without a twin', { synced: NO_KEY }, '0 of 1, map-not-synced'],
-  ['is in a map that may not be read', { owner: 'other', refused: 'countersign-digests' }, '1 of 1 unread'],
-  ['has a policy that may not be read', { refused: 'policybindings' }, '1 of 1'],
+  ['is in a map that may not be read', { owner: 'other', refused: 'countersign-digests' }, 'up to 1 of 1 unread'],
+  ['has a policy that may not be read', { refused: 'admissionpolic' }, 'up to 1 of 1'],
+  ['is scaled to zero', { objects: IDLE }, '1 of 1'],
+  ['is scaled to zero under an injector', { objects: [...IDLE, INJECTOR] }, '0 of 1, unknown-injector'],
+  ['is so under the injector of another namespace', { objects: [...IDLE, injector(ELSEWHERE)] }, '1 of 1'],
+  ['is so beside a Pod that the injector has left alone', { objects: [...IDLE, INJECTOR, ...neighbour([])] }, '2 of 2'],
+  ['is so beside a Pod that it has injected', { objects: [...IDLE, INJECTOR, ...neighbour([UNCOVERED])] }, '1 of 2, unknown-injector'],
+  ['is so beside a Pod that has opted out', { objects: [...IDLE, INJECTOR, ...neighbour([UNCOVERED]), ...neighbour([], 'out', { inject: 'false' })] }, '2 of 3, unknown-injector'],
+  ['is scaled to zero under a policy that reads who scales', { objects: IDLE, documents: [policy(), OF_SCALING] }, '0 of 1, scaling rule'],
   ['has a policy without verifyDigest', { documents: [policy({ validationConfigurations: { verifyDigest: false } })] }, '0 of 1, map-policy signed'],
   ['also has a policy that audits and fails closed', { documents: [policy(), auditing('Fail')] }, '0 of 1, map-policy trial'],
   ['also has one that audits and fails open', { documents: [policy(), auditing('Ignore')] }, '1 of 1'],
@@ -200,7 +254,8 @@ test.each<[string, Row, string]>([
   ['gets a mark that a native policy denies', { native: native(UNMARKED) }, '0 of 1, native-refusal gate'],
 ])('a tag that %s', async (_, row, expected) => {
   const { replacements: count } = await audit(row)
-  expect(`${summarize(count)}${count?.mapUnread ? ' unread' : ''}`).toBe(expected)
+  const bound = count?.isUpperBound ? 'up to ' : ''
+  expect(`${bound}${summarize(count)}${count?.mapUnread ? ' unread' : ''}`).toBe(expected)
   expect(JSON.stringify(count?.blocked)).not.toMatch(/pin: workloads|restart/)
 })
 
@@ -208,6 +263,21 @@ test('without the key, the advice names it on a cluster that serves the policy',
   const { replacements } = await audit({ settings: NO_KEY })
   expect(replacements?.blocked).toMatchObject([
     { reason: 'pin-pods', fix: expect.stringMatching(/^set replacements\.tags: true/) },
+  ])
+})
+
+test.each([
+  ["an operator's Pod", (tag: string, pinned: string) => [ownedPod('db', [pinned], USED(tag))]],
+  ['a template that has the digest too', (_: string, pinned: string) => [web(pinned)]],
+])('an exception with the exact tag of %s is not told to have it', async (_, create) => {
+  const objects = create(unsigned.tagged, `${unsigned.tagged}@${unsigned.digest}`)
+  const documents = [policy(), exception({ images: [unsigned.tagged] })]
+  expect((await audit({ objects, documents })).replacements?.blocked).toMatchObject([
+    {
+      reason: 'exception',
+      message: expect.stringContaining('it names only the tag'),
+      fix: expect.stringMatching(/^write the patterns 'REPOSITORY:\*' and 'REPOSITORY@\*'/),
+    },
   ])
 })
 

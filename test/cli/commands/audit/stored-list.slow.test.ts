@@ -73,6 +73,8 @@ async function serveCluster(row: Row): Promise<KubeTransport> {
 }
 
 const SYNCED = { synced: [policy()] }
+const OUTDATED = { synced: [policy({}, 'earlier')] }
+const HIDDEN = { refused: { mutatingwebhookconfigurations: 403 }, syncedFor: {} }
 const EXEMPT = [policy(), exception({ images: [`${host}/unsigned*`] })]
 const RULE = [policy(), validatingDocument()]
 const VIOLATED = [policy(), validatingDocument({ validations: [{ expression: 'false' }] })]
@@ -94,7 +96,9 @@ test.each<[string, Row, string]>([
   ['has it under other policies', { hash: 'abc' }, '0 of 1, not-listed'],
   ['has let it expire', { hours: -48 }, '0 of 1, not-listed'],
   ['has lost its binding', { refused: { clusterrolebindings: 404 } }, '0 of 1, no-list'],
-  ['may not be read', { refused: { clusterroles: 403 } }, '1 of 1 unread'],
+  ['may not be read', { refused: { clusterroles: 403 } }, 'up to 1 of 1 unread'],
+  ['is asked by webhooks that may not be read', HIDDEN, 'up to 1 of 1'],
+  ['lacks the entry for those', { ...HIDDEN, image: unsigned.pinned }, 'up to 0 of 1, not-listed'],
   ['has it while the registry wants a login', { registry: 401 }, '1 of 1'],
   ['has it while the registry is down', { registry: 503 }, '1 of 1'],
   ['lacks it while the registry is down', { registry: 503, hash: 'abc' }, '0 of 1, unavailable'],
@@ -104,7 +108,8 @@ test.each<[string, Row, string]>([
     { ...SYNCED, image: unsigned.pinned },
     '0 of 1, not-listed',
   ],
-  ['is not asked by outdated webhooks', { synced: [policy({}, 'earlier')] }, '0 of 1, not-asked'],
+  ['is asked by outdated webhooks for an entry that it still has', OUTDATED, '1 of 1'],
+  ['is asked by them for one that it has lost', { ...OUTDATED, hash: 'abc' }, '0 of 1, not-asked'],
   ['is not asked without the condition', { ...SYNCED, syncedFor: {} }, '0 of 1, not-asked'],
   [
     "is asked only by a second project's webhooks",
@@ -163,5 +168,6 @@ test.each<[string, Row, string]>([
   }).finally(world.reset)
   expect(clusters[0]?.error).toBeUndefined()
   const count = clusters[0]?.replacements
-  expect(`${summarize(count)}${count?.listUnread ? ' unread' : ''}`).toBe(expected)
+  const bound = count?.isUpperBound ? 'up to ' : ''
+  expect(`${bound}${summarize(count)}${count?.listUnread ? ' unread' : ''}`).toBe(expected)
 })

@@ -237,7 +237,7 @@ describe('the output', () => {
     expect(code).toBe(0)
     expect(out.replaceAll(host, 'HOST').replace(/\s+/g, ' ')).toContain(
       [
-        "1 of 6 workloads would come back in an outage, once a refresh has put them on the verified list, unless the cluster's own admission policies stop them",
+        "up to 1 of 6 workloads would come back in an outage, once a refresh has put them on the verified list, unless the cluster's own admission policies stop them",
         'the verified list was not read: a dump does not include it',
         '4 workloads the template has no digest for an image that policy signed covers',
         'shop/CronJob/a, shop/CronJob/b, shop/CronJob/c and 1 more (--verbose)',
@@ -259,7 +259,7 @@ describe('the output', () => {
 
   test('has a card in the page', async () => {
     const { out } = await print({ cluster }, '-o', 'html')
-    expect(out).toContain('In cluster prod, 1 of 6 workloads would come back in an outage')
+    expect(out).toContain('In cluster prod, up to 1 of 6 workloads would come back in an outage')
     expect(out).toContain(`shop/Database/db (${signed.tagged})`)
   })
 

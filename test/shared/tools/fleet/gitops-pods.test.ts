@@ -63,7 +63,7 @@ async function examine({ objects = [FLUX], spec = {}, resource = 'pods', ...scen
   const matchConstraints = { resourceRules: [rule] }
   const policies = await compiled({ isValidating: true, spec: { matchConstraints, ...spec } })
   const deployment = { config, policies, hash: '' }
-  const read = async () => ({ deployment, hash: nodeHash, stored: [], now: 0 })
+  const read = async () => ({ deployment, hash: nodeHash, now: 0 })
   const problems = await noteGitOpsPods({ client, cluster, update: 'sync', read })
   expect(problems.filter(({ level }) => level !== 'note')).toEqual([])
   return problems

@@ -48,6 +48,8 @@ export interface Template extends Workload {
    * containers.
    */
   finished?: InjectedPod
+  /** There is no sample, but a finished Pod to which other webhooks added no container. */
+  hasRun?: boolean
   /** The workloads of the top owner that have this template, such as a Deployment and its ReplicaSet. */
   makers: readonly Maker[]
 }
@@ -114,7 +116,8 @@ export function reserveTemplates(
     const byOwner = owners.map(({ current }) => current)
     const templates = chooseTemplates(byOwner, pods).map((template) => {
       const finished = newest.size > 0 && !template.sample && newest.get(getInjectionKey(template))
-      return finished && finished.injected.length > 0 ? { ...template, finished } : template
+      if (!finished) return template
+      return { ...template, ...(finished.injected.length > 0 ? { finished } : { hasRun: true }) }
     })
     return { ...listed, templates, unknownRevisions }
   }

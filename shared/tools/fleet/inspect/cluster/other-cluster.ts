@@ -4,7 +4,6 @@ import { objectsAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import type { Term } from '../../../webhook/platforms.ts'
 import { parseWebhookUrl } from '../../../webhook/url.ts'
-import { listMappedHashes, listVerifiedListConditions } from '../../verified-list/conditions.ts'
 import type { Subject } from '../wanted.ts'
 import { listOtherDeployments } from './applied.ts'
 import { runsMutations } from './objects.ts'
@@ -23,13 +22,6 @@ export interface AppliedWebhooks {
   state?: 'present' | 'static' | 'missing' | 'unknown' | undefined
   /** For each validating webhook, the terms that a platform has added to its namespace selector. */
   addedTerms?: readonly (readonly Term[])[] | undefined
-  /**
-   * The match conditions by which the webhooks look a Pod up in the verified list. They are absent
-   * if they could not be read.
-   */
-  listConditions?: readonly string[] | undefined
-  /** The hashes of the lists whose webhooks leave the digest map's Pods to a twin. */
-  mappedHashes?: readonly string[] | undefined
 }
 
 /**
@@ -47,12 +39,10 @@ export async function checkWebhooks(
   const applied = await listWebhooks(client, subject)
   if (applied === undefined) return { state: 'unknown' }
   const own = applied.filter((each) => each.cluster === cluster.name)
-  const ofList = cluster.replacements && (await readListConditions(client, subject))
-  if (own.length > 0)
-    return { state: 'present', addedTerms: own.map(({ added }) => added), ...ofList }
+  if (own.length > 0) return { state: 'present', addedTerms: own.map(({ added }) => added) }
   const called = applied.map((each) => each.cluster)
   const other = deployment.config.clusters.find(({ name }) => called.includes(name))
-  if (other === undefined) return { state: 'missing', ...ofList }
+  if (other === undefined) return { state: 'missing' }
   const where =
     key === 'context'
       ? `in kubeconfig context ${cluster.context ?? cluster.name}`
@@ -94,18 +84,4 @@ async function listOwn(client: KubeClient, subject: Subject, resource: string) {
   const all = await client.list({ ...WEBHOOKS, resource }, (item) => item)
   const others = listOtherDeployments(all, subject)
   return all.filter((each) => !others.includes(each))
-}
-
-/** A webhook that pins may have a list of its own, so both kinds of configuration are read. */
-async function readListConditions(client: KubeClient, subject: Subject) {
-  try {
-    const lists = [WEBHOOKS.resource, MUTATING_RESOURCE].map((each) =>
-      listOwn(client, subject, each),
-    )
-    const all = (await Promise.all(lists)).flat()
-    return { listConditions: listVerifiedListConditions(all), mappedHashes: listMappedHashes(all) }
-  } catch (thrown) {
-    if (isForbidden(thrown)) return undefined
-    throw thrown
-  }
 }

@@ -3,55 +3,44 @@ import { objectAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { deniesBareTags } from '../../../../policy/bare-tags.ts'
 import { isDefaultDeny } from '../../../../policy/default-deny.ts'
-import { policyKey } from '../../../../policy/types.ts'
-import { creatorsOf } from '../../../../policy/workload-pod.ts'
-import { getImage, listImageItems, listImages, mapImages } from '../../../pod-images.ts'
+import { policyId, policyKey } from '../../../../policy/types.ts'
+import { getImage, listImageItems, listImages } from '../../../pod-images.ts'
 import { listNames, toListedName } from '../../../webhook/verified-list/filter/apply.ts'
 import { explainKept } from '../../../webhook/verified-list/filter/explain.ts'
 import { seesEveryImage } from '../../../webhook/verified-list/filter/plan.ts'
 import type { ImageList } from '../../../webhook/verified-list/lists.ts'
 import { formatEntryName, listEntryImages } from '../../../webhook/verified-list/names.ts'
+import { HAS_NO_TWIN } from '../../../webhook/verified-list/obstacles.ts'
 import type { ListingPorts } from '../../audit/listing.ts'
 import { readEntryPod } from '../entry-pod.ts'
-import type { ExpectedPod } from '../expected-pod.ts'
-import { getEntryKey } from '../role.ts'
 import type { EntryVerdict } from '../verdicts.ts'
 import { createNameVerifier, type NameVerifier } from '../verify-entry.ts'
-import type { ReplacedWorkload } from '../workloads.ts'
-import { explainMissingTwin, listExemptTags, pinTags } from './exempt-tags.ts'
 import {
   adviseOnTag,
   type Block,
   findMapObstacle,
+  fromObstacle,
   proposeMap,
   type Risk,
   toBlock,
   toRisk,
 } from './reasons.ts'
+import type { Call } from './server.ts'
 import {
+  type Creation,
   createExceptionFinder,
   describeEnding,
   type ExceptionFinder,
-  explainPresence,
-  type Forecast,
-  type ForecastRun,
+  type ExplainRun,
+  type ListExplainer,
+  listExemptTags,
+  pinTags,
 } from './shared.ts'
 
-/**
- * Predicts whether the API server would skip one image webhook for a workload's next Pod. If not,
- * the result says what to change.
- */
-export type ImageForecast = (workload: ReplacedWorkload, pod: ExpectedPod) => Promise<Forecast>
-
-interface Run extends ForecastRun {
+interface Subject extends ExplainRun, Creation {
   list: ImageList
   verify: NameVerifier
   findExceptions: ExceptionFinder
-}
-
-interface PodForecastInput extends Run {
-  workload: ReplacedWorkload
-  pod: ExpectedPod
 }
 
 type Rejection = Exclude<EntryVerdict, { status: 'pass' }> & {
@@ -59,46 +48,46 @@ type Rejection = Exclude<EntryVerdict, { status: 'pass' }> & {
   lacksLogin?: never
 }
 
-export async function createImageForecast(
+export async function createImageExplainer(
   list: ImageList,
-  run: ForecastRun,
+  run: ExplainRun,
   ports: ListingPorts,
-): Promise<ImageForecast> {
-  const verifyAnew = await createNameVerifier(list, ports)
-  const verify: NameVerifier = async (name, examples) =>
-    run.refreshed?.verdicts.get(getEntryKey({ hash: list.hash, name })) ??
-    verifyAnew(name, examples)
+): Promise<ListExplainer> {
+  const verify = await createNameVerifier(list, ports)
   const findExceptions = await createExceptionFinder(list.policies, run)
-  return (workload, pod) => forecast({ ...run, list, verify, findExceptions, workload, pod })
-}
-
-async function forecast(each: PodForecastInput): Promise<Forecast> {
-  const { list, verify, pod, cluster, lookup } = each
-  const name = getName(pod.object, each)
-  if (name === undefined) return { blocks: [toBlock('too-large', cluster.name)] }
-  const verdict = await verify(name, [pod.object])
-  const rejected = isRejection(verdict) ? { name, verdict } : undefined
-  const fault = rejected?.verdict.isRewritten ? rejected : ((await findTagAsSent(each)) ?? rejected)
-  if (fault) return { blocks: await explainRejection(fault.name, fault.verdict, each) }
-  const presence = lookup.find({ list, name, object: pod.object, user: getUser(pod) })
-  if (presence !== 'listed' && verdict.status !== 'pass')
-    return { blocks: [toBlock('unavailable', cluster.name, { detail: verdict.message })] }
-  const tags = listExemptTags(list, pod, each.now)
+  const known = { ...run, list, verify, findExceptions }
   return {
-    blocks: [...explainPresence(presence, each), ...explainMissingTwin(list, tags)],
-    risks: await findRisks(name, each),
+    policies: list.policies,
+    isOfImages: true,
+    explain: (creation, call) => explain({ ...known, ...creation }, call),
+    findRisks: (creation) => findRisks({ ...known, ...creation }),
   }
 }
 
-function getName(
-  object: JsonObject,
-  { list, workload, now }: PodForecastInput,
-): string | undefined {
-  return toListedName(list, workload.namespace, objectAt(object, 'spec'), now)
+async function explain(each: Subject, call: Call): Promise<Block[]> {
+  const { list, verify, pod, cluster, findPresence } = each
+  const name = getName(pod.object, each)
+  if (name === undefined) return [toBlock('too-large', cluster.name)]
+  const verdict = await verify(name, [pod.object])
+  if (isRejection(verdict)) return explainRejection(name, verdict, each)
+  const presence = findPresence(list, name, call)
+  if (presence && verdict.status !== 'pass')
+    return [toBlock('unavailable', cluster.name, { detail: verdict.message })]
+  return [...(presence ? [toBlock(presence, cluster.name)] : []), ...explainMissingTwin(each)]
 }
 
-function getUser({ sender }: ExpectedPod) {
-  return creatorsOf(sender)[0]
+/** Without a twin, exempt tags send a Pod to a webhook that fails closed. */
+function explainMissingTwin({ list, pod, now }: Subject): Block[] {
+  const { exemptTags, policies } = list
+  const detail = listExemptTags(list, pod.object, now).join(', ')
+  if (exemptTags === undefined || exemptTags.failsOpen || detail === '') return []
+  return policies
+    .filter((policy) => exemptTags.terms.some((term) => term.policy === policyId(policy)))
+    .map((policy) => ({ ...fromObstacle({ ...HAS_NO_TWIN, policy }), detail }))
+}
+
+function getName(object: JsonObject, { list, workload, now }: Subject): string | undefined {
+  return toListedName(list, workload.namespace, objectAt(object, 'spec'), now)
 }
 
 /**
@@ -110,32 +99,10 @@ function isRejection(verdict: EntryVerdict): verdict is Rejection {
 }
 
 /**
- * Verifies the Pod as its creator may send it, without the digests that mutate may have added to
- * the running Pod. Returns the rejection if the Pod then has a tag that needs a digest.
- */
-async function findTagAsSent(
-  each: PodForecastInput,
-): Promise<{ name: string; verdict: Rejection } | undefined> {
-  const { list, verify, pod } = each
-  if (pod.maybeTags.length === 0 || !list.policies.some(({ mutateDigest }) => mutateDigest))
-    return undefined
-  const sent = mapImages(pod.object, (image) =>
-    pod.maybeTags.includes(image) ? withoutDigest(image) : image,
-  )
-  const name = getName(sent, each) ?? ''
-  const verdict = await verify(name)
-  return isRejection(verdict) && verdict.tag !== undefined ? { name, verdict } : undefined
-}
-
-/**
  * Lists the reasons why an entry is rejected. A verdict names only the first, so this function
  * applies the advised fix and verifies the entry again. The user then gets all fixes in one audit.
  */
-async function explainRejection(
-  name: string,
-  verdict: Rejection,
-  each: PodForecastInput,
-): Promise<Block[]> {
+async function explainRejection(name: string, verdict: Rejection, each: Subject): Promise<Block[]> {
   const { cluster, verify, workload } = each
   const { policy, message, tag } = verdict
   if (verdict.isRewritten) return [toBlock('rewritten', cluster.name, { policy, detail: message })]
@@ -150,11 +117,7 @@ async function explainRejection(
   return [block, ...(hasMore ? await explainRejection(repaired, rest, each) : [])]
 }
 
-function toRejected(
-  policy: string | undefined,
-  detail: string,
-  { cluster, list }: PodForecastInput,
-): Block {
+function toRejected(policy: string | undefined, detail: string, { cluster, list }: Subject): Block {
   const mayExempt = list.rewriting.length === 0 && !list.policies.some(seesEveryImage)
   return toBlock('rejected', cluster.name, { policy, detail, mayExempt })
 }
@@ -176,7 +139,7 @@ function replaceImage(name: string, image: string, other: string | undefined): s
  * Finds the images of an entry that pass only because of an exception that the webhook's match
  * condition cannot apply. During an outage, such an exception does not help.
  */
-async function findFailingExempt(name: string, each: PodForecastInput) {
+async function findFailingExempt(name: string, each: Subject) {
   const found = (readEntryPod(name)?.images ?? []).map(async (image) => {
     const block = explainException(image, each)
     return block && (await failsWithoutException(image, each)) ? [{ image, block }] : []
@@ -186,14 +149,14 @@ async function findFailingExempt(name: string, each: PodForecastInput) {
 
 async function failsWithoutException(
   image: string,
-  { verify, workload }: PodForecastInput,
+  { verify, workload }: Subject,
 ): Promise<boolean> {
   return isRejection(await verify(formatEntryName(workload.namespace, [[image], [], []])))
 }
 
-function explainException(image: string, each: PodForecastInput): Block | undefined {
+function explainException(image: string, each: Subject): Block | undefined {
   const { list, pod, workload, now, findExceptions } = each
-  const exceptions = new Set(findExceptions(pod.object, getUser(pod)).map(({ name }) => name))
+  const exceptions = new Set(findExceptions(pod.object, each.user).map(({ name }) => name))
   const kept = explainKept({ ...list, exceptions }, workload.namespace, image, now)
   return kept && { reason: 'exception', message: kept.message, fix: kept.fix, detail: image }
 }
@@ -202,11 +165,7 @@ function explainException(image: string, each: PodForecastInput): Block | undefi
  * Explains what to do about an image without a digest. For an image that an exception exempts,
  * adding a digest is advised only if a running Pod has a digest that passes without the exception.
  */
-async function explainTag(
-  tag: string,
-  { policy }: Rejection,
-  each: PodForecastInput,
-): Promise<Block> {
+async function explainTag(tag: string, { policy }: Rejection, each: Subject): Promise<Block> {
   const { cluster, list, workload, mayAddMap } = each
   const ofException = explainException(tag, each)
   const pinned = workload.running.flatMap(listImages).find((image) => image.startsWith(`${tag}@`))
@@ -233,32 +192,33 @@ async function explainTag(
   return mayAddMap && !obstacle && !ofException ? proposeMap(block, cluster.name) : block
 }
 
-function adviseOnDigest(tag: string, policy: string | undefined, each: PodForecastInput): Block {
+function adviseOnDigest(tag: string, policy: string | undefined, each: Subject): Block {
   const { cluster, list, pod, workload } = each
   if (pod.foreign.some((image) => withoutDigest(image) === tag)) {
-    const isMutated = listExemptTags(list, pod, each.now).length > 0
+    const isMutated = listExemptTags(list, pod.object, each.now).length > 0
     return toBlock('foreign-tag', cluster.name, { policy, detail: tag, isMutated })
   }
   const isPinning = list.policies.some((one) => policyKey(one) === policy && one.mutateDigest)
   return adviseOnTag({ policy, detail: tag }, workload, isPinning && cluster.mode !== 'audit')
 }
 
-async function findRisks(name: string, each: PodForecastInput): Promise<Risk[]> {
+async function findRisks(each: Subject): Promise<Risk[]> {
   const { list, verify, workload, pod, now, until, cluster, findExceptions } = each
   const spec = objectAt(pod.object, 'spec')
+  const name = getName(pod.object, each) ?? ''
   const later = listNames(list, workload.namespace, spec, { from: now, until })
   const verdicts = await Promise.all(later.filter((one) => one !== name).map((one) => verify(one)))
   const named = readEntryPod(name)?.images ?? []
   const sidecars = listImageItems(pod.object).filter((item) =>
     pod.injected?.includes(String(item.name)),
   )
-  const namedTags = listExemptTags(list, pod, now).filter(
+  const namedTags = listExemptTags(list, pod.object, now).filter(
     (tag) => getName(pinTags(pod.object, [tag]), each) !== name,
   )
   return [
     ...namedTags.map((tag) => toRisk('exception-names-tag', cluster.name, tag)),
     ...(verdicts.some(isRejection)
-      ? [describeEnding(findExceptions(pod.object, getUser(pod)), each)]
+      ? [describeEnding(findExceptions(pod.object, each.user), each)]
       : []),
     ...sidecars
       .map(getImage)

@@ -1,41 +1,35 @@
 import { isJsonEqual } from '../../../../json.ts'
 import { listImages } from '../../../pod-images.ts'
-import type { Listing } from '../../audit/listing.ts'
-import { createNativeAdmission } from '../../native/admission.ts'
+import { getNativeMutations, type Listing } from '../../audit/listing.ts'
 import type { Fault } from '../../native/faults.ts'
-import { findFaults } from '../../native/verdict.ts'
 import type { ReplacedWorkload } from '../workloads.ts'
 import type { Block } from './reasons.ts'
-
-/**
- * Adds to the blocks of a workload those of the cluster's own admission policies, which the API
- * server applies to a listed Pod too.
- */
-export type NativeForecast = (workload: ReplacedWorkload, blocks: Block[]) => Block[]
 
 const REFRESH_RIGHTS =
   'A MutatingAdmissionPolicy changes its images, so the login of the refresh has to list those policies and their bindings, and read their parameters'
 
-export function createNativeForecast({ native: { model }, contents }: Listing): NativeForecast {
-  if (model === undefined) return (_, blocks) => blocks
-  const native = createNativeAdmission(model, contents.namespaces, { ignoresBreakGlass: true })
-  const isRewritten = ({ next }: ReplacedWorkload) =>
+/** Extends the advice to refresh, if the refresh may not have seen the images that the Pod gets. */
+export function addRefreshRights(
+  blocks: readonly Block[],
+  { next }: ReplacedWorkload,
+  listing: Listing,
+): Block[] {
+  const native = getNativeMutations(listing)
+  const isRewritten = () =>
     next.some(
       ({ origin, sender }) =>
+        native !== undefined &&
         origin !== undefined &&
         !isJsonEqual(
           listImages(origin.pod),
           listImages(native.mutate(origin.pod, sender).finish().object),
         ),
     )
-  return (workload, blocks) => [
-    ...blocks.map((block) =>
-      block.reason === 'not-listed' && isRewritten(workload)
-        ? { ...block, fix: `${block.fix}. ${REFRESH_RIGHTS}` }
-        : block,
-    ),
-    ...workload.next.flatMap((pod) => findFaults(native, pod, { mayPin: false })).map(fromFault),
-  ]
+  return blocks.map((block) =>
+    block.reason === 'not-listed' && isRewritten()
+      ? { ...block, fix: `${block.fix}. ${REFRESH_RIGHTS}` }
+      : block,
+  )
 }
 
 export function fromFault({ isRefusal, isUnread, policy, message }: Fault): Block {

@@ -1,8 +1,8 @@
-import type { UserInfo } from '../../../../admission/types.ts'
-import { objectAt } from '../../../../json/fields.ts'
+import { readMark } from '../../../../admission/digest-mark.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { policyKey } from '../../../../policy/types.ts'
 import type { NonEmpty } from '../../../grouped.ts'
+import type { ImageList } from '../../../webhook/verified-list/lists.ts'
 import { CURRENT_NAME } from '../../../webhook/verified-list/names.ts'
 import {
   createPassingTest,
@@ -11,66 +11,70 @@ import {
 } from '../../../webhook/verified-list/passing/explain.ts'
 import type { PassingList } from '../../../webhook/verified-list/passing/plan.ts'
 import type { ExpectedPod } from '../expected-pod.ts'
+import { withMark } from './attempts.ts'
 import { type Block, fromObstacle, toBlock } from './reasons.ts'
+import type { Call } from './server.ts'
 import {
+  type Creation,
   createExceptionFinder,
   describeEnding,
-  explainPresence,
-  type Forecast,
-  type ForecastRun,
+  type ExplainRun,
+  type ListExplainer,
+  listExemptTags,
+  pinTags,
 } from './shared.ts'
 
-/** A Pod or a Job that a controller may create. */
-type Expected = Pick<ExpectedPod, 'object' | 'sample' | 'mutated'>
-
-/**
- * Predicts whether the API server would skip one webhook of ValidatingPolicies for a new Pod or
- * Job. If not, the result says what to change.
- */
-export type PassingForecast = (expected: Expected, user: UserInfo) => Forecast
-
-/** `lists` have the same hash, so the cluster's conditions for them cannot be told apart. */
-export async function createPassingForecast(
+/** `lists` have the same hash. `ofImages` are the cluster's other lists. */
+export async function createPassingExplainer(
   lists: NonEmpty<PassingList>,
-  run: ForecastRun,
-): Promise<PassingForecast> {
-  const { cluster, lookup, now, until } = run
-  const [list] = lists
-  const tests = lists.map(createPassingTest)
-  const test: PassingTest = (...request) => tests.flatMap((each) => each(...request))
+  ofImages: readonly ImageList[],
+  run: ExplainRun,
+): Promise<ListExplainer> {
+  const { cluster, findPresence, now, until } = run
+  // The tests are compiled on first use, since most clusters need none.
+  const test: PassingTest = (...request) =>
+    lists.flatMap((each) => createPassingTest(each)(...request))
   const policies = lists.flatMap((each) => each.policies)
   const findExceptions = await createExceptionFinder(policies, run)
   const hasEnding = policies.some(({ exceptions }) =>
     exceptions.some(({ expiresAt }) => expiresAt !== undefined && expiresAt < until),
   )
-  return ({ object: made, sample, mutated }, user) => {
-    const passes = (each: JsonObject) => test(toCreated(each), user, now).length === 0
-    // If the mutated Pod fails too, its own forecast reports that, so nothing is reported here.
-    if (mutated !== undefined && !passes(mutated)) return { blocks: [] }
-    const ofMade = test(toCreated(made), user, now)
-    // Another webhook or a LimitRange may supply what the template lacks.
-    const isRepaired =
-      mutated === undefined && sample !== undefined && ofMade.length > 0 && passes(sample)
-    const object = toCreated(isRepaired ? sample : made)
-    const faults = isRepaired ? [] : ofMade
-    if (faults.length > 0)
-      return { blocks: faults.map((each) => explainFault(each, { object, mutated }, cluster.name)) }
-    const endsSoon = hasEnding && test(object, user, until).length > 0
-    return {
-      blocks: explainPresence(lookup.find({ list, name: CURRENT_NAME, object, user }), run),
-      risks: endsSoon ? [describeEnding(findExceptions(object, user), run)] : [],
+
+  async function explain({ pod, user }: Creation, call: Call): Promise<Block[]> {
+    const { object, mutated } = pod
+    // If the mutated Pod fails too, its own attempt reports that.
+    if (mutated !== undefined && test(mutated, user, now).length > 0) return []
+    const faults = test(object, user, now)
+    if (faults.length === 0) {
+      const presence = findPresence(lists[0], CURRENT_NAME, call)
+      return presence ? [toBlock(presence, cluster.name)] : []
     }
+    const tags = [...new Set(ofImages.flatMap((list) => listExemptTags(list, object, now)))]
+    const passes = (other: JsonObject, { policy }: Block) =>
+      test(other, user, now).every(
+        (each) => !('policy' in each) || policyKey(each.policy) !== policy,
+      )
+    return faults.map((fault) => {
+      const block = explainFault(fault, pod, cluster.name)
+      const { reason, policy } = block
+      if (reason !== 'violation') return block
+      if (readMark(object) && passes(withMark(object, undefined), block))
+        return toBlock('map-mark', cluster.name, { policy })
+      return tags.length > 0 && passes(pinTags(object, tags), block)
+        ? toBlock('exempt-tag', cluster.name, { policy, detail: tags.join(', ') })
+        : block
+    })
   }
+
+  async function findRisks({ pod: { object }, user }: Creation) {
+    const endsSoon = hasEnding && test(object, user, until).length > 0
+    return endsSoon ? [describeEnding(findExceptions(object, user), run)] : []
+  }
+
+  return { policies, isOfImages: false, explain, findRisks }
 }
 
-/** Removes the node and the debug containers from a stored Pod, because a new Pod has neither. */
-function toCreated(object: JsonObject): JsonObject {
-  if (objectAt(object, 'metadata').resourceVersion === undefined) return object
-  const { nodeName: _, ephemeralContainers: __, ...spec } = objectAt(object, 'spec')
-  return { ...object, spec }
-}
-
-function explainFault(fault: NotPassing, { object, mutated }: Expected, cluster: string): Block {
+function explainFault(fault: NotPassing, { object, mutated }: ExpectedPod, cluster: string): Block {
   if (fault.kind === 'obstacle') return fromObstacle({ ...fault.cause, policy: fault.policy })
   if (fault.kind === 'not-passed') {
     const about = { policy: policyKey(fault.policy), detail: `its next ${object.kind}` }

@@ -58,6 +58,14 @@ const TEXTS: Record<
     `policy ${policy} is evaluated for each new Job, and the API server cannot do that by itself`,
     'remove jobs from its resourceRules, or under autogen from podControllers. Only the Pods of a Job are then checked, and only if the policy matches Pods',
   ],
+  scaling: ({ policy }) => [
+    `policy ${policy} is evaluated when the Deployment's ReplicaSet is scaled up from zero, and the API server cannot do that by itself`,
+    'remove replicasets from its resourceRules, or under autogen from podControllers',
+  ],
+  'unknown-injector': () => [
+    'another webhook may add an image to its Pods, and it has no Pod that shows which',
+    'keep one Pod of the workload, or one finished Job of a CronJob, or leave the workload out in that webhook',
+  ],
   'foreign-tag': ({ policy, isMutated }) => [
     `another webhook or an operator sets an image that policy ${policy} covers, and may set it without a digest`,
     isMutated

@@ -1,44 +1,70 @@
+import pLimit from 'p-limit'
 import { wait } from '../../../../timeout.ts'
+import { selectPolicies } from '../../../webhook/cluster-options.ts'
+import { CONCURRENT_PODS } from '../../audit/evaluate-pod.ts'
 import type { Listing, ListingPorts } from '../../audit/listing.ts'
 import type { Subject } from '../../inspect/wanted.ts'
 import { isLate } from '../late.ts'
-import { getEntryKey } from '../role.ts'
 import type { EntryResults, WorkloadCount } from '../verdicts.ts'
-import { forecastOutage } from './count.ts'
-import type { Refreshed } from './shared.ts'
+import { listReplacedWorkloads } from '../workloads.ts'
+import type { Written } from './applied.ts'
+import { createPredictor, type Prediction, type Predictor } from './predict.ts'
 
 /** After this many steps, timers get their turn, so that the end of the run's time is noticed. */
 const STEPS_PER_PAUSE = 100
 
+interface Refreshed extends Written {
+  results: EntryResults
+  /** The most workloads times policies that may be counted. */
+  maxChecks?: number | undefined
+}
+
 /**
- * Makes the audit's forecast for the entries that a refresh is about to write. It gives undefined
- * if the refresh has not seen every workload, or runs out of time: writing the entries comes first.
+ * Counts the workloads that come back with what a refresh is about to write. It gives undefined if
+ * the refresh has not seen every workload, or runs out of time: writing the entries comes first.
  */
 export async function countRefreshed(
   files: Subject,
-  { results, ...refreshed }: Omit<Refreshed, 'verdicts'> & { results: EntryResults },
+  { results, maxChecks = Number.POSITIVE_INFINITY, ...written }: Refreshed,
   list: () => Promise<Listing>,
-  ports: ListingPorts,
+  given: ListingPorts,
 ): Promise<WorkloadCount | undefined> {
-  const { signal } = ports
+  const { signal } = given
   if (!results.isComplete || results.entries.some(isLate) || signal.aborted) return undefined
   const listing = await list()
   if (listing.contents.templateGaps.length > 0) return undefined
   let steps = 0
   const onProgress = () => (++steps % STEPS_PER_PAUSE === 0 ? wait(1, signal) : undefined)
-  const verdicts = new Map(results.entries.map((each) => [getEntryKey(each), each.verdict]))
+  const ports = { ...given, onProgress }
   try {
-    const found = await forecastOutage(
-      files,
-      listing,
-      { ...ports, onProgress },
-      { ...refreshed, verdicts },
-    )
-    if (found === undefined || signal.aborted) return undefined
-    const { workloads, comeBack, ignoresNativePolicies } = found
-    return { workloads, comeBack, ...(ignoresNativePolicies && { ignoresNativePolicies }) }
+    const workloads = await listReplacedWorkloads(listing, ports)
+    const policies = selectPolicies(files.deployment, files.cluster, files.hash)
+    if (workloads.length * policies.filter(({ autogen }) => !autogen).length > maxChecks)
+      return undefined
+    // A sync writes the webhooks next, and `status` shows the count only once they match the files.
+    const options = { workloads, now: ports.now(), ports, written, assumesSync: true }
+    const predictor = await createPredictor(files, listing, options)
+    const found = await pLimit(CONCURRENT_PODS).map(workloads, async (workload) => {
+      await onProgress()
+      const { comesBack, isPartial } = await predictor.predict(workload)
+      return { comesBack, isPartial }
+    })
+    return signal.aborted ? undefined : toCount(found, predictor, listing)
   } catch (thrown) {
     if (signal.aborted) return undefined
     throw thrown
+  }
+}
+
+export function toCount(
+  found: readonly Pick<Prediction, 'comesBack' | 'isPartial'>[],
+  { isAssumed }: Predictor,
+  { native }: Listing,
+): WorkloadCount {
+  return {
+    workloads: found.length,
+    comeBack: found.filter(({ comesBack }) => comesBack).length,
+    ...((isAssumed || found.some(({ isPartial }) => isPartial)) && { isUpperBound: true }),
+    ...(native.unread.length > 0 && { ignoresNativePolicies: true }),
   }
 }

@@ -2,11 +2,15 @@ import { MARK_ANNOTATION } from '../../../../admission/digest-mark.ts'
 import { withoutDigest } from '../../../../image/pin.ts'
 import { objectAt, stringAt, withFields, withMetadata } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
-import type { CompiledPolicy } from '../../../../policy/types.ts'
+import { loadRuntime, preparePolicy } from '../../../../policy/prepare.ts'
+import { createView } from '../../../../policy/request-view.ts'
+import { findTags } from '../../../../policy/tags.ts'
+import { type CompiledPolicy, isImagePolicy } from '../../../../policy/types.ts'
 import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '../../../../seal/annotation.ts'
 import { mapImages } from '../../../pod-images.ts'
 import type { ImageList } from '../../../webhook/verified-list/lists.ts'
 import type { Listing, ListingPorts } from '../../audit/listing.ts'
+import { toPodCreation } from '../../audit/pod.ts'
 import { createTagFinder } from '../../digest-map/pinned-tags.ts'
 import { createImageResolver, type Resolution } from '../../digest-map/resolve.ts'
 import type { ExpectedPod } from '../expected-pod.ts'
@@ -16,8 +20,8 @@ export interface SentTag {
   tag: string
   /** The policies that would pin it. */
   policies: readonly CompiledPolicy[]
-  /** What it points to today. */
-  current: Resolution
+  /** What it points to today. Absent if no registry may be asked. */
+  current: Resolution | undefined
 }
 
 /** A next Pod as it reaches mutate. */
@@ -26,38 +30,59 @@ export interface SentPod {
   tags: readonly SentTag[]
 }
 
-/** Returns a function that finds and resolves the tags of a next Pod which belong into the map. */
+interface Options {
+  policies: readonly CompiledPolicy[]
+  lists: readonly ImageList[]
+  now: number
+  ports: ListingPorts | undefined
+}
+
+/**
+ * Returns a function that lists the forms in which a next Pod may reach mutate. There are two if a
+ * digest is known only from a running Pod: mutate may have added it, or it was sent like that.
+ */
 export async function createSentPodFinder(
-  lists: readonly ImageList[],
   listing: Listing,
-  ports: ListingPorts,
-): Promise<(expected: ExpectedPod) => Promise<SentPod>> {
-  const findTags = await createTagFinder(lists, listing, ports.now())
-  const resolve = createImageResolver(ports)
+  { policies, lists, now, ports }: Options,
+): Promise<(expected: ExpectedPod) => Promise<SentPod[]>> {
+  const findMapped = await createTagFinder(lists, listing, now)
+  const resolve = ports && createImageResolver(ports)
+  const pinning = await Promise.all(
+    policies
+      .filter((policy) => isImagePolicy(policy) && policy.mutateDigest && !policy.autogen)
+      .map(async (policy) => preparePolicy(policy, await loadRuntime(policy))),
+  )
   return async (expected) => {
-    const { object, maybeTags, sender, origin } = expected
+    const { maybeTags, sender, origin } = expected
+    const written = origin ? expected.object : asCreated(expected.object)
+    const namespace = stringAt(written, 'metadata', 'namespace')
     const unpin = (some: readonly string[]) =>
-      mapImages(object, (image) => (some.includes(image) ? withoutDigest(image) : image))
-    const found = findTags(stringAt(object, 'metadata', 'namespace'), unpin(maybeTags), sender)
-    const tags: SentTag[] = []
-    for (const [tag, policies] of found)
-      tags.push({ tag, policies, current: await resolve(tag, policies) })
-    const mapped = maybeTags.filter((image) => found.has(withoutDigest(image)))
-    const pod = {
-      ...expected,
-      // An operator's Pod is known only as it is stored.
-      object: origin ? unpin(mapped) : withoutAnswers(unpin(mapped)),
-      maybeTags: maybeTags.filter((image) => !mapped.includes(image)),
+      mapImages(written, (image) => (some.includes(image) ? withoutDigest(image) : image))
+    const listPinned = () => {
+      const view = createView(toPodCreation({ name: '', namespace, object: unpin(maybeTags) }))
+      const tags = pinning.flatMap((each) => findTags(each, view)).map(({ image }) => image)
+      return maybeTags.filter((image) => tags.includes(withoutDigest(image)))
     }
-    return { pod, tags }
+    const pinned = maybeTags.length > 0 ? listPinned() : []
+    const sent: SentPod[] = []
+    for (const object of pinned.length > 0 ? [unpin(pinned), written] : [written]) {
+      const tags: SentTag[] = []
+      for (const [tag, policies] of findMapped(namespace, object, sender))
+        tags.push({ tag, policies, current: await resolve?.(tag, policies) })
+      sent.push({ pod: { ...expected, object }, tags })
+    }
+    return sent
   }
 }
 
-function withoutAnswers(pod: JsonObject): JsonObject {
+/** An operator's Pod is known only as it is stored, with what admission and the scheduler add. */
+function asCreated(pod: JsonObject): JsonObject {
   const annotations = withFields(objectAt(pod, 'metadata', 'annotations'), {
     [MARK_ANNOTATION]: undefined,
     [OUTCOMES_ANNOTATION]: undefined,
     [SEAL_ANNOTATION]: undefined,
   })
-  return withMetadata(pod, { annotations })
+  const { nodeName: _, ephemeralContainers: __, ...spec } = objectAt(pod, 'spec')
+  const hasSome = Object.keys(annotations).length > 0
+  return withMetadata({ ...pod, spec }, { annotations: hasSome ? annotations : undefined })
 }

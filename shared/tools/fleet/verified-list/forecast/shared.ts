@@ -1,33 +1,29 @@
 import type { UserInfo } from '../../../../admission/types.ts'
 import type { ClusterConfig } from '../../../../deployment/config.ts'
+import { stringAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { loadRuntime, preparePolicy } from '../../../../policy/prepare.ts'
 import { createView } from '../../../../policy/request-view.ts'
 import type { CompiledException, CompiledPolicy } from '../../../../policy/types.ts'
-import type { MappedTag } from '../../../webhook/digest-map/format.ts'
+import { listImages, mapImages } from '../../../pod-images.ts'
+import { isExemptTag } from '../../../webhook/verified-list/filter/apply.ts'
+import type { ImageList, VerifiedList } from '../../../webhook/verified-list/lists.ts'
+import { findAskedHash } from '../../../webhook/verified-list/read.ts'
 import { JOBS, PODS, readObject } from '../../audit/objects/stored.ts'
-import { type Entry, formatEnd } from '../role.ts'
-import type { EntryVerdict } from '../verdicts.ts'
-import type { ListLookup, Presence } from './lookup.ts'
-import { type Block, type Risk, toBlock, toRisk } from './reasons.ts'
+import { listVerifiedListConditions } from '../conditions.ts'
+import type { ExpectedPod } from '../expected-pod.ts'
+import { isHashCompatible } from '../hashes.ts'
+import { formatEnd, getEntryKey } from '../role.ts'
+import type { ReplacedWorkload } from '../workloads.ts'
+import type { Applied } from './applied.ts'
+import { type Block, type Risk, toRisk } from './reasons.ts'
+import type { Call } from './server.ts'
 
-// These are the parts that the forecasts for image policies and for ValidatingPolicies share.
+// These are the parts that the explanations for image policies and for ValidatingPolicies share.
 
-/** What a refresh knows before it writes the role. */
-export interface Refreshed {
-  entries: readonly Entry[]
-  /** The tags that the digest map will have. Absent if the refresh does not write it. */
-  mapped?: readonly MappedTag[] | undefined
-  /** By `getEntryKey`. These entries are not verified again. */
-  verdicts: ReadonlyMap<string, EntryVerdict>
-  /** The most workloads times policies that may be counted. */
-  maxChecks?: number | undefined
-}
-
-export interface ForecastRun {
+export interface ExplainRun {
   cluster: ClusterConfig
-  lookup: ListLookup
-  refreshed?: Refreshed | undefined
+  findPresence: ReturnType<typeof createPresenceFinder>
   /** The cluster has no digest map, and is new enough for one. */
   mayAddMap: boolean
   /** Epoch milliseconds. */
@@ -36,15 +32,40 @@ export interface ForecastRun {
   until: number
 }
 
-/** What would stop a new Pod or Job during an outage (`blocks`), and what may soon (`risks`). */
-export interface Forecast {
-  blocks: Block[]
-  risks?: Risk[]
+/** A new Pod or Job, and who creates it. */
+export interface Creation {
+  workload: ReplacedWorkload
+  pod: ExpectedPod
+  user: UserInfo
 }
 
-/** Explains why the cluster still calls the webhook for a request that passes the policies. */
-export function explainPresence(presence: Presence, { cluster }: ForecastRun): Block[] {
-  return presence === 'listed' || presence === 'unread' ? [] : [toBlock(presence, cluster.name)]
+/** Knows the webhooks of one verified list. */
+export interface ListExplainer {
+  policies: readonly CompiledPolicy[]
+  isOfImages: boolean
+  /** Says why the API server has called such a webhook. */
+  explain(creation: Creation, call: Call): Promise<Block[]>
+  /** Says why it may soon call one that it has skipped. */
+  findRisks(creation: Creation): Promise<Risk[]>
+}
+
+/**
+ * Returns a function that says why a webhook was called for a request which the project's files let
+ * through under the entry `name`. It gives undefined if the list and the webhook are not the cause.
+ */
+export function createPresenceFinder({ entries, listFault }: Applied) {
+  const keys = new Set(entries.map(getEntryKey))
+  return (list: VerifiedList, name: string, { webhook }: Call) => {
+    if (listFault === 'no-list') return listFault
+    const asked = listVerifiedListConditions([{ webhooks: [webhook] }])
+      .flatMap((expression) => findAskedHash(expression) ?? [])
+      .filter((hash) => isHashCompatible(hash, list))
+    if (asked.length === 0) return 'not-asked'
+    if (listFault) return listFault
+    // An older hash may need other entries.
+    if (!asked.includes(list.hash)) return 'not-synced'
+    return keys.has(getEntryKey({ hash: list.hash, name })) ? undefined : 'not-listed'
+  }
 }
 
 /**
@@ -55,7 +76,7 @@ export type ExceptionFinder = (object: JsonObject, user: UserInfo) => CompiledEx
 
 export async function createExceptionFinder(
   policies: readonly CompiledPolicy[],
-  { cluster, now }: ForecastRun,
+  { cluster, now }: ExplainRun,
 ): Promise<ExceptionFinder> {
   const prepared = await Promise.all(
     policies
@@ -81,7 +102,7 @@ export async function createExceptionFinder(
  */
 export function describeEnding(
   applying: readonly CompiledException[],
-  { cluster, until }: ForecastRun,
+  { cluster, until }: ExplainRun,
 ): Risk {
   const ending = applying.flatMap(({ name, expiresAt }) =>
     expiresAt !== undefined && expiresAt < until
@@ -89,4 +110,24 @@ export function describeEnding(
       : [],
   )
   return toRisk('exception-ends', cluster.name, [...new Set(ending)].join(', '))
+}
+
+/** The tags of this Pod that the list's webhook would pin, but that stay bare during an outage. */
+export function listExemptTags(
+  { filter, exemptTags }: ImageList,
+  pod: JsonObject,
+  time: number,
+): string[] {
+  if (exemptTags === undefined) return []
+  const namespace = stringAt(pod, 'metadata', 'namespace')
+  return [...new Set(listImages(pod))].filter((image) =>
+    isExemptTag(filter, exemptTags.terms, { namespace, image, time }),
+  )
+}
+
+const ANY_DIGEST = `sha256:${'0'.repeat(64)}`
+
+/** Gives these tags a digest, as mutate does. */
+export function pinTags(pod: JsonObject, tags: readonly string[]): JsonObject {
+  return mapImages(pod, (image) => (tags.includes(image) ? `${image}@${ANY_DIGEST}` : image))
 }

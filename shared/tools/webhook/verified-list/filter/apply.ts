@@ -136,7 +136,7 @@ export function formatFilter(
 
 const HAS_MANY = `size(images[0]) + size(images[1]) + size(images[2]) > ${MAX_FILTERED_IMAGES}`
 
-export const IF_PINNED = "n.contains('@') && "
+const IF_PINNED = "n.contains('@') && "
 
 function splitTerms(terms: readonly FilterTerm[], some: readonly FilterTerm[]) {
   const chosen = new Set(some)

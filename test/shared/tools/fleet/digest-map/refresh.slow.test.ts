@@ -2,7 +2,7 @@ import { beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { objectAt, stringsAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { readForecast } from '#shared/tools/fleet/verified-list/recorded-forecast.ts'
-import { readList } from '#shared/tools/fleet/verified-list/role.ts'
+import { FORECAST_ANNOTATION, readList } from '#shared/tools/fleet/verified-list/role.ts'
 import { formatMapRules, parseMap } from '#shared/tools/webhook/digest-map/format.ts'
 import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.ts'
 import { rewriting } from '#test/fakes/pod-mutations.ts'
@@ -466,6 +466,16 @@ test('the recorded count holds only for the map that it was made with', FULL_ONL
   const tags = parseMap(objects.get(MAP)!)
   expect(readForecast(subject, files, list, tags)).toMatchObject({ workloads: 2, comeBack: 2 })
   expect(readForecast(subject, files, list, tags.slice(1))).toBeUndefined()
+})
+
+test('a refresh that cannot reach the registry keeps the count, as an upper bound', async () => {
+  const cluster = await startMapped()
+  const readCount = () =>
+    objectAt(cluster.objects.get(ROLE), 'metadata', 'annotations')[FORECAST_ANNOTATION]
+  expect(readCount()).toMatch(/ workloads=2 comeBack=2 until=/)
+  fail(/\/v2\//, 503)
+  expect((await cluster.run()).replacements).toMatchObject({ status: 'failed' })
+  expect(readCount()).toMatch(/ workloads=2 comeBack=2 isUpperBound=true /)
 })
 
 test('a full map makes the refresh partial, and records how many owners it lacks', async () => {

@@ -70,7 +70,7 @@ test('only signed images with a digest are listed, from the previous hour on', a
       resourceNames: [`shop 1=${web} 0= 0=`],
     },
   ])
-  expect(cluster.requests.filter((each) => each.includes('webhook'))).toEqual([])
+  expect(cluster.listWrites().filter((each) => each.includes('webhook'))).toEqual([])
 })
 
 test('a second refresh in the same hour writes nothing', async () => {
