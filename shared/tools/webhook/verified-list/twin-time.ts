@@ -37,7 +37,7 @@ const TRIAL_LIMITS: readonly TrialLimits[] = [
   { mutate: 3, validate: 10 },
   { mutate: 3, validate: 5 },
   { mutate: 2, validate: 5 },
-  { mutate: 1, validate: 5 },
+  ...[5, 4, 3, 2].map((validate) => ({ mutate: 1, validate })),
 ]
 
 /** The webhooks that a Pod may have to wait for. */

@@ -128,7 +128,7 @@ describe('beside the twins', () => {
     ['a trial that states 30 seconds gets the usual ones', [trial('t')], [6, 5, 10]],
     ['two trials get less in mutate', [trial('t'), trial('u')], [5, 3, 10]],
     ['four trials get less in validate too', [...'tuvw'].map((name) => trial(name)), [5, 2, 5]],
-    ['twelve trials still leave a twin', [...'tabcdefghijk'].map((name) => trial(name)), [3, 1, 1]],
+    ['twelve trials still leave a twin', [...'tabcdefghijk'].map((name) => trial(name)), [3, 1, 2]],
     ['a trial leaves time for three twins', [apart('q'), apart('r'), trial('t')], [3, 3, 5]],
     ['a ValidatingPolicy on trial is shortened too', [rule({})], [10, undefined, 10]],
     ['one that gets no Pod keeps its timeout', [rule(SERVICES)], [10, undefined, 30]],
