@@ -1,6 +1,7 @@
 import { mayShareImages } from '../../../policy/analysis/own-evidence.ts'
 import { deniesBareTags } from '../../../policy/bare-tags.ts'
 import { isDefaultDeny } from '../../../policy/default-deny.ts'
+import { selectorKey } from '../../../policy/selector.ts'
 import { isOnTrial } from '../../../policy/trial.ts'
 import { type CompiledPolicy, isImagePolicy, policyKey } from '../../../policy/types.ts'
 import { groupsOf } from '../../grouped.ts'
@@ -28,7 +29,7 @@ interface Cause {
 
 const NO_TIME: Cause = {
   why: 'the webhooks that fail open leave no time for its twins',
-  fix: 'lower clusters[].timeouts and the timeouts of the policies that fail open, or let more image policies share a webhook (docs/reference/webhooks.md#twins)',
+  fix: 'let more image policies share a webhook, end a trial, or set failurePolicy: Fail in the policies that deny; lower timeouts help too, but a policy that denies and fails open then admits more (docs/reference/webhooks.md#twins)',
 }
 
 const OR_TURN_OFF = "or remove tags from the cluster's replacements"
@@ -50,7 +51,10 @@ export async function findBlockedMap(subject: Subject): Promise<BlockedMap[]> {
   const isMapped = (policy: CompiledPolicy) =>
     pinsTags(policy) && files.lists.some(({ digestMap }) => digestMap?.policies.includes(policy))
   // Beside a map that works, a policy that does without it is a choice, whose cost an audit shows.
-  const isUseless = !denying.some(isMapped)
+  const blocking = denying.filter((each) => failsClosed(each, subject) && findObstacle(each, files))
+  const isUseless = !denying.some(
+    (each) => isMapped(each) && !blocking.some((other) => getsEveryPodOf(other, each)),
+  )
   const stopping = policies.filter(
     (each) => each.mutateDigest && !deniesBareTags(each) && failsClosed(each, subject),
   )
@@ -65,7 +69,9 @@ export async function findBlockedMap(subject: Subject): Promise<BlockedMap[]> {
       same.map((each) => policyKey(each.policy)),
       MAX_NAMES,
     )
-    const message = `the digest map cannot work for ${same.length === 1 ? 'policy' : 'the policies'} ${names}, because ${why}, so workloads that name those tags do not come back during an outage`
+    const isClosed = same.some((each) => failsClosed(each.policy, subject))
+    const outage = isClosed ? 'an outage' : 'an outage of a registry or a key service'
+    const message = `the digest map cannot work for ${same.length === 1 ? 'policy' : 'the policies'} ${names}, because ${why}, so workloads that name those tags do not come back during ${outage}`
     return { problem: fail('digest-map-blocked', message, fix), policy }
   })
 }
@@ -92,17 +98,43 @@ function failsClosed(policy: CompiledPolicy, { cluster }: Subject): boolean {
   return policy.failurePolicy === 'Fail' && !isOpen
 }
 
+/** True only if that is certain from the selectors, the match conditions and the globs. */
+function getsEveryPodOf(wide: CompiledPolicy, policy: CompiledPolicy): boolean {
+  const isWider = (name: 'namespaceSelector' | 'objectSelector') =>
+    [selectorKey(undefined), selectorKey(policy.matchConstraints[name])].includes(
+      selectorKey(wide.matchConstraints[name]),
+    )
+  const listConditions = ({ matchConditions }: CompiledPolicy) =>
+    matchConditions.map(({ expression }) => expression.source)
+  const listImages = ({ matchImageReferences: all }: CompiledPolicy) =>
+    all.length === 0
+      ? ['*']
+      : all.map((each) => ('glob' in each ? each.glob : each.expression.source))
+  const covered = listImages(wide)
+  return (
+    (wide.namespace ?? policy.namespace) === policy.namespace &&
+    isWider('namespaceSelector') &&
+    isWider('objectSelector') &&
+    listConditions(wide).every((each) => listConditions(policy).includes(each)) &&
+    listImages(policy).every((each) => covered.includes('*') || covered.includes(each))
+  )
+}
+
+function findObstacle(policy: CompiledPolicy, { obstacles }: VerifiedLists) {
+  return obstacles.find(
+    (each) =>
+      each.policy === policy && !['exempt-tags', 'deletion', 'binding'].includes(each.reason),
+  )
+}
+
 /** Why a policy cannot use the map, whatever the others do. */
-function findOwnCause(policy: CompiledPolicy, { obstacles }: VerifiedLists): Cause | undefined {
+function findOwnCause(policy: CompiledPolicy, files: VerifiedLists): Cause | undefined {
   if (!pinsTags(policy))
     return {
       why: 'the map needs both mutateDigest and verifyDigest',
       fix: `set both to true in validationConfigurations, ${OR_TURN_OFF}`,
     }
-  const obstacle = obstacles.find(
-    (each) =>
-      each.policy === policy && !['exempt-tags', 'deletion', 'binding'].includes(each.reason),
-  )
+  const obstacle = findObstacle(policy, files)
   return obstacle && { why: `policy ${policyKey(policy)} ${obstacle.message}`, fix: obstacle.fix }
 }
 

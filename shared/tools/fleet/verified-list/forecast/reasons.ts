@@ -153,7 +153,7 @@ const TEXTS: Record<
   'map-full': () => ['the Pod names a tag, and the digest map is full', WRITE_DIGEST],
   'map-timeouts': ({ policy }) => [
     `the timeouts of the webhooks that fail open leave no time for a twin of the webhook of policy ${policy}, so the digest map cannot supply the Pod's tag`,
-    `set ${SHORT_TIMEOUT}, or less if there are several, in each policy that fails open or is on trial, ${DEPLOY_AND_SYNC}`,
+    `set ${SHORT_TIMEOUT}, or less if there are several, in each policy that fails open, which then admits what takes longer, ${DEPLOY_AND_SYNC}`,
   ],
   'map-mark': ({ policy }) => [
     `policy ${policy} denies the annotation ${MARK_ANNOTATION}, which the digest map adds to the Pod`,
