@@ -90,7 +90,7 @@ export async function examineDigestMap(
     outdated !== '' &&
       note(
         'digest-map-outdated',
-        `${outdated} is that of Countersign 0.7.0, so during an outage the Pod of a new revision or of a Job started by hand gets no digests`,
+        `${outdated} is that of Countersign 0.7.0, so during an outage the Pod of a new revision or of a CronJob started by hand gets no digests`,
         `${when}run ${setUp} as an administrator, or generate the output of \`countersign rbac\` again if Git has the policy, and then run ${refresh}`,
       ),
     map !== undefined &&

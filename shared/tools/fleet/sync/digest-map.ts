@@ -111,7 +111,8 @@ async function emptyKeptMap(run: Run, kept: Kept): Promise<Omit<Ending, 'changes
   const store = openMap(run)
   try {
     await store.update(() => EMPTY_MAP)
-    return { warnings: [describeKeptMap(kept, 'is empty, but was not deleted')] }
+    const warning = describeKeptMap(kept, 'is empty, but was not deleted')
+    return { warnings: [`${warning}, and stop any scheduled refresh, which could fill it again`] }
   } catch (thrown) {
     if (store.known === null) return { warnings: [describeKeptMap(kept)] }
     const isRefused = isForbidden(thrown) || thrown instanceof NoRightError
