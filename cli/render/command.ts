@@ -9,9 +9,23 @@ export function quotePath(name: string): string {
   return quoteForShell(name.replace(/^-/, './-'))
 }
 
-/** The command that checks piped manifests against the policies of this scan. */
-export function formatPipedScan(flags: RenderFlags, files: readonly SourceFile[]): string {
-  const scanned = files.filter((file) => file.real && hasPolicy(file)).map(({ name }) => name)
+/** Takes the real paths of the files that the piped manifests are built from. */
+export type FormatPipedScan = (built?: readonly string[]) => string
+
+/**
+ * Writes the command that checks piped manifests against the policies of this scan. It names no file
+ * of the build, since that would bring back what a patch has changed or deleted.
+ */
+export function createPipedScan(flags: RenderFlags, files: readonly SourceFile[]): FormatPipedScan {
+  const policies = files.filter((file) => file.real && hasPolicy(file))
+  return (built = []) =>
+    formatScan(
+      flags,
+      policies.filter(({ real = '' }) => !built.includes(real)).map(({ name }) => name),
+    )
+}
+
+function formatScan(flags: RenderFlags, scanned: readonly string[]): string {
   const options = {
     '--policies': [...(flags.policies ?? []), ...scanned],
     '--library': flags.library,

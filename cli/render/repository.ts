@@ -1,11 +1,12 @@
 import { FLUX_GROUP } from '#cli/common/gitops/kustomizations.ts'
+import { findOmittedExceptions } from '#cli/common/policy-folder/given.ts'
 import type { DiskWatch } from '#cli/common/watch.ts'
 import type { DiskPath } from '#cli/files/paths.ts'
 import type { SourceFile, SourceGatherer } from '#cli/sources/gather.ts'
 import { ASSUMED_MINOR } from '#shared/tools/apiserver/versions.ts'
 import { listManifests } from '#shared/tools/scan/read/manifests.ts'
 import { getReleaseKey } from '#shared/tools/scan/releases.ts'
-import { formatPipedScan } from './command.ts'
+import { createPipedScan } from './command.ts'
 import { ScannedCharts } from './helm/charts.ts'
 import { ChartRenderer } from './helm/render.ts'
 import type { RenderJob } from './job.ts'
@@ -35,7 +36,9 @@ export async function renderRepository(
   const tools = flags.render && new ToolRunner({ env: io.env, signal: io.signal, repositories })
   const all = [...files, ...(await gatherer.gatherHidden(createHiddenFilter(flux, repositories)))]
   const onPath = (absolute: string) => watch?.file(absolute)
-  const pipedScan = formatPipedScan(flags, all)
+  const omitted = await findOmittedExceptions(gatherer.listRead('files'))
+  const applied = all.filter(({ name }) => !omitted.some(({ file }) => file === name))
+  const formatPipedScan = createPipedScan(flags, applied)
   const checkout = new Checkout(gatherer, onPath)
   const kustomizations = new KustomizationRenderer(
     { files: all, kustomizations: gatherer.kustomizations, above, repositories },
@@ -45,13 +48,13 @@ export async function renderRepository(
       checkout,
       given: policies,
       sources: new VariableSources(policies, flags.complete === true),
-      pipedScan,
+      formatPipedScan,
       isFixing: flags.fix === true,
       isSeen: (real) => gatherer.isSeen(real),
       onPath,
     },
   )
-  const charts = new ScannedCharts(job, gatherer, pipedScan)
+  const charts = new ScannedCharts(job, gatherer, formatPipedScan())
   if (!tools) {
     const built = await kustomizations.render()
     const notices = checkout.listNotices()

@@ -1,5 +1,5 @@
 import { MAY_HAVE_VARIABLE } from '#cli/common/policy-folder/contents.ts'
-import { examineGiven } from '#cli/common/policy-folder/given.ts'
+import { examineGiven, findOmittedExceptions } from '#cli/common/policy-folder/given.ts'
 import { acceptFolder } from '#cli/common/policy-folder/load.ts'
 import { formatNote } from '#cli/config/policy-files.ts'
 import type { SourceFile, SourceGatherer } from '#cli/sources/gather.ts'
@@ -43,7 +43,7 @@ export async function checkScannedPolicies(
   scanned: readonly SourceFile[],
   refusesUnrendered: boolean,
 ): Promise<Checked> {
-  const omitted = await findOmittedExceptions(gatherer)
+  const omitted = await findOmittedExceptions(gatherer.listRead('files'))
   const notices: ScanNotice[] = []
   const files = scanned.filter((file) => {
     const note = file.real && omitted.find((each) => each.file === file.name)
@@ -58,16 +58,6 @@ export async function checkScannedPolicies(
   if (refusesUnrendered) return { files, errors: variables, notices }
   const assumed = variables.map((each): ScanNotice => ({ type: 'info', ...each }))
   return { files, errors: [], notices: [...notices, ...assumed] }
-}
-
-async function findOmittedExceptions(gatherer: SourceGatherer): Promise<PolicyError[]> {
-  const found: PolicyError[] = []
-  for (const { where, read } of gatherer.listRead('files')) {
-    if (!read.some(({ text }) => text.includes('PolicyException'))) continue
-    const examined = await examineGiven(where, read, {})
-    found.push(...(examined?.differences.filter(({ file }) => examined.withheld.has(file)) ?? []))
-  }
-  return found
 }
 
 async function findScannedVariables(files: readonly SourceFile[]): Promise<InputError[]> {

@@ -1,6 +1,7 @@
 import path from 'node:path'
 import { findKustomizationFiles } from '#cli/common/gitops/kustomizations.ts'
 import type { TextFile } from '#cli/files/read.ts'
+import type { PolicyError } from '#shared/policy/types.ts'
 import { GITOPS_NAME } from './contents.ts'
 import { type Examination, examineFolder } from './load.ts'
 import type { FolderOptions } from './select.ts'
@@ -25,4 +26,17 @@ export async function examineGiven(
   const others = [...folders].flatMap(findKustomizationFiles)
   const settings = { ...options, isOutsideProject: true, ignoreOtherKinds: true }
   return examineFolder(where, { files, others }, settings, read)
+}
+
+/** Finds the files with an exception that a cluster may not get. */
+export async function findOmittedExceptions(
+  paths: readonly { where: string; read: readonly TextFile[] }[],
+): Promise<PolicyError[]> {
+  const found: PolicyError[] = []
+  for (const { where, read } of paths) {
+    if (!read.some(({ text }) => text.includes('PolicyException'))) continue
+    const examined = await examineGiven(where, read, {})
+    found.push(...(examined?.differences.filter(({ file }) => examined.withheld.has(file)) ?? []))
+  }
+  return found
 }

@@ -15,7 +15,7 @@ import type {
   SkippedRelease,
 } from '#shared/tools/scan/input.ts'
 import type { RenderSource } from '#shared/tools/scan/report.ts'
-import { quotePath } from '../command.ts'
+import { type FormatPipedScan, quotePath } from '../command.ts'
 import { joinOutputs, type RenderedSources } from '../output.ts'
 import type { Checkout } from '../releases/checkout.ts'
 import type { ToolResult, ToolRunner } from '../tools.ts'
@@ -61,7 +61,7 @@ interface Settings {
   given: readonly ScanFile[]
   sources: VariableSources
   /** The command that scans what a user builds by hand. */
-  pipedScan: string
+  formatPipedScan: FormatPipedScan
   /** False for a file that the paths of the command line do not lead to. */
   isSeen(real: string): boolean
   onPath(absolute: string): void
@@ -148,7 +148,8 @@ export class KustomizationRenderer {
   ): Promise<RenderedSources> {
     const result = await this.#build(root)
     if ('failure' in result) {
-      const message = explain(root, result.failure, this.#settings.pipedScan)
+      const pipedScan = this.#settings.formatPipedScan(listFiles(root.parts))
+      const message = explain(root, result.failure, pipedScan)
       const listSources = () => this.#unbuilt.listSources(root)
       return { files: [], unrendered: [{ from, message, listSources }] }
     }

@@ -255,3 +255,25 @@ test("a repository's tests do not withdraw the exceptions of its policy folder",
   }
   expect(await run('scan @pod.yaml -p @given', files, CURRENT)).toMatchObject({ code: 0 })
 })
+
+const LABELS = { labels: [{ pairs: { team: 'shop' } }] }
+const DELETING = { patches: [{ patch: JSON.stringify({ ...EXCEPTION, $patch: 'delete' }) }] }
+
+test.each([
+  ['leaves out', kustomization(['a.yaml', 'web.yaml'], LABELS)],
+  ['deletes', kustomization(['a.yaml', 'web.yaml', 'withdrawn.yaml'], DELETING)],
+])('the advised scan of a build names no exception that the kustomization %s', async (_, built) => {
+  const files = { ...WITHDRAWN, 'web.yaml': [POD], 'kustomization.yaml': built }
+  const { said } = await run('scan @given', files, undefined)
+  expect(said).toMatch(/"kustomize build \S+ \| countersign scan -"/)
+})
+
+test('the advised scan of a build names the policies of another folder that clusters get', async () => {
+  const rules = Object.entries(WITHDRAWN).map(([name, content]) => [`rules/${name}`, content])
+  const app = {
+    'app/web.yaml': [POD],
+    'app/kustomization.yaml': kustomization(['web.yaml'], LABELS),
+  }
+  const { said } = await run('scan @given', { ...Object.fromEntries(rules), ...app }, undefined)
+  expect(said).toMatch(/\| countersign scan - --policies \S+a\.yaml"/)
+})
