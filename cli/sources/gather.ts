@@ -94,13 +94,13 @@ export class SourceGatherer {
     return { files: of('files'), policies: of('policies'), old: of('old') }
   }
 
-  /** Every file that was read for a role, by its folder. The files of a glob stand alone. */
-  listRead(role: Role): { where: string; read: TextFile[] }[] {
+  /** Every file that was read for a role, by its folder or that of its glob. A named file stands alone. */
+  listRead(role: Role): { where: string; read: TextFile[]; isGlob?: boolean }[] {
     return this.#read
       .filter((each) => each.role === role)
       .flatMap(({ root, read }) =>
-        root.type === 'folder'
-          ? [{ where: root.name || '.', read }]
+        root.type === 'folder' || root.type === 'glob'
+          ? [{ where: root.name || '.', read, isGlob: root.type === 'glob' }]
           : read.map((each) => ({ where: each.file, read: [each] })),
       )
   }

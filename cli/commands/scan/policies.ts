@@ -23,10 +23,11 @@ export async function selectGivenPolicies(
 ): Promise<Omit<Checked, 'errors'>> {
   const notices: ScanNotice[] = []
   const tell = (note: PolicyError) => notices.push(toNotice(note))
-  const options = { refusesUnrendered, isRead: (real: string) => gatherer.isSeen(real) }
   let files = [...given]
-  for (const { where, read } of gatherer.listRead('policies')) {
-    const examined = await examineGiven(where, read, options)
+  for (const { where, read, isGlob } of gatherer.listRead('policies')) {
+    // A glob is meant to take only some of the files that a kustomization lists.
+    const isRead = (real: string) => isGlob === true || gatherer.isSeen(real)
+    const examined = await examineGiven(where, read, { refusesUnrendered, isRead })
     if (examined === undefined) continue
     const isLoaded = acceptFolder(where, examined, tell)
     files = files.filter(({ name }) => isLoaded(name))

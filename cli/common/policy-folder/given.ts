@@ -1,5 +1,6 @@
 import path from 'node:path'
 import { findKustomizationFiles } from '#cli/common/gitops/kustomizations.ts'
+import { isWithin } from '#cli/files/paths.ts'
 import type { TextFile } from '#cli/files/read.ts'
 import type { PolicyError } from '#shared/policy/types.ts'
 import { GITOPS_NAME } from './contents.ts'
@@ -22,10 +23,18 @@ export async function examineGiven(
   const files = read.filter(
     ({ file, text }) => CONCERNS_POLICIES.test(text) || GITOPS_NAME.test(file),
   )
-  const folders = new Set([where, ...files.map(({ file }) => path.dirname(file))])
+  const folders = new Set([where, ...files.flatMap(({ file }) => listFoldersAbove(file, where))])
   const others = [...folders].flatMap(findKustomizationFiles)
   const settings = { ...options, isOutsideProject: true, ignoreOtherKinds: true }
   return examineFolder(where, { files, others }, settings, read)
+}
+
+/** A glob may skip the kustomization of a folder that lies between its start and its files. */
+function listFoldersAbove(file: string, top: string): string[] {
+  const folder = path.dirname(file)
+  const [absolute, end] = [path.resolve(folder), path.resolve(top)]
+  const isBelow = folder !== file && absolute !== end && isWithin(absolute, end)
+  return [folder, ...(isBelow ? listFoldersAbove(folder, top) : [])]
 }
 
 /** Finds the files with an exception that a cluster may not get. */

@@ -277,3 +277,27 @@ test('the advised scan of a build names the policies of another folder that clus
   const { said } = await run('scan @given', { ...Object.fromEntries(rules), ...app }, undefined)
   expect(said).toMatch(/\| countersign scan - --policies \S+a\.yaml"/)
 })
+
+describe('a glob', () => {
+  const nested = {
+    'team/kustomization.yaml': kustomization(['rules/a.yaml']),
+    'team/rules/a.yaml': LISTED['a.yaml'] ?? [],
+    'team/rules/withdrawn.yaml': [EXCEPTION],
+  }
+  const two = { ...LISTED, ...IDLE, 'kustomization.yaml': kustomization(['a.yaml', 'idle.yaml']) }
+
+  // biome-ignore format: one row per line
+  test.each<[string, string, Files, string | undefined, number]>([
+    ['is refused for a withdrawn exception', '-p @given/*.yaml', WITHDRAWN, CURRENT, 2],
+    ['is refused for one below a kustomization that it skips', '-p @given/*/rules/*', nested, CURRENT, 2],
+    ['applies no withdrawn exception without a config', '-p @given/**', WITHDRAWN, undefined, 1],
+    ['applies none among the scanned files', '@given/*.yaml', WITHDRAWN, undefined, 1],
+    ['may take some of the listed files', '-p @given/a*.yaml', two, CURRENT, 1],
+    ['may skip a withdrawn exception', '-p @given/a*.yaml', WITHDRAWN, CURRENT, 1],
+    ['yields to a file that is named', '-p @given/*.yaml -p @given/withdrawn.yaml', WITHDRAWN, CURRENT, 0],
+  ])('%s', async (_, paths, files, keys, code) => {
+    const ran = await run(`scan @pod.yaml ${paths}`, files, keys)
+    expect(ran).toMatchObject({ code })
+    if (code === 2) expect(ran.said).toMatch(/withdrawn\.yaml.* is left out by/)
+  })
+})
