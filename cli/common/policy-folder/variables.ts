@@ -23,11 +23,15 @@ export interface Variable {
   path: Path
   /** Where it starts in its string. Absent if it is in a key. */
   offset?: number
+  /** No image name has a `$` or a brace, so in a glob it is never meant literally. */
+  isGlob: boolean
 }
 
 /** Also matches the escaped form `$${NAME}`, which Flux rewrites too. */
 const FLUX = /\$?\$\{#?[A-Za-z_][^}\n]{0,100}\}?/
 const ENVSUBST = /\$[A-Za-z_]\w*/
+/** What only envsubst fills in, if a policy opts out of Flux's substitution. */
+const BRACED = /\$\{[A-Za-z_]\w*\}/
 /** `{{a,b},c}` is a valid glob, but has neither spaces nor a name that starts with a dot. */
 const HELM = /\{\{(?:[^{}]*\s[^{}]*|[.$][^{},]*)\}\}/
 
@@ -46,12 +50,14 @@ export function listVariables(object: JsonObject): Variable[] {
     const isGlob = !isKey && GLOB_FIELD.test(formatPath(at))
     const forms = [
       ...(isGlob ? [['Helm', HELM] as const] : []),
-      ...(hasFlux ? [['Flux', FLUX] as const] : []),
+      ...(isGlob && !hasFlux ? [['envsubst', BRACED] as const] : []),
+      ...(isGlob || hasFlux ? [['Flux', FLUX] as const] : []),
       ...(isGlob ? [['envsubst', ENVSUBST] as const] : []),
     ]
     for (const [tool, pattern] of forms) {
       const found = pattern.exec(text)
-      if (found) return [{ tool, text: found[0], path: at, ...(!isKey && { offset: found.index }) }]
+      if (found)
+        return [{ tool, text: found[0], path: at, isGlob, ...(!isKey && { offset: found.index }) }]
     }
     return []
   }
@@ -80,8 +86,9 @@ export function describeVariable({ tool, text }: Variable): string {
 
 /** Empty if none of the variables can be meant literally. */
 export function adviseOptOut(variables: readonly Variable[]): string {
-  if (variables.every(({ tool }) => tool !== 'Flux')) return ''
-  const isEscaped = variables.some(({ text }) => text.startsWith('$$'))
+  const literal = variables.filter(({ isGlob }) => !isGlob)
+  if (literal.length === 0) return ''
+  const isEscaped = literal.some(({ text }) => text.startsWith('$$'))
   return `. If the text is meant literally, ${isEscaped ? 'write it with one $ and ' : ''}add the annotation ${OPT_OUT}`
 }
 

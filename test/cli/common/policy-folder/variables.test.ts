@@ -102,3 +102,24 @@ test('the advised command does not overwrite its input', async () => {
   const { said } = await run('lint @rendered-policies.yaml --config @countersign.yaml')
   expect(said).toContain('< rendered-policies.yaml > rendered-policies-2.yaml')
 })
+
+const OPT_OUT = { 'kustomize.toolkit.fluxcd.io/substitute': 'disabled' }
+
+test.each([
+  ['without the opt-out', 'REGISTRY', {}],
+  ['with the opt-out', 'REGISTRY', OPT_OUT],
+  ['with the opt-out and a default', 'REGISTRY:=registry.test', OPT_OUT],
+])(
+  'a variable in a glob is refused %s, and no opt-out is advised',
+  async (_, name, annotations) => {
+    const document = {
+      ...matching(`${variable(name)}/shop/*`),
+      metadata: { name: 'a', annotations },
+    }
+    const found = (await lint({ 'a.yaml': [document] })).filter(({ path }) => path === GLOB)
+    expect(found).toMatchObject([
+      { severity: 'error', message: expect.stringContaining(variable(name)) },
+    ])
+    expect(found[0]?.message).not.toContain('substitute: disabled')
+  },
+)
