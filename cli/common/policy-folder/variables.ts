@@ -25,6 +25,8 @@ export interface Variable {
   offset?: number
   /** No image name has a `$` or a brace, so in a glob it is never meant literally. */
   isGlob: boolean
+  /** The names of all variables in its field that envsubst can fill in. */
+  names: string[]
 }
 
 /** Also matches the escaped form `$${NAME}`, which Flux rewrites too. */
@@ -50,14 +52,23 @@ export function listVariables(object: JsonObject): Variable[] {
     const isGlob = !isKey && GLOB_FIELD.test(formatPath(at))
     const forms = [
       ...(isGlob ? [['Helm', HELM] as const] : []),
+      ...(isGlob ? [['envsubst', ENVSUBST] as const] : []),
       ...(isGlob && !hasFlux ? [['envsubst', BRACED] as const] : []),
       ...(isGlob || hasFlux ? [['Flux', FLUX] as const] : []),
-      ...(isGlob ? [['envsubst', ENVSUBST] as const] : []),
     ]
     for (const [tool, pattern] of forms) {
       const found = pattern.exec(text)
       if (found)
-        return [{ tool, text: found[0], path: at, isGlob, ...(!isKey && { offset: found.index }) }]
+        return [
+          {
+            tool,
+            text: found[0],
+            path: at,
+            isGlob,
+            names: listNames(text, isGlob),
+            ...(!isKey && { offset: found.index }),
+          },
+        ]
     }
     return []
   }
@@ -69,6 +80,12 @@ export function listVariables(object: JsonObject): Variable[] {
       .flatMap(([key, each]) => [...find(key, [...at, key], true), ...search(each, [...at, key])])
   }
   return search(object, [])
+}
+
+function listNames(text: string, isGlob: boolean): string[] {
+  return (isGlob ? [BRACED, ENVSUBST] : [BRACED])
+    .flatMap((pattern) => text.match(new RegExp(pattern, 'g')) ?? [])
+    .map((each) => each.replace(/\W/g, ''))
 }
 
 function affectsVerdict([first, second]: Path, key: string): boolean {
@@ -160,11 +177,22 @@ function formatRenderCommand(
     const [chart] = findCharts(templates.map(({ error }) => resolveRealPath(error.file)))
     return chart === undefined ? 'helm template CHART' : formatHelmCommand(chart)
   }
+  if (found.every(({ tool }) => tool !== 'envsubst'))
+    return formatSubstitution('flux envsubst --strict', where, files, found)
   // Flux's program leaves `$NAME` alone, and the other one would empty every name that is not listed.
-  const names = new Set(found.map(({ text }) => `$${/\w+/.exec(text)?.[0]}`))
-  const program = found.some(({ tool }) => tool === 'envsubst')
-    ? `envsubst ${quoteForShell([...names].join(' '))}`
-    : 'flux envsubst --strict'
+  const names = [...new Set(found.flatMap((each) => each.names))]
+  const program = `envsubst ${quoteForShell(names.map((name) => `$${name}`).join(' '))}`
+  // It also empties a listed name that is not set or not exported, and the glob would match nothing.
+  const exported = names.map((name) => `${name}="\${${name}:?}"`).join(' ')
+  return `export ${exported} && ${formatSubstitution(program, where, files, found)}`
+}
+
+function formatSubstitution(
+  program: string,
+  where: string,
+  files: readonly TextFile[],
+  found: readonly Found[],
+): string {
   const having = new Set(found.map(({ error }) => error.file))
   // Neither program knows the opt-out, so a file with a literal `${…}` has to stay away from them.
   const hasLiteral = files.some(({ file, text }) => !having.has(file) && FLUX.test(text))

@@ -123,3 +123,13 @@ test.each([
     expect(found[0]?.message).not.toContain('substitute: disabled')
   },
 )
+
+test.each([
+  ['two variables', '$REGISTRY/$TEAM/*'],
+  ['both forms', `${variable('REGISTRY')}/$TEAM/*`],
+])('the advised envsubst fails unless each name of a glob with %s is set', async (_, glob) => {
+  const found = await lint({ 'a.yaml': [matching(glob)] })
+  expect(found.find(({ path }) => path === GLOB)?.message).toContain(
+    `\`export REGISTRY="${variable('REGISTRY:?')}" TEAM="${variable('TEAM:?')}" && envsubst '$REGISTRY $TEAM' < `,
+  )
+})
