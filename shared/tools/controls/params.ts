@@ -16,6 +16,11 @@ export const LIST_VARIABLE = 'listed'
 /** Items are separated by commas or line breaks. A slash at the end of a registry is dropped. */
 const SPLIT = ".findAll('[^,\\\\s]([^,\\\\n]*[^,/\\\\s])?')"
 
+/** The items of a list, without a slash at their end. */
+export function splitList(list: string): string[] {
+  return list.split(/[,\n]/).flatMap((item) => item.trim().replace(/\/$/, '') || [])
+}
+
 export function createParams(data: Readonly<Record<string, string>>): JsonObject {
   return { ...PARAM_KIND, metadata: { ...PARAMS }, data }
 }

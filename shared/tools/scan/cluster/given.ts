@@ -6,6 +6,8 @@ export interface GivenObject extends InputObject {
   from: 'libraries' | 'policies' | 'files'
   /** For a scanned object, the result of `getApply`. */
   apply?: string
+  /** True for a ConfigMap that no file has, and that stands for the lists of a printed library. */
+  isPrintedLists?: true
 }
 
 /** True for an object as `kubectl get` prints it, among those that describe the cluster. */

@@ -7,6 +7,7 @@ import {
   withFields,
 } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
+import type { InputError } from '../../apiserver/source.ts'
 import { getPolicyName } from '../../controls/control.ts'
 import { GOOD_PRACTICES } from '../../controls/good-practices.ts'
 import {
@@ -15,12 +16,16 @@ import {
   PARAM_KIND,
   PARAM_REF,
   parseWrittenItems,
+  splitList,
   toParamItems,
   toWrittenItems,
 } from '../../controls/params.ts'
 import { groupsOf } from '../../grouped.ts'
+import type { ScanDiagnostics } from '../diagnostics.ts'
 import { type GivenObject, isLive } from './given.ts'
 import { BINDING, getKind, POLICY } from './kinds.ts'
+
+const ADVICE = 'remove the ConfigMap, or print the library again with its lists as --param'
 
 /** A policy that `countersign library` has printed with a list in it. */
 interface PrintedPolicy {
@@ -46,15 +51,68 @@ export function withLibraryParams(all: readonly GivenObject[]): GivenObject[] {
   })
   const params = groupsOf(printed, ({ given }) => `${given.from} ${given.apply}`).flatMap(
     (group) => {
-      const data = Object.fromEntries(group.map(({ key, list }) => [key, list]))
+      const toData = (policies: readonly PrintedPolicy[]) =>
+        Object.fromEntries(policies.map(({ key, list }) => [key, list]))
+      const inFileOf = (given: GivenObject) =>
+        group.filter((each) => getFile(each.given) === getFile(given))
       // Two lists for one key give two versions of the ConfigMap, which is reported as a conflict.
       return group.map(({ given, key, list }) => ({
         ...given,
-        object: createParams({ ...data, [key]: list }),
+        object: createParams({ ...toData(group), ...toData(inFileOf(given)), [key]: list }),
+        isPrintedLists: true as const,
       }))
     },
   )
   return [...changed, ...params]
+}
+
+/**
+ * Takes the versions of one object, and drops the printed lists that the user's ConfigMap repeats.
+ * Says so if it overrides those of a library, because a cluster would then decide otherwise.
+ */
+export function withoutRepeatedLists(
+  versions: readonly GivenObject[],
+  diagnostics: ScanDiagnostics,
+): readonly GivenObject[] {
+  const printed = versions.filter(({ isPrintedLists }) => isPrintedLists)
+  if (printed.length === 0) return versions
+  const maps = versions.filter(
+    ({ from, isPrintedLists }) => from !== 'libraries' && !isPrintedLists,
+  )
+  for (const lists of printed.every(({ from }) => from === 'libraries') ? printed : []) {
+    for (const map of maps) {
+      const keys = listDifferingKeys(lists, map)
+      if (keys.length === 0) continue
+      const message = `this ConfigMap overrides ${keys.join(', ')} of ${getFile(lists)} in the scan, but a cluster reads no ConfigMap and enforces what that file says: ${ADVICE}`
+      diagnostics.notice('assumed', message, map.locate?.('metadata.name'))
+    }
+  }
+  const isRepeated = (lists: GivenObject) =>
+    maps.some((map) => !isLive(map) && listDifferingKeys(lists, map).length === 0)
+  return versions.filter((each) => !(each.isPrintedLists && isRepeated(each)))
+}
+
+/** The error for two versions that differ, if one of them stands for printed lists. */
+export function describeListConflict(one: GivenObject, other: GivenObject): InputError | undefined {
+  const [lists, rival] = one.isPrintedLists ? [one, other] : [other, one]
+  if (!lists.isPrintedLists) return undefined
+  const rest = rival.isPrintedLists
+    ? `those in ${getFile(rival)}, so neither is used: give only one of them`
+    : `this ConfigMap, which no cluster reads, so neither is used: ${ADVICE}`
+  const message = `the lists in ${getFile(lists)} differ from ${rest}`
+  return { message, place: rival.locate?.('metadata.name') }
+}
+
+function listDifferingKeys(lists: GivenObject, map: GivenObject): string[] {
+  const getItems = ({ object }: GivenObject, key: string) =>
+    [...new Set(splitList(stringAt(object, 'data', key)))].sort().join()
+  return Object.keys(objectAt(lists.object, 'data')).filter(
+    (key) => getItems(lists, key) !== getItems(map, key),
+  )
+}
+
+function getFile({ locate }: GivenObject): string {
+  return locate?.('metadata.name').file ?? 'the printed library'
 }
 
 function findPrinted(given: GivenObject): PrintedPolicy[] {

@@ -20,6 +20,7 @@ import type { ScanFile, ScanInput } from '../input.ts'
 import { createParamTest, getApply, getScanned } from './gather.ts'
 import { type GivenObject, isLive } from './given.ts'
 import { CLUSTER_KINDS, getKind, isAdmissionRule, POLICY } from './kinds.ts'
+import { describeListConflict, withoutRepeatedLists } from './library-params.ts'
 
 /** Kustomize and Helm put a namespace on these too, which the API server ignores. */
 const CLUSTER_SCOPED =
@@ -119,11 +120,12 @@ function getReadPart(input: GivenObject): JsonObject {
 
 /** Chooses among the versions of one object. `old` is its version in `--old`. */
 function resolveName(
-  group: readonly GivenObject[],
+  versions: readonly GivenObject[],
   isParam: (input: InputObject) => boolean,
   old: JsonObject | undefined,
   diagnostics: ScanDiagnostics,
 ): GivenObject[] {
+  const group = withoutRepeatedLists(versions, diagnostics)
   const own = group.filter(({ from }) => from !== 'libraries')
   const isRule = group.some(isAdmissionRule)
   // A library is never applied, so it replaces nothing in the cluster.
@@ -156,9 +158,11 @@ function agreed(
   const differing = others.find(({ object }) => !isJsonEqual(object, first.object))
   if (differing === undefined) return [first]
   const message = `${getSubject(differing)} differs from the one at ${describeLocation(first)}, so neither is used`
+  const ofLists = describeListConflict(first, differing)
   // Overlays often differ in these, and a check that depends on one becomes unknown.
   if (getKind(first) === 'ServiceAccount')
     diagnostics.notice('info', message, differing.locate?.('metadata.name'))
+  else if (ofLists) diagnostics.addError(ofLists.message, ofLists.place)
   else diagnostics.addError(message, differing.locate?.('metadata.name'))
   return []
 }

@@ -32,6 +32,7 @@ async function scan(flags: string): Promise<ScanReport> {
     'printed.yaml': printed,
     'other.yaml': await print('b.example.com'),
     'params.yaml': [params('b.example.com')],
+    'same.yaml': [params(' a.example.com/,\n')],
     'dump.yaml': live.map((each) => ({ ...each, metadata: { ...each.metadata, uid: 'u' } })),
   })
   const { out } = await folder.run(`scan @app.yaml ${flags} --only GP-01 --no-project -o json`)
@@ -46,6 +47,8 @@ test.each([
   ['a scanned ConfigMap sets it too', '@params.yaml --library @printed.yaml', 'a'],
   ['a printed library sets that of the built-in one', `${BUILTIN} -p @printed.yaml`, 'b'],
   ['a scanned library sets that of the built-in one', `@printed.yaml ${BUILTIN}`, 'b'],
+  ['a ConfigMap may repeat that of the policies', '-p @printed.yaml -p @same.yaml', 'b'],
+  ['a scanned ConfigMap may repeat it too', '@same.yaml @printed.yaml', 'b'],
   ["a cluster's policy ignores a ConfigMap that is left", '-p @dump.yaml', 'b'],
   ["a cluster's policy replaces the built-in one", `${BUILTIN} -p @dump.yaml`, 'b'],
   ["a scanned library replaces the cluster's", '@other.yaml -p @dump.yaml', 'a'],
@@ -55,13 +58,31 @@ test.each([
   expect([failed.map(({ name }) => name), faults, counts.unknown]).toEqual([[denied], [], 0])
 })
 
+const UNREAD = /^the lists in \S*printed\.yaml differ from this ConfigMap, which no cluster reads/
+
+// biome-ignore format: one row per line
 test.each([
-  ["a scanned library and the user's ConfigMap", `@printed.yaml ${BUILTIN} -p @params.yaml`],
-  ['two printed libraries', '-p @printed.yaml -p @other.yaml'],
-])('%s with different lists end a scan with 2', async (_, flags) => {
-  const { exitCode, faults } = await scan(flags)
-  expect([exitCode, faults[0]?.message]).toEqual([
-    2,
-    expect.stringContaining('"countersign-library" differs'),
-  ])
+  ["a scanned library and the user's ConfigMap", `@printed.yaml ${BUILTIN} -p @params.yaml`, UNREAD, 'params.yaml'],
+  ['a ConfigMap and a library among the policies', '-p @params.yaml -p @printed.yaml', UNREAD, 'params.yaml'],
+  ['two printed libraries', '-p @printed.yaml -p @other.yaml', /printed\.yaml differ from those in \S*other\.yaml/, 'other.yaml'],
+])('%s with different lists end a scan with 2', async (_, flags, message, file) => {
+  expect(await scan(flags)).toMatchObject({
+    exitCode: 2,
+    faults: expect.arrayContaining([
+      expect.objectContaining({
+        message: expect.stringMatching(message),
+        place: expect.objectContaining({ file: expect.stringContaining(file) }),
+      }),
+    ]),
+  })
+})
+
+test.each([
+  ['another list than a printed library', '--library @printed.yaml -p @params.yaml', 1],
+  ['the list of a printed library', '--library @printed.yaml -p @same.yaml', 0],
+  ['a list for a built-in library', `${BUILTIN} -p @params.yaml`, 0],
+])('a ConfigMap with %s is named only if a cluster would differ', async (_, flags, count) => {
+  const { notices } = await scan(flags)
+  const says = /overrides allowedRegistries of \S*printed\.yaml.* a cluster reads no ConfigMap/
+  expect(notices.filter(({ message }) => says.test(message))).toHaveLength(count)
 })
