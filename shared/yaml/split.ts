@@ -2,8 +2,12 @@ import { endOfJson } from './json-text.ts'
 import { createCutter, endOfMatch, type Repeats, searchFrom, type TextPart } from './parts.ts'
 
 const SEPARATOR = /---(?<![^\r\n]---)/g
-/** A comment after the dashes stays with the next document, as does an invalid separator. */
-const VALID_SEPARATOR = /---[ \t]*(?:(?:\r\n?|\n)\ufeff?|$|(?=#))/y
+/**
+ * A comment after the dashes stays with the next document, as does an invalid separator. Where files
+ * are joined, a byte order mark may follow, and then the later file's own dashes.
+ */
+const VALID_SEPARATOR =
+  /---[ \t]*(?:(?:\r\n?|\n)(?:\ufeff(?:---[ \t]*(?:\r\n?|\n|(?=#)))?)?|$|(?=#))/y
 const VISIBLE = /[^ \t\r\n]/g
 const OBJECT_ON_NEW_LINE = /[\r\n]\{/g
 

@@ -41,7 +41,7 @@ export function readDocuments(text: string): FileContents {
   if (text.length > MAX_POLICY_BYTES || utf8(text).length > MAX_POLICY_BYTES) {
     return refusedFile(`the file is larger than ${MAX_POLICY_BYTES} bytes`)
   }
-  const { documents, errors } = readExactDocuments(withLineFeeds(text), MAX_POLICY_VALUES)
+  const { documents, errors } = readExactDocuments(normalize(text), MAX_POLICY_VALUES)
   return {
     documents: documents.map((each) => ({ ...each, value: toPlainValue(each.value) })),
     errors,
@@ -50,7 +50,7 @@ export function readDocuments(text: string): FileContents {
 
 /** An error for each line with a no-break space or its kin, and the text as it was meant. */
 export function readLookalikes(written: string): { errors: FileError[]; meant: string } {
-  const text = withLineFeeds(written)
+  const text = normalize(written)
   const found = text.length > MAX_POLICY_BYTES ? [] : findLookalikes(text)
   const source = new Source(text)
   const errors = lookalikeErrors(text, found).map(({ message, offset }) => ({
@@ -58,6 +58,11 @@ export function readLookalikes(written: string): { errors: FileError[]; meant: s
     place: source.place(offset),
   }))
   return { errors, meant: replaceLookalikes(text, found) }
+}
+
+/** kubectl parses each document by itself, so each may start with a byte order mark. */
+function normalize(text: string): string {
+  return withLineFeeds(text).replaceAll(/(?<=(?:^|\n)---\r?\n)\ufeff/g, '')
 }
 
 /** Like `readDocuments`, but keeps bigints and JsonDoubles. The caller bounds the text's size. */

@@ -1,4 +1,5 @@
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { stringify } from 'yaml'
 import type { Files } from '#test/cli/commands/simulate/scratch.ts'
 import { validatingDocument } from '#test/shared/policy/documents.ts'
 import {
@@ -11,6 +12,7 @@ import {
   POD,
   project,
   RELEASED,
+  rule,
   TEST_EXCEPTION,
   TESTS,
   withVariable,
@@ -300,4 +302,16 @@ describe('a glob', () => {
     expect(ran).toMatchObject({ code })
     if (code === 2) expect(ran.said).toMatch(/withdrawn\.yaml.* is left out by/)
   })
+})
+
+test.each([
+  ['an object', ''],
+  ['a separator', '---\n'],
+  ['a comment', '# Ours\r\n'],
+])('joined files load if a later one has a byte order mark before %s', async (_, start) => {
+  const [first, second] = [IDLE['idle.yaml'][0], rule('a')].map((each) => stringify(each))
+  const files = { 'all.yaml': `${first}\n---\n\ufeff${start}${second}` }
+  expect(await run('lint', files, CURRENT)).toMatchObject({ code: 0 })
+  for (const line of ['scan @pod.yaml', 'audit -f @pod.yaml', 'scan @pod.yaml -p @given'])
+    expect(await run(line, files, CURRENT)).toMatchObject({ code: 1 })
 })

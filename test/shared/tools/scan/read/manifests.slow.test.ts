@@ -34,6 +34,7 @@ describe('files', () => {
     ],
     ['end markers', `${yaml('A')}...\n---\n${yaml('B')}...\n`, 'A:2 B:6'],
     ['joined files with byte order marks', `${yaml('A')}---\n\ufeff${yaml('B')}`, 'A:2 B:5'],
+    ['a later file with a mark and dashes', `${yaml('A')}---\n\ufeff---\n${yaml('B')}`, 'A:2 B:6'],
     ['a quote that is open at a separator', `a: "b\n---\n${yaml('A')}`, 'fault:1 A:4'],
     ['a bad separator', `${yaml('A')}--- ${json('B')}\n---\n${yaml('C')}`, 'A:2 fault:3 C:6'],
     ['a JSON stream', `${json('A')}${json('B')} null\n${json('C')}`, 'A:1 B:1 C:2'],
