@@ -180,7 +180,12 @@ class Reader {
     if (isAlias(node)) this.#countAlias(node)
     const key = keyText(node, this.#document)
     if (key === undefined) {
-      this.#note(new NotJson(node, 'a key must be a string, a number or a boolean'))
+      // YAML reads `{{ name }}` as a map whose key is a map.
+      const advice =
+        isMap(node) && node.flow
+          ? ': if {{ }} is a placeholder of Helm, render the chart first'
+          : ''
+      this.#note(new NotJson(node, `a key must be a string, a number or a boolean${advice}`))
       return ''
     }
     const [earlier, later] = [written.get(key), { key: node, value }]

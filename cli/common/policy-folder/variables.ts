@@ -36,6 +36,8 @@ const ENVSUBST = /\$[A-Za-z_]\w*/
 const BRACED = /\$\{[A-Za-z_]\w*\}/
 /** `{{a,b},c}` is a valid glob, but has neither spaces nor a name that starts with a dot. */
 const HELM = /\{\{(?:[^{}]*\s[^{}]*|[.$][^{},]*)\}\}/
+/** Outside a glob, only the objects that Helm gives to a template tell it from other text. */
+const HELM_OBJECT = /\{\{(?=[^{}]*?(?<!\w)\.(?:Values|Release|Chart)\.)[^{}]*\}\}/
 
 /** Elsewhere, `$NAME` and `{{ }}` are ordinary text of messages and regular expressions. */
 const GLOB_FIELD = /^spec\.(matchImageReferences\[\d+\]\.glob|images\[\d+\])$/
@@ -52,6 +54,7 @@ export function listVariables(object: JsonObject): Variable[] {
     const isGlob = !isKey && GLOB_FIELD.test(formatPath(at))
     const forms = [
       ...(isGlob ? [['Helm', HELM] as const] : []),
+      ...(hasFlux ? [['Helm', HELM_OBJECT] as const] : []),
       ...(isGlob ? [['envsubst', ENVSUBST] as const] : []),
       ...(isGlob && !hasFlux ? [['envsubst', BRACED] as const] : []),
       ...(isGlob || hasFlux ? [['Flux', FLUX] as const] : []),

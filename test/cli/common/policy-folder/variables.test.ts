@@ -35,6 +35,7 @@ describe.each<[string, object[], string, string]>([
   ["envsubst's variable in a glob", [matching('$REGISTRY/shop/*')], GLOB, "envsubst '$REGISTRY' < policies/a.yaml > "],
   ["Helm's placeholder in a glob", [matching('{{ .Values.registry }}/shop/*')], GLOB, 'helm template'],
   ['the same without spaces', [matching('{{.Values.registry}}/shop/*')], GLOB, "Helm's placeholder {{.Values.registry}}"],
+  ["Helm's value in an expression", [policyDocument({ matchImageReferences: [{ expression: "ref.startsWith('{{ .Values.registry }}/')" }] })], 'spec.matchImageReferences[0].expression', "Helm's placeholder {{ .Values.registry }}"],
   ['a variable with a default', [saying(variable('TEAM:=shop'))], MESSAGE, variable('TEAM:=shop')],
   ['an escaped variable, which Flux rewrites too', [saying(`$${variable('HOME')}`)], MESSAGE, 'write it with one $'],
   ['a variable in a condition', [withVariable()], 'spec.matchConditions[0].expression', 'substitute: disabled'],
@@ -58,6 +59,7 @@ test.each<[string, object]>([
   ['the label that opts out', { ...withVariable(), metadata: { name: 'a', labels: { 'kustomize.toolkit.fluxcd.io/substitute': 'disabled' } } }],
   ['a variable in a description', annotated({ 'policies.kyverno.io/description': variable('CLUSTER') })],
   ['$NAME and {{ }} outside a glob', saying('$HOME costs {{ .price }}')],
+  ["Helm's value in a policy that opts out", { ...saying('no {{ .Values.x }}'), metadata: withVariable({ isLiteral: true }).metadata }],
   ['nested alternatives in a glob', matching('registry.test/{{a,b},{c,d}}/*')],
 ])('%s is no finding', async (_, document) => {
   expect(await lint({ 'a.yaml': [document] })).toEqual([])
@@ -132,4 +134,11 @@ test.each([
   expect(found.find(({ path }) => path === GLOB)?.message).toContain(
     `\`export REGISTRY="${variable('REGISTRY:?')}" TEAM="${variable('TEAM:?')}" && envsubst '$REGISTRY $TEAM' < `,
   )
+})
+
+test("an unquoted placeholder is named as Helm's", async () => {
+  const text = JSON.stringify(matching('GLOB')).replace('"GLOB"', '{{ .Values.glob }}')
+  expect(await lint({ 'a.yaml': text })).toMatchObject([
+    { severity: 'error', message: expect.stringContaining('placeholder of Helm') },
+  ])
 })
