@@ -1,4 +1,7 @@
+import { BuildReader } from '#cli/common/gitops/builds.ts'
+import { readTextOrEmpty } from '#cli/common/gitops/mentions.ts'
 import { quoteForShell } from '#cli/common/output/shell.ts'
+import type { DiskPath } from '#cli/files/paths.ts'
 import type { SourceFile } from '#cli/sources/gather.ts'
 import { isRule, RULE_AND_POLICY_KINDS } from '#shared/tools/scan/cluster/kinds.ts'
 import { listManifests } from '#shared/tools/scan/read/manifests.ts'
@@ -23,6 +26,29 @@ export function createPipedScan(flags: RenderFlags, files: readonly SourceFile[]
       flags,
       policies.filter(({ real = '' }) => !built.includes(real)).map(({ name }) => name),
     )
+}
+
+/** Finds the files that have only exceptions, which a patch may narrow or delete. */
+export function findPatchedExceptions(
+  kustomizations: readonly DiskPath[],
+  files: readonly SourceFile[],
+): SourceFile[] {
+  const exceptions = files.filter(hasOnlyExceptions)
+  if (exceptions.length === 0) return []
+  const reader = new BuildReader()
+  const patching = kustomizations
+    .map(({ absolute }) => reader.read(absolute))
+    .filter(({ file, patches }) =>
+      [file, ...patches].some((each) => readTextOrEmpty(each).includes('PolicyException')),
+    )
+  return exceptions.filter(({ real = '' }) => patching.some((build) => build.files.has(real)))
+}
+
+function hasOnlyExceptions(file: SourceFile): boolean {
+  return (
+    file.text.includes('PolicyException') &&
+    listManifests([file]).every(({ object }) => object.kind === 'PolicyException')
+  )
 }
 
 function formatScan(flags: RenderFlags, scanned: readonly string[]): string {

@@ -6,7 +6,7 @@ import type { SourceFile, SourceGatherer } from '#cli/sources/gather.ts'
 import { ASSUMED_MINOR } from '#shared/tools/apiserver/versions.ts'
 import { listManifests } from '#shared/tools/scan/read/manifests.ts'
 import { getReleaseKey } from '#shared/tools/scan/releases.ts'
-import { createPipedScan } from './command.ts'
+import { createPipedScan, findPatchedExceptions } from './command.ts'
 import { ScannedCharts } from './helm/charts.ts'
 import { ChartRenderer } from './helm/render.ts'
 import type { RenderJob } from './job.ts'
@@ -37,7 +37,10 @@ export async function renderRepository(
   const all = [...files, ...(await gatherer.gatherHidden(createHiddenFilter(flux, repositories)))]
   const onPath = (absolute: string) => watch?.file(absolute)
   const omitted = await findOmittedExceptions(gatherer.listRead('files'))
-  const applied = all.filter(({ name }) => !omitted.some(({ file }) => file === name))
+  const patched = findPatchedExceptions([...gatherer.kustomizations, ...above], all)
+  const applied = all.filter(
+    (each) => !patched.includes(each) && !omitted.some(({ file }) => file === each.name),
+  )
   const formatPipedScan = createPipedScan(flags, applied)
   const checkout = new Checkout(gatherer, onPath)
   const kustomizations = new KustomizationRenderer(

@@ -270,14 +270,22 @@ test.each([
   expect(said).toMatch(/"kustomize build \S+ \| countersign scan -"/)
 })
 
-test('the advised scan of a build names the policies of another folder that clusters get', async () => {
-  const rules = Object.entries(WITHDRAWN).map(([name, content]) => [`rules/${name}`, content])
-  const app = {
+// biome-ignore format: one row per line
+test.each([
+  ['left out', kustomization(['a.yaml']), false],
+  ['deleted', kustomization(['a.yaml', 'withdrawn.yaml'], DELETING), false],
+  ['listed', kustomization(['a.yaml', 'withdrawn.yaml'], LABELS), true],
+])("an app's advised scan names an exception that is %s only if clusters get it", async (_, built, isNamed) => {
+  const files = {
+    'rules/a.yaml': [rule('a')],
+    'rules/withdrawn.yaml': [EXCEPTION],
+    'rules/kustomization.yaml': built,
     'app/web.yaml': [POD],
     'app/kustomization.yaml': kustomization(['web.yaml'], LABELS),
   }
-  const { said } = await run('scan @given', { ...Object.fromEntries(rules), ...app }, undefined)
-  expect(said).toMatch(/\| countersign scan - --policies \S+a\.yaml"/)
+  const { said } = await run('scan @given', files, undefined)
+  const advised = /kustomize build \S+app \| countersign scan - [^"]*/.exec(said)?.[0] ?? ''
+  expect([advised.includes('a.yaml'), advised.includes('withdrawn.yaml')]).toEqual([true, isNamed])
 })
 
 describe('a glob', () => {
