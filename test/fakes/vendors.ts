@@ -58,8 +58,11 @@ export interface VendorLine {
   bad: Readonly<Record<string, Signing>>
 }
 
+/** Without a log, a certificate has to be valid now. Test files share this module for many minutes. */
+const until = sigstore.signedAt + 3 * 3600
+
 export const byRun = (run: SigningRun = {}): Signing => ({
-  signer: keylessSigner(sigstore, { leaf: certificateOf(run) }),
+  signer: keylessSigner(sigstore, { leaf: { ...certificateOf(run), until } }),
 })
 
 export const byAddress = (email: string, issuer = GOOGLE): Signing => ({
