@@ -18,14 +18,20 @@ export const WITH_TAGS = { cluster: { replacements: { validHours: 24, tags: true
 
 const digests = new Map<string, string>()
 
+/** Test files may share this module, but each has a world of its own. */
+const signed = new WeakMap<object, Set<string>>()
+
 /** Moves `NAME:TAG` to a build, which is named like `web:1@old`. A build `bad` has no signature. */
 export async function push(image: string): Promise<void> {
   const [repository = '', tag = '', build] = image.split(/[:@]/)
   const target = { url: world.registry.url, repository }
   const descriptor = await pushImage(target, { text: image, tag })
   const reference = `${world.registry.host}/${repository}`
-  if (build !== 'bad' && !digests.has(image))
+  const done = signed.get(world) ?? new Set()
+  signed.set(world, done)
+  if (build !== 'bad' && !done.has(image))
     await signImage(target, { descriptor, reference }, [world.signers.release], 'tag')
+  done.add(image)
   digests.set(image, descriptor.digest)
 }
 

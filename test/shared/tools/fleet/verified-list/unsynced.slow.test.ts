@@ -69,10 +69,12 @@ test.each<[string, Files]>([
   expect(await refresh(files)).toMatchObject(NEEDS_SYNC)
   cluster.requests.length = 0
   expect(await refresh(files)).toMatchObject(NEEDS_SYNC)
-  expect(await refreshAsAdministrator(files)).toMatchObject(NEEDS_SYNC)
   expect(cluster.listWrites()).toEqual([])
+  expect(await refreshAsAdministrator(files)).toMatchObject(NEEDS_SYNC)
   expect(await sync(files)).toMatchObject({ status: 'synced', replacements: REFRESHED })
-  expect(await refresh(files)).toMatchObject({ ...REFRESHED, written: false })
+  // A login that may not read the webhooks would record its count as an upper bound.
+  expect(await refreshAsAdministrator(files)).toMatchObject({ ...REFRESHED, written: false })
+  expect(await refresh(files)).toMatchObject(REFRESHED)
 })
 
 test('if only the config regroups the policies, a refresh advises a sync until one has run', async () => {
