@@ -46,14 +46,14 @@ const rangeOf = (figures: string[]) =>
   [Math.min, Math.max].map((pick) => pick(...figures.map(Number)).toFixed(2))
 
 const [idle, ratify] = figuresIn('One \\| idle', 3)
-const [warmRollout, idleRollout] = ['warm', 'idle'].map((state) =>
+const rollouts = ['idle', '20 provisioned', 'warm'].map((state) =>
   figuresIn(`Rollout \\| ${state} \\| new tag`, 4),
 )
 const SERVE = '(Warm,|The same,|A new image|50 Pods)'
 
 test.each([
   ['Admitting one Pod', [idle, figuresIn('One \\| cold', 3)[0], ratify]],
-  ['Admitting a rollout', [0, 1].flatMap((side) => [warmRollout![side], idleRollout![side]])],
+  ['Admitting a rollout', [...rollouts.map(([own]) => own), rollouts[2]![1], rollouts[0]![1]]],
   [
     'The cost of a million Pods',
     [...rangeOf(figuresIn('\\w+ \\| warm', -1)), ...figuresIn('One \\| cold', -1)],
