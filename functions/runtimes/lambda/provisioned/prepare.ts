@@ -15,11 +15,15 @@ export async function prepareProvisioned(instance: PingedInstance): Promise<void
   await answerPing(withoutPolicyBundle(instance), () => Number.POSITIVE_INFINITY)
 }
 
-/** The first review has to wait for the newest policy bundle, since init may be days ago by then. */
+/**
+ * Leaves the real app alone if it follows a policy bundle. Init may be days before the first review,
+ * which has to wait for the newest bundle, and from which the age of the policies counts.
+ */
 function withoutPolicyBundle(instance: PingedInstance): PingedInstance {
   const { policyBundle, ...config } = instance.deployment.config
   if (policyBundle === undefined) return instance
   const deployment = { ...instance.deployment, config }
   const platform = { ...instance.platform, log: () => undefined }
-  return { ...instance, deployment, app: createApp(deployment, platform, instance.phases) }
+  const app = createApp(deployment, platform, instance.phases)
+  return { ...instance, deployment, app, renewing: app }
 }

@@ -87,6 +87,7 @@ test.each([
   const app = createApp(deployment, platform, VALIDATE)
   await prepareProvisioned({ app, renewing: app, deployment, platform, phases: VALIDATE })
   expect(reached).toEqual(['key'])
+  expect(app.getInstance?.() === undefined).toBe('policyBundle' in more)
   const url = `https://a/v1/prod/${TOKEN}/ivpol/validate`
   const headers = new Map([['content-type', 'application/json']])
   const body = JSON.stringify(review({ object: pod(IMAGES[0]!) }))
