@@ -171,7 +171,7 @@ describe.skipIf(MISSING.length > 0)('the API server and the functions agree', ()
     const { hooks } = await planSample([rule('false', named('matchConditions', NO_AFFINITY))])
     const own = hooks.map((hook) => {
       const condition = hook.webhook.matchConditions!.find(({ name }) => name === 'autogen-a')!
-      return { ...hook, list: { ...hook.list, condition } }
+      return { ...hook, condition }
     })
     const send = await observe(server, own)
     const outcomes = []
