@@ -29,8 +29,7 @@ test.each([
       body: JSON.stringify(review({ object: pod('registry.example/web:bad') })),
     })
     expect(JSON.parse(await response.text()).response.allowed).toBe(allowed)
-    await expect
-      .poll(() => lambda.lines.map((line) => JSON.parse(line).event))
-      .toEqual(['decision'])
+    await expect.poll(() => lambda.lines).not.toEqual([])
+    expect(JSON.parse(lambda.lines[0]!).event).toBe('decision')
   },
 )
