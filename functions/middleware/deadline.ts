@@ -1,4 +1,5 @@
 import type { MiddlewareHandler } from 'hono'
+import { getQueryParam } from 'hono/utils/url'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import {
@@ -8,7 +9,7 @@ import {
 } from '#shared/limits/review.ts'
 import { ANSWERED } from '#shared/timeout.ts'
 import type { AuthenticateVariables } from './authenticate.ts'
-import { afterReply, type Env } from './http.ts'
+import { afterReply, type Env, type RequestLike } from './http.ts'
 
 /** The part of the reserve in which aborted work may still report its result, milliseconds. */
 const DEADLINE_GRACE_MS = 100
@@ -51,6 +52,12 @@ export function deadline(
       afterReply(c.env, started.stop)
     }
   }
+}
+
+/** The API server's `?timeout=`, for code that runs outside of the Hono app. */
+export function readTimeout({ url }: RequestLike): string | undefined {
+  const timeout = getQueryParam(url, 'timeout')
+  return typeof timeout === 'string' ? timeout : undefined
 }
 
 /** Runs `runWorker` after a delay and returns a function that cancels it. Tests supply their own. */

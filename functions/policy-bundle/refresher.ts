@@ -1,5 +1,5 @@
 import type { Platform, SharedBundle } from '#functions/adapters/ports.ts'
-import { timeLeftMs } from '#functions/middleware/deadline.ts'
+import { readTimeout, timeLeftMs } from '#functions/middleware/deadline.ts'
 import type { App, Bindings, Reply, RequestLike } from '#functions/middleware/http.ts'
 import { fromUtf8, utf8 } from '#shared/bytes.ts'
 import type { PolicyBundleConfig } from '#shared/deployment/config.ts'
@@ -14,7 +14,7 @@ import { openBundle } from './envelope.ts'
 import { asBundleError, readInTime } from './errors.ts'
 import { type BundleKey, createBundleKey } from './key.ts'
 import { type RefreshResult, toBundleRecord, toRefreshResult } from './report.ts'
-import { getWaitMs, RefreshSchedule, readTimeout } from './schedule.ts'
+import { getWaitMs, RefreshSchedule } from './schedule.ts'
 import { describeSource, fetchBundle } from './source/fetch.ts'
 
 export interface FollowOptions {

@@ -1,6 +1,5 @@
-import { getQueryParam } from 'hono/utils/url'
 import { parseDuration } from '#functions/middleware/deadline.ts'
-import type { Bindings, RequestLike } from '#functions/middleware/http.ts'
+import type { Bindings } from '#functions/middleware/http.ts'
 import {
   MAX_POLICY_BUNDLE_REFRESHES,
   POLICY_BUNDLE_POLL_MS,
@@ -69,11 +68,6 @@ export class RefreshSchedule {
       await wait(Math.min(left, POLICY_BUNDLE_POLL_MS), signal)
     }
   }
-}
-
-export function readTimeout({ url }: RequestLike): string | undefined {
-  const timeout = getQueryParam(url, 'timeout')
-  return typeof timeout === 'string' ? timeout : undefined
 }
 
 /** How long a request may wait for policies: a fraction of its timeout, leaving time to respond. */

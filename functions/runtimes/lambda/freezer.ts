@@ -1,6 +1,5 @@
-import { getQueryParam } from 'hono/utils/url'
 import type { Freezer } from '#functions/adapters/freezer.ts'
-import { timeLeftMs } from '#functions/middleware/deadline.ts'
+import { readTimeout, timeLeftMs } from '#functions/middleware/deadline.ts'
 import type { App } from '#functions/middleware/http.ts'
 
 /**
@@ -57,9 +56,8 @@ export class LambdaFreezer implements Freezer {
         if (resumed === undefined) return app.fetch(request, bindings)
         const arrivedAt = this.#now() - (bindings.waitedMs ?? 0)
         const reply = await app.fetch(request, bindings)
-        const timeout = getQueryParam(request.url, 'timeout')
         const leftMs = timeLeftMs({
-          timeout: typeof timeout === 'string' ? timeout : undefined,
+          timeout: readTimeout(request),
           remainingMs: bindings.remainingMs?.(),
           waitedMs: this.#now() - arrivedAt,
         })
