@@ -34,8 +34,15 @@ export function configReference(root: Schema): string {
   return [tableOf(top), ...sections].join('\n\n')
 }
 
+/** Keys with the same value and description share a row, as those of a cluster's logins do. */
 function tableOf(keys: readonly ConfigKey[]): string {
-  const rows = keys.map((key) => [code(key.name), valueCell(key), key.schema.description ?? ''])
+  const describe = (key: ConfigKey) => [valueCell(key), key.schema.description ?? '']
+  const rows = keys.flatMap((key) => {
+    const same = keys.filter((other) => describe(other).join() === describe(key).join())
+    return same[0] === key
+      ? [[same.map(({ name }) => code(name)).join(', '), ...describe(key)]]
+      : []
+  })
   return markdownTable(['Key', 'Value', 'Description'], rows)
 }
 

@@ -12,7 +12,7 @@ const GROUPS: Record<ProblemGroup, [heading: string, introduction?: string]> = {
   expiry: ['Things that expire'],
   list: [
     'The verified list',
-    'These apply only to a cluster that has or had a [verified list](../guides/outage.md). To refresh the list, run `countersign sync --refresh-only`.',
+    'These apply only to a cluster that has or had a [verified list](../guides/outage.md).',
   ],
 }
 
@@ -22,17 +22,16 @@ export function problemReference(): string {
     .flatMap(([group, [heading, introduction]]) => {
       const types = Object.entries(PROBLEM_TYPES).filter(([, each]) => each.group === group)
       const hasLevels = types.some(([, { levels }]) => levels.join() !== 'note')
-      const rows = types.map(([type, { levels, meaning, advice }]) => [
+      const rows = types.map(([type, { levels, meaning }]) => [
         `\`${type}\``,
         ...(hasLevels ? [levels.join(', ')] : []),
         meaning,
-        advice,
       ])
       return [
         `### ${heading}`,
         ...(introduction === undefined ? [] : [introduction]),
         ...(hasLevels ? [] : ['All of these are notes.']),
-        markdownTable(['Type', ...(hasLevels ? ['Level'] : []), 'Meaning', 'What to do'], rows),
+        markdownTable(['Type', ...(hasLevels ? ['Level'] : []), 'Meaning'], rows),
       ]
     })
     .join('\n\n')

@@ -6,114 +6,95 @@ export const CLUSTER_PROBLEMS = {
     ...about('webhooks', ['fail'], 'plain'),
     webhooks: 'missing',
     meaning: 'A webhook configuration is missing',
-    advice: 'Sync, or install the static files',
   },
   'webhooks-drifted': {
     ...about('webhooks', ['fail'], 'difference'),
     webhooks: 'drifted',
     meaning:
-      'A configuration differs from your files, or is stored although the config says `flavour: static`',
-    advice:
-      'Sync, or [delete the stored webhooks](docs/guides/api-server.md#replace-stored-webhooks)',
+      'A configuration differs from your files, or [is stored](docs/guides/api-server.md#replace-stored-webhooks) although the config says `flavour: static`',
   },
   'webhooks-stuck': {
     ...about('webhooks', ['fail'], 'difference'),
     webhooks: 'drifted',
     meaning:
       'The cluster has an entry that your files lack, and that Flux or Argo CD cannot remove because somebody else wrote it',
-    advice: 'Run the `kubectl` command that status prints',
   },
   'webhooks-shared': {
     ...about('webhooks', ['note'], 'plain'),
-    meaning: 'Both `sync` and a GitOps tool manage the webhooks',
-    advice: '[Give them one owner](docs/guides/gitops.md#hand-the-webhooks-over-to-git)',
+    meaning:
+      'Both `sync` and a GitOps tool [manage the webhooks](docs/guides/gitops.md#hand-the-webhooks-over-to-git)',
   },
   'webhooks-flavour': {
     ...about('webhooks', ['note'], 'plain'),
-    meaning: 'Static webhooks answer, but the config does not say that the cluster has them',
-    advice:
-      '[Set `webhooks.flavour: static`](docs/guides/api-server.md#load-the-webhooks-from-static-files)',
+    meaning:
+      '[Static webhooks](docs/guides/api-server.md#load-the-webhooks-from-static-files) answer, but the config does not say that the cluster has them',
   },
   'failing-open': {
     ...about('webhooks', ['fail', 'note'], 'plain'),
     webhooks: 'failing-open',
     meaning: 'A validating webhook fails open. It is a note if your files say so, as in a trial.',
-    advice: 'Sync',
   },
   paused: {
     ...about('webhooks', ['fail'], 'difference'),
     webhooks: 'paused',
-    meaning: 'The controller is paused',
-    advice: '[Resume it](docs/guides/controller.md#pause-the-controller)',
+    meaning: 'The controller is [paused](docs/guides/controller.md#pause-the-controller)',
   },
   token: {
     ...about('webhooks', ['fail', 'note'], 'difference'),
     webhooks: 'drifted',
     meaning:
       "The config lacks the webhooks' token. It is a note for the older token of a rotation.",
-    advice: 'Sync with the current token',
   },
   'break-glass': {
     ...about('webhooks', ['fail'], 'plain'),
     meaning: 'A namespace has the break-glass label',
-    advice: 'Remove the label',
   },
   'gitops-blocked': {
     ...about('webhooks', ['note'], 'plain'),
-    meaning: 'Workloads of Argo CD or Flux would get no new Pods while the functions are down',
-    advice:
-      '[Use the verified list, or exclude their namespace](docs/reference/verified-list.md#keep-argo-cd-and-flux-running)',
+    meaning:
+      '[Workloads of Argo CD or Flux](docs/reference/verified-list.md#keep-argo-cd-and-flux-running) would get no new Pods while the functions are down',
   },
   'gitops-unread': {
     ...about('webhooks', ['note'], 'plain'),
     meaning:
       'It is unknown whether the cluster has such workloads, or whether they would come back',
-    advice: 'Use a login that may list workloads and Pods',
   },
   'cluster-unread': {
     ...about('webhooks', ['unknown'], 'plain'),
     meaning:
       'The cluster is down, refuses your login, or has the webhooks of another cluster or deployment',
-    advice: 'Check the context, or raise `--timeout`',
   },
   'other-cluster': {
     ...about('webhooks', ['unknown'], 'plain'),
-    meaning: 'Static webhooks call the functions as another cluster',
-    advice: 'Correct `clusters[].context`',
+    meaning: 'Static webhooks call the functions as another cluster, so check `clusters[].context`',
   },
   'ca-file': {
     ...about('webhooks', ['unknown'], 'plain'),
     meaning: '`webhooks.caFile` is missing, invalid or expired',
-    advice: 'Replace the file',
   },
   'not-tested': {
     ...about('webhooks', ['unknown', 'note'], 'plain'),
     meaning:
-      'No dry-run Pod reached the functions. It is a note if only some webhooks were not tested.',
-    advice: '[Let the Pod pass](docs/guides/sync.md#when-something-else-refuses-the-pod)',
+      'No [dry-run Pod](docs/guides/sync.md#when-something-else-refuses-the-pod) reached the functions. It is a note if only some webhooks were not tested.',
   },
   'later-webhook': {
     ...about('webhooks', ['note'], 'plain'),
     meaning:
       "Another webhook runs after Countersign's, and rewrites pinned images or disables the verified list",
-    advice: 'Give its configuration a name that sorts earlier',
   },
   platform: {
     ...about('webhooks', ['note'], 'plain'),
     meaning:
       'The config does not name the [platform](docs/guides/clusters.md#platforms), or has a setting that cannot work there',
-    advice: "Correct the cluster's entry",
   },
   'platform-excludes': {
     ...about('webhooks', ['note'], 'plain'),
     meaning:
       "The named namespaces are not verified, because they have a platform's label or match an exclusion that it added",
-    advice: "Check that they are the platform's own",
   },
   'kubernetes-version': {
     ...about('webhooks', ['note'], 'plain'),
     meaning:
       'The cluster does not run the version that the config names. For an API server with `--emulated-version`, the emulated version counts, although the server keeps the CEL behaviour of its own.',
-    advice: 'Run `clusters add` again',
   },
 } satisfies Record<string, ProblemDescription>

@@ -21,7 +21,6 @@ export interface ProblemDescription {
   /** The state that a failure of this type gives the stored webhooks. */
   webhooks?: 'missing' | 'drifted' | 'failing-open' | 'paused'
   meaning: string
-  advice: string
 }
 
 export function about(group: ProblemGroup, levels: readonly ProblemLevel[], role: ProblemRole) {
