@@ -46,21 +46,17 @@ const rangeOf = (figures: string[]) =>
   [Math.min, Math.max].map((pick) => pick(...figures.map(Number)).toFixed(2))
 
 const [idle, ratify] = figuresIn('One \\| idle', 3)
-const rollouts = ['idle', '20 provisioned', 'warm'].map((state) =>
-  figuresIn(`Rollout \\| ${state} \\| new tag`, 4),
-)
-const SERVE = '(Warm,|The same,|A new image|50 Pods)'
+const rolloutOn = (state: string) => figuresIn(`Rollout \\| ${state} \\| new tag`, 4)
+const [warmRollout, ratifyRollout] = rolloutOn('warm')
 
 test.each([
   ['Admitting one Pod', [idle, figuresIn('One \\| cold', 3)[0], ratify]],
-  ['Admitting a rollout', [...rollouts.map(([own]) => own), rollouts[2]![1], rollouts[0]![1]]],
+  ['Admitting a rollout', [warmRollout, rolloutOn('idle')[0], ratifyRollout]],
   [
     'The cost of a million Pods',
     [...rangeOf(figuresIn('\\w+ \\| warm', -1)), ...figuresIn('One \\| cold', -1)],
   ],
-  ['Your own server', [1, 2].flatMap((column) => rangeOf(figuresIn(SERVE, column)))],
-  ['Scanning manifests', [2, 0].flatMap((column) => figuresIn('2,000 × 46', column))],
-  ['Agreement with public', figuresIn("Kyverno's library: results of ValidatingPolicy", 1)],
+  ['Agreement with Kyverno', figuresIn("Kyverno's library: results of ValidatingPolicy", 1)],
 ])('the row "%s" of the README has the figures of the benchmarks', (title, figures) => {
   const row = readme.split('\n').find((line) => line.startsWith(`| [${title}`))
   expect(figures).not.toEqual([])
