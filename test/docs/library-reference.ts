@@ -8,11 +8,11 @@ export function libraryReference(): string {
     const earlier = LIBRARIES.slice(0, at).flatMap((each) => each.controls)
     const rows = controls
       .filter((control) => !earlier.includes(control))
-      .map((each) => [each.id, `\`${each.name}\``, each.severity, `${each.rule} ${each.remedy}`])
+      .map((each) => [each.id, `\`${each.name}\``, each.severity, each.rule])
     const params = listParams(controls).map(({ key, description }) => [`\`${key}\``, description])
     return [
       `### ${name}`,
-      markdownTable(['Control', 'Name', 'Severity', 'Rule, and how to comply'], rows),
+      markdownTable(['Control', 'Name', 'Severity', 'Rule'], rows),
       ...(params.length > 0 ? [markdownTable(['Param', 'Items'], params)] : []),
     ]
   })

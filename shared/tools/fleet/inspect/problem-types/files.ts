@@ -16,7 +16,7 @@ export const FILE_PROBLEMS = {
   },
   'excluded-images': {
     ...about('coverage', ['note'], 'gap'),
-    meaning: 'Images that a policy matches run in an excluded namespace',
+    meaning: 'Images that a policy matches run in Pods that the webhooks leave out',
   },
   'missing-policy': {
     ...about('coverage', ['note'], 'gap'),
