@@ -1,7 +1,8 @@
 import { logError } from '#functions/adapters/log.ts'
 import type { Platform } from '#functions/adapters/ports.ts'
 import type { Config } from '#shared/deployment/config.ts'
-import { type PolicyEvent, policyEvents, type Reviewed } from '#shared/events/event.ts'
+import type { PolicyEvent } from '#shared/events/event.ts'
+import { policyEvents, type Reviewed } from '#shared/events/from-review.ts'
 import type { SinkSet } from './sinks.ts'
 
 /**

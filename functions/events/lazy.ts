@@ -1,7 +1,7 @@
 import { logError } from '#functions/adapters/log.ts'
 import type { Platform } from '#functions/adapters/ports.ts'
 import type { Config } from '#shared/deployment/config.ts'
-import type { Reviewed } from '#shared/events/event.ts'
+import type { Reviewed } from '#shared/events/from-review.ts'
 import type { EmitEvents } from './emit.ts'
 
 /**

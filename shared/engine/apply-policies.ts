@@ -1,5 +1,5 @@
-import { matchConditions, selectsNamespace } from '../policy/evaluate.ts'
 import type { Exemption, PartialExemption } from '../policy/exemption.ts'
+import { matchConditions, selectsNamespace } from '../policy/match-conditions.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { RequestView } from '../policy/request-view.ts'
 import { isImagePolicy } from '../policy/types.ts'

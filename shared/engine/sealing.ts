@@ -20,7 +20,10 @@ import { NO_SEALING_KEY } from './messages/outage.ts'
 import { getRuleName, recordKey } from './messages/reporting.ts'
 import type { EngineCall } from './types.ts'
 
-/** Silent repositories and registries that one seal names: more than a review has time to wait for. */
+/**
+ * A seal names at most this many repositories and registries that did not answer. That is more than
+ * a review has time to wait for.
+ */
 const MAX_UNRESPONSIVE_TARGETS = 20
 
 export interface SealingOptions {

@@ -60,14 +60,14 @@ export const MAX_CONCURRENT_CALLS = 6
 export const REGISTRY_CALL_TIMEOUT_MS = 5000
 
 /**
- * A repository is marked silent after this long without an answer, milliseconds: registries answer
- * in tenths of a second, and a deadline may end a call early.
+ * A repository counts as unresponsive after this long without an answer, milliseconds: registries
+ * answer in tenths of a second, and a deadline may end a call early.
  */
 export const UNRESPONSIVE_AFTER_MS = 1000
 
 /**
- * How long calls to what is silent fail at once, milliseconds: the webhooks of one request follow
- * each other faster than that.
+ * How long calls to an unresponsive repository or registry fail at once, milliseconds: the webhooks
+ * of one request follow each other faster than that.
  */
 export const BREAKER_OPEN_MS = 5000
 

@@ -15,3 +15,11 @@ export function joinShown(
   const rest = total - shown.length
   return shown.join(', ') + (rest > 0 ? ` and ${format(rest)} more` : '')
 }
+
+/** A message lists this many names, and counts the others. */
+export const MAX_NAMES = 5
+
+/** Like `joinFirst`, for a few of the distinct names in sorted order. */
+export function listSome(names: readonly string[]): string {
+  return joinFirst([...new Set(names)].sort(), MAX_NAMES)
+}

@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import type { BundleName } from '#cli/common/build/functions.ts'
+import type { BundleName } from '#cli/common/build/compiled.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import type { Phase } from '#shared/admission/response.ts'
 import { startLambda } from '#test/contract/runtimes/lambda.ts'

@@ -1,6 +1,7 @@
 import { link, mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { type BundleName, bundleFunctions } from '#cli/common/build/functions.ts'
+import type { BundleName } from '#cli/common/build/compiled.ts'
+import { bundleFunctions } from '#cli/common/build/functions.ts'
 import { type Deployment, formatDeployment } from '#shared/deployment/deployment.ts'
 import { deploymentOf } from '#test/contract/deploy.ts'
 

@@ -1,4 +1,5 @@
-import type { BundleName, BundleReport } from '#cli/common/build/functions.ts'
+import type { BundleName } from '#cli/common/build/compiled.ts'
+import type { BundleReport } from '#cli/common/build/functions.ts'
 
 const KB = 1000
 

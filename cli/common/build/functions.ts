@@ -22,8 +22,6 @@ import { describeRequirements, listFunctions } from './requirements/describe.ts'
 import { REQUIREMENTS_FILE, SERVING_FILE, UNCHECKED_FILE } from './requirements/types.ts'
 import { listControllerCas, listRegistryCas, listWorkerCas } from './targets/workers.ts'
 
-export type { BundleName }
-
 /** Location and sizes of a written function bundle. */
 export interface BundleReport extends BundleSizes {
   name: BundleName

@@ -10,15 +10,13 @@ import type { PolicyEvent } from '#shared/events/event.ts'
 import type { ReportApi } from '#shared/events/policy-report.ts'
 import { chooseReportApi, isNamespaceGone, listReportApis } from '#shared/events/report-store.ts'
 import { hashTexts } from '#shared/events/stored-report.ts'
-import type { LogPort } from '#shared/ports.ts'
 import { wait } from '#shared/timeout.ts'
 import { DeliveryError, NoAnswerError, type Sink } from '../delivery.ts'
 import { SinkQueue } from '../queue.ts'
 import { createEvent, type QueuedEvent, REPEAT_AFTER_MS, toKubeEvent } from './events.ts'
+import { RateLimit } from './rate-limit.ts'
 import { hasFindings, type ReportUpdate, toReportUpdate, updateReport } from './reports.ts'
 import { getSubject, isFinding, type Subject } from './subject.ts'
-
-const MINUTE_MS = 60_000
 
 /** Events that are created at once, one request each. */
 const CONCURRENT_EVENTS = 10
@@ -185,39 +183,4 @@ function toDeliveryError(thrown: unknown, refused: readonly unknown[]): Delivery
   return isSafe
     ? new DeliveryError(thrown.message, code !== 'CLUSTER_REFUSED', refused)
     : new NoAnswerError('no answer', refused)
-}
-
-/** Allows so many writes in a minute. What it drops is logged, in at most two lines a minute. */
-class RateLimit {
-  readonly #sink: string
-  readonly #perMinute: number
-  readonly #now: () => number
-  readonly #log: LogPort
-  #endsAt = 0
-  #asked = 0
-
-  constructor(sink: string, perMinute: number, now: () => number, log: LogPort) {
-    this.#sink = sink
-    this.#perMinute = perMinute
-    this.#now = now
-    this.#log = log
-  }
-
-  take(): boolean {
-    if (this.#now() >= this.#endsAt) {
-      // The first drop of that minute is logged already.
-      this.#report(this.#asked - this.#perMinute - 1)
-      this.#endsAt = this.#now() + MINUTE_MS
-      this.#asked = 0
-    }
-    this.#asked++
-    if (this.#asked === this.#perMinute + 1) this.#report(1)
-    return this.#asked <= this.#perMinute
-  }
-
-  #report(dropped: number): void {
-    if (dropped <= 0) return
-    const reason = `more than ${this.#perMinute} writes in a minute: see perMinute`
-    this.#log({ level: 'warn', event: 'sink', sink: this.#sink, reason, dropped })
-  }
 }

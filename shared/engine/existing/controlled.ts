@@ -1,7 +1,7 @@
 import type { AdmissionRequest } from '../../admission/types.ts'
 import { exceptionsByCreator, mayTrustControllers } from '../../policy/controllers.ts'
-import { matchConditions } from '../../policy/evaluate.ts'
 import { getImages } from '../../policy/images.ts'
+import { matchConditions } from '../../policy/match-conditions.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
 import { createView, type RequestView } from '../../policy/request-view.ts'
 import { policyKey } from '../../policy/types.ts'

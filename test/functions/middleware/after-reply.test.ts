@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { Reviewed } from '#shared/events/event.ts'
+import type { Reviewed } from '#shared/events/from-review.ts'
 import { isCancelled } from '#shared/timeout.ts'
 import { at, setUp } from '../webhooks-setup.ts'
 

@@ -6,7 +6,7 @@ import { admitted } from '#shared/admission/response.ts'
 import type { Decision } from '#shared/admission/types.ts'
 import type { Config } from '#shared/deployment/config.ts'
 import type { EngineCall } from '#shared/engine/types.ts'
-import type { Reviewed } from '#shared/events/event.ts'
+import type { Reviewed } from '#shared/events/from-review.ts'
 import { type AppOptions, appWithEngine } from '#test/fakes/app.ts'
 import { hashOf, review } from '#test/fakes/review.ts'
 

@@ -8,7 +8,7 @@ import type { ImageList } from '../../webhook/verified-list/lists.ts'
 /**
  * Finds the policies whose twin gets every marked Pod of a namespace, if it gets one. Only their tags
  * may have a fallback. The API server takes a Pod that reaches no twin for one in an outage, so any
- * other fallback would pin Pods that a policy leaves out, even while all is up.
+ * other fallback would pin Pods that a policy leaves out, even when there is no outage.
  */
 export async function findGeneralPolicies(
   lists: readonly ImageList[],

@@ -1,4 +1,4 @@
-import { fieldAt, stringAt } from '../../../json/fields.ts'
+import { stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { isWorkload } from '../../apiserver/input/controllers.ts'
 import { WRITE_BASELINE } from '../advice.ts'
@@ -6,40 +6,30 @@ import type { ScanDiagnostics } from '../diagnostics.ts'
 import type { ScanInput, ScanManifest, SkippedRelease, Unrendered } from '../input.ts'
 import { formatObject } from '../names.ts'
 import { findOtherInstaller } from '../other-installers.ts'
-import { createHider } from '../read/secrets.ts'
 import { getReleaseKey, isFluxKustomization, isRelease } from '../releases.ts'
 import { placeInFile, toUnknownObject } from '../rendered.ts'
 import {
   API_SERVER,
-  type CoverageGap,
   NOT_RENDERED,
   type NotJudgedReason,
   type ScanCoverage,
   type ScanFinding,
-  type ScannedObject,
   type ScanPolicy,
 } from '../report.ts'
 import { toEntry } from '../suppressions/baseline.ts'
 import type { KnownGaps } from '../suppressions/gaps.ts'
 import { BY_BASELINE } from '../suppressions/source.ts'
-import { getQualifiedKind } from './custom/kinds.ts'
 import { findCustomPods } from './custom/templates.ts'
+import {
+  describeOperated,
+  findGap,
+  type Gap,
+  isDecided,
+  type Judged,
+  listUncoveredImages,
+} from './gaps.ts'
 import type { JudgedManifest } from './manifest.ts'
 import { identify } from './place.ts'
-
-type Judged = Omit<ScannedObject, 'verdict'>
-
-interface Gap extends CoverageGap {
-  /** Absent where a finding, an error or another notice says it already. */
-  message?: string
-  /** The finding with the status `unknown` that reports this gap. */
-  finding?: ScanFinding | undefined
-  /**
-   * True if the user has accepted the gap in another way, or if it fails the scan anyway. A
-   * baseline does not list such a gap.
-   */
-  isSettled?: boolean | undefined
-}
 
 /**
  * The `source` of a gap in a release that did render. It is distinct, so that a baseline which
@@ -84,7 +74,7 @@ export class CoverageCounter {
     if (!isCounted) return this.#addUnvalidated(object, judged)
     const gap = judged.customPods?.hasOthers
       ? describeOperated(manifest.object)
-      : this.#findGap(object, judged)
+      : findGap(object, judged, this.#controls, this.#input)
     const gaps = [...(gap ? [gap] : []), ...listUncoveredImages(judged, manifest)]
     if (gaps.length === 0) this.#judged++
     const counted = gaps.length === 0 ? object : this.#addGaps(object, gaps, 1)
@@ -216,66 +206,10 @@ export class CoverageCounter {
   #count(reason: NotJudgedReason): void {
     this.#reasons.set(reason, (this.#reasons.get(reason) ?? 0) + 1)
   }
-
-  #findGap(object: Judged, judged: JudgedManifest): Gap | undefined {
-    const { asked, customPods, deadEnd, isUnchanged } = judged
-    const { findings, skipped, namespace } = object
-    // That a custom resource itself passes says nothing about its Pods.
-    const passed =
-      customPods?.passed.filter((each) => object.passed.includes(each)) ?? object.passed
-    const decided = findings.filter(isDecided)
-    const isStopped = asked === undefined || (deadEnd !== undefined && passed.length === 0)
-    if (isStopped && decided.length > 0 && decided.every(isAcceptedRefusal))
-      return { reason: 'refused', isSettled: true }
-    if (decided.length > 0) return undefined
-    const isControl = (policy: string) => this.#controls.has(policy)
-    if (passed.length > 0 && (this.#controls.size === 0 || passed.some(isControl))) return undefined
-    const excluded = skipped.filter(({ leftOutBy }) => leftOutBy === 'namespace')
-    // A pass of another policy must not hide that the score leaves the workload out.
-    if (passed.length > 0 && !excluded.some(({ policy }) => isControl(policy))) return undefined
-    if (findings.some(({ verdict }) => verdict === 'unknown'))
-      return { reason: 'undecided', isSettled: true }
-    if (skipped.some(({ leftOutBy }) => leftOutBy === 'exception'))
-      return {
-        reason: 'exempt',
-        message: 'a PolicyException exempts the workload',
-        isSettled: true,
-      }
-    if (excluded.length > 0) {
-      const message = `the ${passed.length > 0 ? 'controls' : 'policies'} leave out namespace ${namespace}, as they do in a cluster`
-      return { reason: 'excluded-namespace', message }
-    }
-    if (deadEnd || isUnchanged) return { reason: 'no-pods', isSettled: isUnchanged }
-    const message =
-      this.#input.hasControllers === false
-        ? 'no policy applies to the workload, and --no-controllers leaves out its Pods'
-        : 'no policy applies to the workload or its Pods'
-    return { reason: 'no-policy', message }
-  }
-}
-
-/** The API server's warnings, such as one about a deprecated field, are no verdict. */
-function isDecided({ verdict, policy }: ScanFinding): boolean {
-  return verdict === 'fail' || (verdict === 'warn' && policy !== API_SERVER)
 }
 
 function isUndecidedValidation({ verdict, policy, check }: ScanFinding): boolean {
   return verdict === 'unknown' && policy === API_SERVER && check === 'validation'
-}
-
-function isAcceptedRefusal({ policy, waiver }: ScanFinding): boolean {
-  return policy === API_SERVER && waiver !== undefined
-}
-
-function listUncoveredImages({ verdicts }: JudgedManifest, { secrets }: ScanManifest): Gap[] {
-  return [...verdicts.images]
-    .filter(([, isCovered]) => !isCovered)
-    .map(([image]) => createHider(secrets?.keys() ?? [])(image))
-    .map((source) => ({
-      reason: 'uncovered-image',
-      source,
-      message: `no image policy covers ${source}; add it to the matchImageReferences of one`,
-    }))
 }
 
 function describeOverlay({ name, renderedFrom }: Judged): string {
@@ -294,12 +228,4 @@ function hasPods(object: JsonObject): boolean {
 export function leadsToPods(object: JsonObject): boolean {
   const installs = isRelease(object) || isFluxKustomization(object) || findOtherInstaller(object)
   return Boolean(installs) || hasPods(object)
-}
-
-function describeOperated(object: JsonObject): Gap {
-  const kind = getQualifiedKind(object)
-  const message = fieldAt(object, 'spec', 'workloadRef')
-    ? `the Pods of this ${kind} come from its workloadRef`
-    : `an operator writes the Pods of this ${kind}`
-  return { reason: 'operator', message }
 }

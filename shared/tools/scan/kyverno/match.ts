@@ -1,7 +1,7 @@
 import { applyPolicies } from '../../../engine/apply-policies.ts'
 import type { Finding } from '../../../engine/finding.ts'
 import { withLookups } from '../../../engine/host-calls/lookups.ts'
-import { matchConditions } from '../../../policy/evaluate.ts'
+import { matchConditions } from '../../../policy/match-conditions.ts'
 import type { PreparedPolicy } from '../../../policy/prepare.ts'
 import { matchesNamespace } from '../../../policy/selector.ts'
 import { isImagePolicy } from '../../../policy/types.ts'

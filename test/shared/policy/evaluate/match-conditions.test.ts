@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { matchConditions } from '#shared/policy/evaluate.ts'
+import { matchConditions } from '#shared/policy/match-conditions.ts'
 import { createView } from '#shared/policy/request-view.ts'
 import { review } from '../review.ts'
 import { prepared } from './setup.ts'

@@ -3,7 +3,7 @@ import { parseAmount } from '../strategy/pod-spec.ts'
 import type { KindCheck, ObjectField } from './field.ts'
 import { pathSegmentErrors } from './metadata.ts'
 import { dnsLabelErrors } from './names.ts'
-import { containerResourceErrors } from './pod/resources.ts'
+import { checkNonNegativeQuantity, containerResourceErrors } from './pod/resources.ts'
 import { checkGroupVersion, type MemberChecks } from './values.ts'
 
 const MAX_WINDOW_SECONDS = 3600
@@ -138,9 +138,7 @@ function checkRules(rules: ObjectField): void {
       if (count.number <= 0) count.invalid('must be greater than zero')
     checkAtMost(policy.at('periodSeconds'), MAX_PERIOD_SECONDS)
   }
-  const tolerance = rules.at('tolerance')
-  if (parseAmount(tolerance.value).value < 0n)
-    tolerance.invalid('must be greater than or equal to 0')
+  checkNonNegativeQuantity(rules.at('tolerance'))
 }
 
 function checkAtMost(field: ObjectField, most: number): void {

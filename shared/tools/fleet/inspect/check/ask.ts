@@ -141,7 +141,7 @@ function isKeyOutage({ type, code = '', cause }: CheckResult): boolean {
   return type !== 'policy' && (cause === 'outage' || OUTAGES.includes(code))
 }
 
-/** False if the second answer is silent about a failure of the first, which then has to stand. */
+/** False if the second answer does not cover a failure of the first, which then has to stand. */
 function repeatsKeys(again: PodAnswer, first: PodAnswer): boolean {
   const tried = new Set(again.results.map(getSubject))
   return first.results.filter(isKeyOutage).every((each) => tried.has(getSubject(each)))

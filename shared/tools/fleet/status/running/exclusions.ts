@@ -1,14 +1,7 @@
 import { counted } from '../../../../numbers.ts'
-import { joinFirst } from '../../../listing.ts'
+import { listSome, MAX_NAMES } from '../../../listing.ts'
 import { type Commands, note, type Problem } from '../../inspect/problems.ts'
 import type { Exclusion, Survey, SurveyedPod } from './survey.ts'
-
-/** A note lists this many names, and counts the others. */
-const MAX_NAMES = 5
-
-export function listSome(all: readonly string[]): string {
-  return joinFirst([...new Set(all)].sort(), MAX_NAMES)
-}
 
 /**
  * Notes webhook selectors that match no Pod, and images that a policy matches but that run

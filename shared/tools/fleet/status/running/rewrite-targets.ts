@@ -1,9 +1,9 @@
 import { everyExpression } from '../../../../policy/prepare.ts'
 import { type CompiledPolicy, policyKey } from '../../../../policy/types.ts'
+import { listSome } from '../../../listing.ts'
 import { getRepository, withContainerImages } from '../../../pod-images.ts'
 import type { SampledPod } from '../../inspect/check/sampled-pod.ts'
 import { note, type Problem } from '../../inspect/problems.ts'
-import { listSome } from './exclusions.ts'
 import { type Mutator, mayRewriteImages } from './mutator.ts'
 
 // A MutatingPolicy usually rewrites the templates of workloads too, so the cluster no longer has

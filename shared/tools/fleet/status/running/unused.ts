@@ -8,12 +8,12 @@ import {
   policyId,
   policyKey,
 } from '../../../../policy/types.ts'
+import { listSome } from '../../../listing.ts'
 import type { Sample } from '../../inspect/check/sample.ts'
 import { isEvaluated } from '../../inspect/check/sampled-pod.ts'
 import { note, type Problem } from '../../inspect/problems.ts'
 import type { Subject } from '../../inspect/wanted.ts'
 import { listWideExceptions } from '../gaps.ts'
-import { listSome } from './exclusions.ts'
 import type { Survey } from './survey.ts'
 
 /** `now` is epoch milliseconds. */

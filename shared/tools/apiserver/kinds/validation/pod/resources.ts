@@ -55,8 +55,12 @@ function checkAmount(name: string, amount: ObjectField): void {
   checkQuantity(name, amount)
 }
 
-export function checkQuantity(name: string, amount: ObjectField): void {
+export function checkNonNegativeQuantity(amount: ObjectField): void {
   if (parseAmount(amount.value).value < 0n) amount.invalid('must be greater than or equal to 0')
+}
+
+export function checkQuantity(name: string, amount: ObjectField): void {
+  checkNonNegativeQuantity(amount)
   const isCounted = OBJECT_COUNT.test(name) || (isExtended(name) && !name.startsWith('requests.'))
   if (isCounted && isFractional(amount)) amount.invalid('must be an integer')
 }
