@@ -40,7 +40,6 @@ const REVERSED_SINCE: Record<string, number> = {
   'an int32 may overflow': 36,
   'a float may overflow': 36,
   'an integer may have a fractional minimum': 36,
-  'an integer may have the largest int64 as its maximum': 36,
 }
 
 /** The rows that the chain leaves undecided from this version on. */
@@ -91,6 +90,22 @@ describe.skipIf(MISSING.length > 0)('objects in the chain and the API server', (
       )
     })
   })
+
+  test.each([
+    ['an integer', { 'spec.grains': 2 }, SERVER_MINOR < 36],
+    ['a whole number', { 'spec.dust': 2 }, true],
+    ['a fraction', { 'spec.dust': 2.5 }, false],
+  ])(
+    '%s under a maximum that overflows an int64 is undecided only if the processor decides',
+    async (_, edits, dependsOnProcessor) => {
+      const { real, simulated, isUndecided } = await both.create(
+        edited(sample('oven', 'large'), edits),
+      )
+      expect(isUndecided).toBe(dependsOnProcessor)
+      if (isUndecided) expect(real.code).toBe(process.arch === 'x64' ? 422 : 201)
+      else expect(simulated).toEqual(real)
+    },
+  )
 
   test('a node port that another Service holds is refused', async () => {
     await both.store(withNodePort('holder'))

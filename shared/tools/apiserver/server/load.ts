@@ -116,16 +116,22 @@ function configurationErrors(
 ): InputError[] {
   if (!CONFIGURING_GROUPS.includes(resource.gvr.group)) return []
   const request = toCreateRequest(object, resource)
-  return objectErrors(request, context)
+  const findErrors = (minor: number) => {
+    try {
+      return objectErrors(request, { ...context, cluster: { ...context.cluster, minor } })
+    } catch (thrown) {
+      // The cluster is said to have the object, so only a known error speaks against it.
+      if (thrown instanceof NotModelled) return []
+      throw thrown
+    }
+  }
+  return findErrors(context.cluster.minor)
     .filter((error) => !(isDumped && isLegacy(error)))
     .map((error) => ({
       message: withVersionAdvice(
         invalid(resource.kind.gvk, getName(object), [error]).message,
         context.cluster,
-        (minor) =>
-          objectErrors(request, { ...context, cluster: { ...context.cluster, minor } }).every(
-            ({ path }) => path !== error.path,
-          ),
+        (minor) => findErrors(minor).every(({ path }) => path !== error.path),
       ),
       place: locate?.(error.path, error.offset),
     }))

@@ -9,6 +9,7 @@ import {
   type JsonValue,
 } from '../../../../../json.ts'
 import type { FieldError } from '../../../status.ts'
+import { NotModelled } from '../../newer.ts'
 import { ObjectField } from '../field.ts'
 import { quoted } from '../printed.ts'
 import { childNodes, INT_OR_STRING, isUnchanged, type SchemaNode } from './node.ts'
@@ -22,6 +23,7 @@ export function checkOpenApi(node: SchemaNode, minor: number): void {
   if (typeof field.value === 'string') checkString(node)
   if (!Number.isNaN(getNumber(field.value))) {
     if (minor >= 36) checkRanges(node)
+    requireComparableBounds(node, minor)
     checkNumber(node)
   }
   const choices = listAt(schema, 'enum')
@@ -123,6 +125,20 @@ function isOutOfRange(value: JsonValue, { type, format }: JsonObject): boolean {
   if (type !== 'integer' || Number.isNaN(number)) return false
   if (format === 'int32') return number !== (number | 0)
   return typeof value !== 'bigint' && (!Number.isInteger(number) || Math.abs(number) >= 2 ** 63)
+}
+
+/**
+ * The API server converts a bound to an int64 before it compares an integer with it. If that
+ * overflows, Go gives the smallest int64 on amd64 and the largest on arm64.
+ */
+function requireComparableBounds({ field, schema }: SchemaNode, minor: number): void {
+  if (getType(field.value) !== 'integer') return
+  for (const name of ['multipleOf', 'minimum', 'maximum']) {
+    const bound = getNumber(schema[name])
+    const isRefused = minor >= 36 && isOutOfRange(bound, schema)
+    if (bound >= 2 ** 63 && !isRefused)
+      throw new NotModelled(`the ${name} of ${field.path}, which overflows an int64,`, minor)
+  }
 }
 
 /** The relative error that `multipleOf` tolerates in a quotient of floats. */

@@ -198,9 +198,6 @@ a float may overflow:
 an integer may have a fractional minimum:
   of: oven
   with: { spec.rolls: 2 }
-an integer may have the largest int64 as its maximum:
-  of: oven
-  with: { spec.grains: 2 }
 a default fits its schema:
   of: definition
   with: { spec.versions.0.schema.openAPIV3Schema.properties.rolls.default: [1] }

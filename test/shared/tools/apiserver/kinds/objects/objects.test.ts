@@ -66,6 +66,15 @@ describe('what depends on the cluster', () => {
     expect(status.message).toEqual(message && expect.stringContaining(message))
   })
 
+  test.each([
+    [34, { 'spec.grains': 2 }, 'undecided'],
+    [36, { 'spec.grains': 2 }, 'refused'],
+    [36, { 'spec.dust': 2 }, 'undecided'],
+    [34, { 'spec.dust': 2.5 }, 'admitted'],
+  ])('in 1.%i, %j under a maximum that overflows an int64 is %s', async (minor, edits, verdict) => {
+    expect((await outcomeOf({ of: 'oven', with: edits }, minor)).verdict).toBe(verdict)
+  })
+
   test('a dropped field is an assumption, until a version has its feature', async () => {
     expect((await outcomeOf({ of: 'pod', with: gated })).assumptions.join()).toContain(
       'HostnameOverride is off',
@@ -168,6 +177,14 @@ describe('what depends on the cluster', () => {
       object,
     })
     expect(assumptions.join().includes(`of the format ${format}`)).toBe(isAssumed)
+  })
+
+  test('a CRD with a default under an overflowing maximum loads, and its resources are undecided', async () => {
+    const path = 'spec.versions.0.schema.openAPIV3Schema.properties.grains'
+    const grains = { type: 'integer', maximum: 1e30, default: 1 }
+    const definition = edited(sample('definition', ''), { [path]: grains })
+    const object = { apiVersion: 'bakery.example/v1', kind: 'Tray', metadata: { name: 'a' } }
+    expect((await play([definition], { object }, { minor: 34 })).verdict).toBe('undecided')
   })
 
   test('a dumped CRD may be older than structural schemas', async () => {

@@ -68,6 +68,7 @@ spec:
                 crumbs: { type: number, format: float }
                 rolls: { type: integer, minimum: 1.5 }
                 grains: { type: integer, maximum: 9223372036854775807 }
+                dust: { type: number, maximum: 1.0e+30 }
                 max-heat: { type: integer }
                 humidity: { type: number, x-kubernetes-validations: [{ rule: self * 2.0 <= 2.0 }] }
                 vent:
