@@ -10,6 +10,7 @@ import { succeeded, Workspace } from '#test/cluster/parts/workspace.ts'
 import { createWorld, type World } from '#test/fakes/world.ts'
 import { measureCommand } from '../command.ts'
 import { writeKubectl } from '../fleet.ts'
+import type { MachineSpeed } from '../machine-speed.ts'
 import { serveLogged } from '../peers/contender.ts'
 import { CLI } from '../peers/programs.ts'
 import { measureAccepting, measurePod, serveCounting } from './api-server.ts'
@@ -42,6 +43,7 @@ interface Setup {
   /** The scale of the policies and exceptions, if it differs from that of the workloads. */
   ofPolicies?: number
   library: string | undefined
+  speed: MachineSpeed
 }
 
 /** Fills a real API server, and measures it and each command. */
@@ -57,7 +59,7 @@ export async function measureCluster(setup: Setup): Promise<Figures> {
 async function measureIn(
   world: World,
   workspace: Workspace,
-  { scale, ofPolicies = scale, library }: Setup,
+  { scale, ofPolicies = scale, library, speed }: Setup,
 ): Promise<Figures> {
   const [size, registry] = [getSize(scale, ofPolicies), world.registry.host]
   const publicKey = world.keys.release
@@ -108,6 +110,7 @@ async function measureIn(
 
   const unguarded = await measurePod(plane, pods)
   const acceptingMs = await measureAccepting(plane, configurations)
+  await speed.sample(`before the commands at scale ${scale}`)
   await measure('sync', ['sync'])
   await measure('refresh', ['sync', '--refresh-only'])
   const status: StatusReport = JSON.parse(await measure('status', STATUS))
@@ -116,6 +119,7 @@ async function measureIn(
   const audit = await runAudit('audit')
   const whatIf = await runAudit('what-if', '--policies=policies-next')
   const listed = await measurePod(plane, pods)
+  await speed.sample(`after the commands at scale ${scale}`)
   if (audit.clusters[0]?.pods !== size.pods) failures.push('the audit did not see every Pod')
   const failing = whatIf.clusters[0]?.workloads.filter(({ findings }) =>
     findings.some(({ type, policy }) => type === 'fail' && policy === NEW_POLICY),

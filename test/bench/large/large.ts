@@ -1,4 +1,5 @@
 import { parseArgs } from 'node:util'
+import { MachineSpeed } from '../machine-speed.ts'
 import { printVerdicts } from '../peers/report.ts'
 import { measureCluster } from './cluster.ts'
 import { measureDefaultDeny } from './default-deny.ts'
@@ -18,20 +19,30 @@ const USAGE = `Usage: npm run bench -- --large [--cluster-policies DIR] [--scale
             digest map's policy, or deny for a default-deny policy (default: all)
 COUNTERSIGN_CLI names another build of the command to measure.`
 
-/** Returns the exit code: 1 if a target is missed, and 2 for bad arguments. */
+type Options = ReturnType<typeof parseOptions>
+
+/** Returns the exit code: 1 if a target is missed, and 2 for bad arguments or a run that does not count. */
 export async function benchLarge(args: string[]): Promise<number> {
-  let options: ReturnType<typeof parseOptions>
+  let options: Options
   try {
     options = parseOptions(args)
   } catch (thrown) {
     console.error(`${thrown instanceof Error ? thrown.message : thrown}\n${USAGE}`)
     return 2
   }
-  const { scales, cases, library } = options
+  return MachineSpeed.watch((speed) => measureAll(options, speed))
+}
+
+async function measureAll(
+  { scales, cases, library }: Options,
+  speed: MachineSpeed,
+): Promise<number> {
+  // That case alone runs without a real API server.
+  if (cases.some((name) => name !== 'fleet')) await speed.sample('at the start')
   const results: boolean[] = []
   let smaller: Figures | undefined
   const measure = async (scale: number, ofPolicies = scale) => {
-    const figures = await measureCluster({ scale, ofPolicies, library })
+    const figures = await measureCluster({ scale, ofPolicies, library, speed })
     results.push(printVerdicts(figures.failures.map((text) => ({ text, isMet: false }))))
     return figures
   }
@@ -51,10 +62,12 @@ export async function benchLarge(args: string[]): Promise<number> {
   for (const scale of cases.includes('map') ? scales : []) {
     console.log(`\nThe API server's CPU for a Pod, with the digest map of scale ${scale}`)
     results.push(printVerdicts((await measureDigestMap(scale)).map(checkMap)))
+    await speed.sample(`after the digest map of scale ${scale}`)
   }
   for (const scale of cases.includes('deny') ? scales : []) {
     console.log(`\nThe commands' CPU with a default-deny policy, at scale ${scale}`)
     results.push(printVerdicts((await measureDefaultDeny(scale, library)).map(checkDefaultDeny)))
+    await speed.sample(`after default deny at scale ${scale}`)
   }
   return results.every(Boolean) ? 0 : 1
 }

@@ -2,6 +2,7 @@ import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { startApiServer } from '#test/cluster/parts/control-plane.ts'
 import { isMissing } from '#test/cluster/parts/programs.ts'
 import { Workspace } from '#test/cluster/parts/workspace.ts'
+import { MachineSpeed } from '../machine-speed.ts'
 import { compareAudit } from './audit.ts'
 import { MOST_CONTAINERS } from './cases.ts'
 import { compareCel } from './cel-go.ts'
@@ -21,7 +22,7 @@ import { compareScan } from './scan.ts'
 
 const CLUSTER_PROGRAMS = ['etcd', 'kube-apiserver', 'cosign', 'docker-registry']
 
-/** `npm run bench -- --peers`. Returns the exit code: 1 when a target is missed or a part did not run, 2 for bad arguments. */
+/** `npm run bench -- --peers`. Returns the exit code: 1 when a target is missed or a part did not run, 2 for bad arguments or a run that does not count. */
 export async function benchPeers(args: string[]): Promise<number> {
   let options: PeerOptions
   try {
@@ -30,6 +31,10 @@ export async function benchPeers(args: string[]): Promise<number> {
     console.error(`${(thrown as Error).message}\n${USAGE}`)
     return 2
   }
+  return MachineSpeed.watch((speed) => compareAll(options, speed))
+}
+
+async function compareAll(options: PeerOptions, speed: MachineSpeed): Promise<number> {
   const failed: string[] = []
   const attempt: Attempt = async (name, work) => {
     try {
@@ -42,20 +47,24 @@ export async function benchPeers(args: string[]): Promise<number> {
   }
   const { hasCel, hasAudit, hasScan, hasLambda, cases, scale, library } = options
   if (library !== undefined)
-    return (await attempt('restricted', () => compareRestricted(options, library))) ? 0 : 1
+    return (await attempt('restricted', () => compareRestricted(options, library, speed))) ? 0 : 1
   const met = [
     // First, while this process has no garbage of the load to collect.
     !hasCel || (await attempt('cel-go', () => compareCel(ownProgram('cel-go'), scale))),
     !hasAudit || (await attempt('audit', () => compareAudit(scale))),
     !hasScan || (await attempt('scan', () => compareScan(scale))),
-    !hasLambda || (await attempt('lambda', () => compareLambda(options, attempt))),
-    cases.length === 0 || (await attempt('admission', () => admission(options, attempt))),
+    !hasLambda || (await attempt('lambda', () => compareLambda(options, attempt, speed))),
+    cases.length === 0 || (await attempt('admission', () => admission(options, attempt, speed))),
   ]
   if (failed.length > 0) console.log(`\nNOT MEASURED: ${failed.join(', ')}`)
   return failed.length === 0 && met.every(Boolean) ? 0 : 1
 }
 
-async function admission({ cases, nodes, scale }: PeerOptions, attempt: Attempt): Promise<boolean> {
+async function admission(
+  { cases, nodes, scale }: PeerOptions,
+  attempt: Attempt,
+  speed: MachineSpeed,
+): Promise<boolean> {
   if (process.platform !== 'linux') throw new Error('CPU and memory are read from /proc of Linux')
   const missing = CLUSTER_PROGRAMS.filter(isMissing)
   if (missing.length > 0)
@@ -75,9 +84,11 @@ async function admission({ cases, nodes, scale }: PeerOptions, attempt: Attempt)
     console.log(INTRODUCTION)
     const field = { api, images, contenders, known, scale }
     await warmUp(field, cases)
+    await speed.sample('after the warm-up')
     const met: boolean[] = []
     for (const shape of cases) {
       const samples = await runCase(field, shape)
+      await speed.sample(`after ${shape.name}`)
       printCase(shape, samples)
       met.push(printVerdicts(verdictsOf(shape.kind, samples)))
     }

@@ -6,6 +6,7 @@ import { startApiServer } from '#test/cluster/parts/control-plane.ts'
 import { isMissing } from '#test/cluster/parts/programs.ts'
 import { Workspace } from '#test/cluster/parts/workspace.ts'
 import { awsClient } from '#test/contract/runtimes/aws-client.ts'
+import type { MachineSpeed } from '../../machine-speed.ts'
 import type { Attempt } from '../contender.ts'
 import { pinned } from '../images.ts'
 import { send, times } from '../load.ts'
@@ -30,6 +31,7 @@ interface Field extends Services {
   api: Api
   entrants: readonly Entrant[]
   scale: number
+  speed: MachineSpeed
 }
 
 const OWN_NAME = 'Countersign'
@@ -55,6 +57,7 @@ Provisioned instances cost $${TARIFF.provisionedGbSecond} a GB-second all month,
 export async function compareLambda(
   { scale, beside }: PeerOptions,
   attempt: Attempt,
+  speed: MachineSpeed,
 ): Promise<boolean> {
   const missing = ['etcd', 'kube-apiserver', 'kubectl'].filter(isMissing)
   if (missing.length > 0)
@@ -89,13 +92,14 @@ export async function compareLambda(
       await prove(api, entrant, pinned(signed!), pinned(await images.unsigned()))
     }
     console.log(`\nLambda functions under AWS's runtime client, on Node ${version}`)
-    const field = { api, aws, images, entrants, scale }
+    const field = { api, aws, images, entrants, scale, speed }
     await warmUp(field)
+    await speed.sample('after the warm-up')
     // The warm rows and the listed Pods come first, because the other rows end the instances.
     const isWarm = (row: Row) => row.instances === 'warm'
     const turns: Turn[] = []
     for (const row of ROWS.filter(isWarm)) turns.push(...(await runRow(field, row)))
-    const isListedMet = await attempt('listed Pods', () => compareListed({ ...field, tls }, known))
+    const isListedMet = await attempt('listed Pods', () => compareListed(field, known))
     for (const row of ROWS.filter((each) => !isWarm(each)))
       turns.push(...(await runRow(field, row)))
     console.log(`\n${LEGEND}`)
@@ -156,5 +160,6 @@ async function runRow(field: Field, row: Row): Promise<Turn[]> {
       turns.push({ row, pings, ...(await measureArrival(field, entrant, { arrival, images })) })
     }
   }
+  await field.speed.sample(`after "${arrival.title}" (${instances}, ${row.images})`)
   return turns
 }

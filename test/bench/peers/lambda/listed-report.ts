@@ -1,10 +1,11 @@
+import { NO_WEBHOOKS } from '../../machine-speed.ts'
 import type { Verdict } from '../report.ts'
 import { figuresOf, type Measured, printLine } from './report.ts'
 
 export const NAMES = {
   on: 'With replacements',
   off: 'Without replacements',
-  bare: 'No webhooks',
+  bare: NO_WEBHOOKS.name,
   other: 'The other checkout',
 }
 

@@ -1,10 +1,8 @@
-import type { DevCertificates } from '#cli/emulators/tls.ts'
 import type { Api } from '#test/cluster/parts/api.ts'
-import { startApiServer } from '#test/cluster/parts/control-plane.ts'
-import { Workspace } from '#test/cluster/parts/workspace.ts'
+import { type MachineSpeed, NO_WEBHOOKS } from '../../machine-speed.ts'
 import { pinned, type TaggedImage } from '../images.ts'
 import { send, times } from '../load.ts'
-import { createNamespace, prove } from '../pods.ts'
+import { prove } from '../pods.ts'
 import { printVerdicts } from '../report.ts'
 import { type Arrival, DRAIN, ONE_POD, ROLLOUT } from './arrivals.ts'
 import { LISTED } from './changes.ts'
@@ -17,7 +15,7 @@ import type { Services } from './services.ts'
 
 interface Field extends Services {
   api: Api
-  tls: DevCertificates
+  speed: MachineSpeed
   /** This checkout's functions come first, with warm instances. */
   entrants: readonly Entrant[]
   scale: number
@@ -29,7 +27,7 @@ export type Side = Entrant & { api: Api }
 const LONG_LIST = 5000
 const ROUNDS = 10
 const UNLISTED_PODS = 200
-/** For the connections and the heap of an API server that has just started. */
+/** These open the connections, and warm up what only a listed Pod runs. */
 const WARM_UP_PODS = 500
 
 const LEGEND = `Pods of pinned workloads that sync has listed. Ratify has their results in its cache, and the
@@ -37,49 +35,36 @@ API server without webhooks is a second one. Time for all, invocations and reque
 
 /** Measures Pods in and beside the list, which has the `known` images. False if a target is missed. */
 export async function compareListed(field: Field, known: readonly TaggedImage[]): Promise<boolean> {
-  const { api, images, entrants, scale } = field
+  const { api, images, entrants, scale, speed } = field
   const off = { ...entrants[0]!, name: NAMES.off, api }
   const on = { ...off, name: NAMES.on, namespace: LISTED }
   const [unlisted] = (await images.signed(1)).map(pinned)
-  const second = new Workspace()
-  try {
-    const bare = await startWithoutWebhooks(second, field.tls)
-    const ratify = entrants.filter(({ role }) => role === 'ratify')
-    const sides = [on, ...ratify.map((each) => ({ ...each, api })), bare]
-    for (const side of [on, bare])
-      await send(
-        side.api,
-        side,
-        times(WARM_UP_PODS * scale, () => known.slice(0, 1)),
-        20,
-      )
-    console.log(`\n${LEGEND}`)
-    const met: boolean[] = []
-    for (const entries of [known.length, LONG_LIST]) {
-      await padList(api, entries, known.at(-1)!)
-      await prove(api, on, unlisted!, pinned(await images.unsigned()))
-      for (const arrival of [ROLLOUT, DRAIN]) {
-        const turns = await takeTurns(field, sides, arrival, known, ROUNDS)
-        printMeasured(`${arrival.title}, listed among ${entries} entries`, turns)
-        met.push(printVerdicts(judgeListed(turns)))
-      }
-      const turns = await takeTurns(field, [on, off], ONE_POD, [unlisted!], UNLISTED_PODS)
-      printMeasured(`One pinned Pod that is not among ${entries} entries`, turns)
-      met.push(printVerdicts(judgeUnlisted(turns)))
+  const bare = { ...NO_WEBHOOKS, api: await speed.getApi() }
+  const ratify = entrants.filter(({ role }) => role === 'ratify')
+  const sides = [on, ...ratify.map((each) => ({ ...each, api })), bare]
+  for (const side of [on, bare])
+    await send(
+      side.api,
+      side,
+      times(WARM_UP_PODS * scale, () => known.slice(0, 1)),
+      20,
+    )
+  console.log(`\n${LEGEND}`)
+  const met: boolean[] = []
+  for (const entries of [known.length, LONG_LIST]) {
+    await padList(api, entries, known.at(-1)!)
+    await prove(api, on, unlisted!, pinned(await images.unsigned()))
+    for (const arrival of [ROLLOUT, DRAIN]) {
+      const turns = await takeTurns(field, sides, arrival, known, ROUNDS)
+      printMeasured(`${arrival.title}, listed among ${entries} entries`, turns)
+      met.push(printVerdicts(judgeListed(turns)))
     }
-    return met.every(Boolean)
-  } finally {
-    await second.close()
+    const turns = await takeTurns(field, [on, off], ONE_POD, [unlisted!], UNLISTED_PODS)
+    printMeasured(`One pinned Pod that is not among ${entries} entries`, turns)
+    met.push(printVerdicts(judgeUnlisted(turns)))
+    await speed.sample(`after the list of ${entries} entries`)
   }
-}
-
-export async function startWithoutWebhooks(
-  workspace: Workspace,
-  tls: DevCertificates,
-): Promise<Side> {
-  const { api } = await startApiServer(workspace, tls, [])
-  await createNamespace(api, LISTED)
-  return { name: NAMES.bare, role: 'floor', namespace: LISTED, configurations: [], api }
+  return met.every(Boolean)
 }
 
 /** Gives each side the same Pods, in turns whose order rotates. */

@@ -6,6 +6,7 @@ import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { startApiServer } from '#test/cluster/parts/control-plane.ts'
 import { succeeded, Workspace } from '#test/cluster/parts/workspace.ts'
 import { awsClient } from '#test/contract/runtimes/aws-client.ts'
+import { type MachineSpeed, NO_WEBHOOKS } from '../../machine-speed.ts'
 import { pinned, type TaggedImage } from '../images.ts'
 import { send, times } from '../load.ts'
 import type { PeerOptions } from '../options.ts'
@@ -16,7 +17,7 @@ import { ONE_POD } from './arrivals.ts'
 import { LISTED } from './changes.ts'
 import { startFunctions } from './functions.ts'
 import { syncList } from './list.ts'
-import { type Side, startWithoutWebhooks, takeTurns } from './listed.ts'
+import { type Side, takeTurns } from './listed.ts'
 import { judgeRestricted, NAMES, printMeasured } from './listed-report.ts'
 import { startServices } from './services.ts'
 
@@ -37,7 +38,11 @@ const RESTRICTED = {
  * Measures a replacement Pod under the policy of `init` and Kyverno's rules for the profile
  * `restricted`. Each side has an API server of its own. Returns false if the target is missed.
  */
-export async function compareRestricted(options: PeerOptions, library: string): Promise<boolean> {
+export async function compareRestricted(
+  options: PeerOptions,
+  library: string,
+  speed: MachineSpeed,
+): Promise<boolean> {
   const { scale, beside } = options
   const builds = [{ name: NAMES.on, cli: CLI }]
   if (beside !== undefined) builds.push({ name: NAMES.other, cli: findOtherCli(beside) })
@@ -71,10 +76,12 @@ export async function compareRestricted(options: PeerOptions, library: string): 
       await prove(api, side, known[0]!, pinned(await images.unsigned()))
       sides.push(side)
     }
-    sides.push({ ...(await startWithoutWebhooks(shared, tls)), securityContext: RESTRICTED })
+    sides.push({ ...NO_WEBHOOKS, api: await speed.getApi(), securityContext: RESTRICTED })
     const warmUp = times(WARM_UP_PODS * scale, () => known)
     for (const side of sides) await send(side.api, side, warmUp, 1)
+    await speed.sample('after the warm-up')
     const turns = await takeTurns({ ...services, scale }, sides, ONE_POD, known, ROUNDS)
+    await speed.sample('after the last Pod')
     const title = `A replacement Pod under init's policy and ${rules.length} migrated rules, on Node ${version}`
     printMeasured(title, turns)
     return printVerdicts(judgeRestricted(turns))
