@@ -9,6 +9,8 @@ import { cpuMs } from '../peers/proc.ts'
 
 /** The API server's CPU is counted in steps of 10 ms, so a measurement takes at least this much. */
 const MIN_CPU_MS = 1500
+/** One garbage collection of a full API server could otherwise be much of a measurement. */
+const MIN_RUNS = 10
 const WARM_UP_PODS = 10
 
 interface Pod {
@@ -67,7 +69,7 @@ async function measureRepeated({ pid }: ControlPlane, work: () => Promise<unknow
   for (let runs = 1; ; runs++) {
     await work()
     const spent = cpuMs(pid()) - before
-    if (spent >= MIN_CPU_MS) return spent / runs
+    if (spent >= MIN_CPU_MS && runs >= MIN_RUNS) return spent / runs
   }
 }
 
