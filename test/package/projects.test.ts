@@ -4,13 +4,14 @@ import { startKms } from '#cli/emulators/kms/server.ts'
 import { utf8 } from '#shared/bytes.ts'
 import { pod } from '#test/cluster/parts/objects.ts'
 import { Workspace } from '#test/cluster/parts/workspace.ts'
+import { linkDependencies } from '#test/fakes/install.ts'
 import { EMAIL, startIssuer } from '#test/fakes/oidc.ts'
 import { signingConfigOf, startSigningServices, TIMESTAMP } from '#test/fakes/signing-services.ts'
 import { startTufMirror, TufRepository } from '#test/fakes/tuf.ts'
 import { run as runOffline } from '#test/infra/tools.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
 import { INSTALL_MS, installsIn } from './installs.ts'
-import { hashFiles, type Install, installWith, linkInstall, serveCommit } from './projects.ts'
+import { hashFiles, type Install, installWith, serveCommit } from './projects.ts'
 import { copyPackedFile, scratch } from './scratch.ts'
 import { expectEveryTargetBuilds, initProject } from './targets.ts'
 import { startTeam } from './team.ts'
@@ -117,17 +118,24 @@ describe.each([
   })
 })
 
-test("every target's project pins the commit that it came from, and builds", SLOW, () => {
-  expectEveryTargetBuilds(home, installs['a git URL'], commit.spec)
+test("every target's project pins the commit that it came from, and builds", SLOW, async () => {
+  await expectEveryTargetBuilds(home, installs['a git URL'], commit.spec)
 })
 
-test("every target's project keeps a packed file, and builds", { ...FULL_ONLY, ...SLOW }, () => {
-  expectEveryTargetBuilds(home, installs.pnpm, expect.stringMatching(/^file:countersign-.*tgz$/))
+test("every target's project keeps a packed file, and builds", {
+  ...FULL_ONLY,
+  ...SLOW,
+}, async () => {
+  await expectEveryTargetBuilds(
+    home,
+    installs.pnpm,
+    expect.stringMatching(/^file:countersign-.*tgz$/),
+  )
 })
 
 test('the stack and the osls plugin run from the installed package', SLOW, async () => {
   const project = initProject(home, installs['a git URL'].program, 'aws')
-  linkInstall(project.folder, installs.pnpm)
+  await linkDependencies(project.folder, installs.pnpm.root)
   const line =
     'npm run build && npx cdk synth --quiet --no-notices --no-lookups && npx osls package'
   const env = { HOME: home.folder, XDG_CONFIG_HOME: home.folder }

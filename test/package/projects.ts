@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { once } from 'node:events'
-import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, symlinkSync } from 'node:fs'
+import { readdirSync, readFileSync, statSync } from 'node:fs'
 import path from 'node:path'
 import { createInterface } from 'node:readline'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
@@ -67,21 +67,6 @@ export async function installWith(home: Scratch, manager: 'npm' | 'pnpm', { spec
 }
 
 export type Install = Awaited<ReturnType<typeof installWith>>
-
-/** Stands in for `npm install` in a project of `init`, whose deploy tools take minutes to install. */
-export function linkInstall(project: string, { root }: Pick<Install, 'root'>): void {
-  const readManifest = (folder: string) =>
-    JSON.parse(readFileSync(path.join(folder, 'package.json'), 'utf8'))
-  const modules = path.join(project, 'node_modules')
-  rmSync(modules, { recursive: true, force: true })
-  mkdirSync(path.join(modules, '.bin'), { recursive: true })
-  for (const name of Object.keys(readManifest(project).devDependencies)) {
-    const from = name === 'countersign' ? root : path.join(TOOLS, name)
-    symlinkSync(from, path.join(modules, name))
-    for (const [program, file] of Object.entries<string>(readManifest(from).bin ?? {}))
-      symlinkSync(path.join(from, file), path.join(modules, '.bin', program))
-  }
-}
 
 /** The hash of each file below a folder, by its path. */
 export function hashFiles(folder: string): Record<string, string> {

@@ -2,7 +2,8 @@ import { existsSync, readFileSync, symlinkSync } from 'node:fs'
 import { expect } from 'vitest'
 import { TARGET_NAMES } from '#cli/commands/init/options.ts'
 import { succeeded } from '#test/cluster/parts/workspace.ts'
-import { type Install, linkInstall } from './projects.ts'
+import { linkDependencies } from '#test/fakes/install.ts'
+import type { Install } from './projects.ts'
 import { Scratch } from './scratch.ts'
 
 /** Runs `init --target` of an installed command in a new folder. */
@@ -18,7 +19,11 @@ export function readPin(project: Scratch): string {
 }
 
 /** Checks that the project which this install writes for each target pins `spec`, and builds with that install. */
-export function expectEveryTargetBuilds(home: Scratch, install: Install, spec: string): void {
+export async function expectEveryTargetBuilds(
+  home: Scratch,
+  install: Install,
+  spec: string,
+): Promise<void> {
   // A command on the PATH must not stand in for the project's own.
   const decoy = new Scratch(home.folder, 'decoy-')
   symlinkSync('/bin/false', decoy.path('countersign'))
@@ -26,7 +31,7 @@ export function expectEveryTargetBuilds(home: Scratch, install: Install, spec: s
   for (const target of TARGET_NAMES) {
     const project = initProject(home, install.program, target)
     expect(readPin(project), target).toEqual(spec)
-    linkInstall(project.folder, install)
+    await linkDependencies(project.folder, install.root)
     succeeded(project.run('npm', ['run', 'build'], env))
     expect(existsSync(project.path('dist/requirements.json')), target).toBe(true)
 

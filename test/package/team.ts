@@ -6,9 +6,10 @@ import { startControlPlane } from '#test/cluster/parts/control-plane.ts'
 import { workload } from '#test/cluster/parts/objects.ts'
 import { startRegistry } from '#test/cluster/parts/registry.ts'
 import { succeeded, type Workspace } from '#test/cluster/parts/workspace.ts'
+import { linkDependencies } from '#test/fakes/install.ts'
 import { startProxy } from '#test/fakes/proxy.ts'
 import { startCloudflare } from '#test/infra/cloudflare.ts'
-import { type Install, linkInstall } from './projects.ts'
+import type { Install } from './projects.ts'
 
 const HOST = 'countersign.shop.workers.dev'
 
@@ -49,7 +50,7 @@ export async function startTeam(workspace: Workspace, first: Install) {
 
   /** Runs a line in the project, with this install as its Countersign. Returns all that it prints. */
   async function run(install: Install, line: string): Promise<string> {
-    linkInstall(folder, install)
+    await linkDependencies(folder, install.root)
     const script = `cd shop && PATH=$PWD/node_modules/.bin:$PATH && ${line} 2>&1`
     return succeeded(await workspace.run('sh', ['-c', script])).stdout
   }

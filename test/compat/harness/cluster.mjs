@@ -2,7 +2,10 @@
 import { randomUUID } from 'node:crypto'
 import { EventEmitter } from 'node:events'
 import https from 'node:https'
+import { importSource } from '../../../infra/scripts/checkout.mjs'
 import { listen, readBody, send } from './http.mjs'
+
+const { mergePatch } = await importSource('shared/tools/apiserver/merge/merge-patch.ts')
 
 /** The kinds of each API. A star marks those without a namespace. */
 const KINDS = {
@@ -160,17 +163,6 @@ export function createReview(object, request) {
       ...request,
     },
   }
-}
-
-/** RFC 7386. */
-function mergePatch(target, patch) {
-  if (typeof patch !== 'object' || Array.isArray(patch)) return patch
-  const merged = { ...target }
-  for (const [key, value] of Object.entries(patch)) {
-    if (value === null) delete merged[key]
-    else merged[key] = mergePatch(merged[key], value)
-  }
-  return merged
 }
 
 function listGroups() {

@@ -2,8 +2,9 @@ import { describe, expect, test } from 'vitest'
 import { createChain } from '#cli/emulators/apiserver/server.ts'
 import { NEWEST_MINOR, OLDEST_MINOR } from '#shared/cel/compile/profiles.ts'
 import { getName, objectAt, objectsAt, stringAt, withMetadata } from '#shared/json/fields.ts'
-import { isJsonObject, type JsonObject } from '#shared/json.ts'
+import type { JsonObject } from '#shared/json.ts'
 import { MAX_MATCH_CONDITIONS } from '#shared/limits/webhook.ts'
+import { mergePatch } from '#shared/tools/apiserver/merge/merge-patch.ts'
 import { pastContext } from '#shared/tools/apiserver/server/stored.ts'
 import { StatusError } from '#shared/tools/apiserver/status.ts'
 import { NOT_MARKED } from '#shared/tools/apiserver/verified-list.ts'
@@ -71,14 +72,6 @@ async function start(documents: object[], getRbac = listed, settings?: Settings)
   }
 }
 
-function merge(object: JsonObject, patch: JsonObject): JsonObject {
-  const merged = Object.entries({ ...object, ...patch }).map(([key, value]) => [
-    key,
-    key in patch && isJsonObject(value) ? merge(objectAt(object, key), value) : value,
-  ])
-  return Object.fromEntries(merged.filter(([, value]) => value !== null))
-}
-
 const ask = await start([imagePolicy()])
 
 describe('the condition', () => {
@@ -87,7 +80,7 @@ describe('the condition', () => {
   })
 
   test.each(UPDATES)('sees an update that %s', (_, patch, fate) => {
-    expect(ask(merge(STORED, patch), STORED)).toEqual([fate, fate])
+    expect(ask(mergePatch(STORED, patch), STORED)).toEqual([fate, fate])
   })
 
   test.each<[string, (hash: string) => JsonObject[], string[]]>([
@@ -120,7 +113,7 @@ describe('the condition', () => {
     ['reads all metadata', [imagePolicy(withCondition('size(object.metadata) > 0'))]],
     ['is only about updates', [imagePolicy(), imagePolicy({ matchConstraints: onUpdates }, 'q')]],
   ])('sends the removal of finalizers to a policy that %s', async (_, documents) => {
-    const removed = merge(STORED, { metadata: { finalizers: null } })
+    const removed = mergePatch(STORED, { metadata: { finalizers: null } })
     expect((await start(documents))(removed, STORED)).toEqual(['sent', 'sent'])
   })
 })

@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { createChain } from '#cli/emulators/apiserver/server.ts'
 import { getName, objectAt, stringAt, withMetadata } from '#shared/json/fields.ts'
-import { isJsonObject, type JsonObject } from '#shared/json.ts'
+import type { JsonObject } from '#shared/json.ts'
+import { mergePatch } from '#shared/tools/apiserver/merge/merge-patch.ts'
 import { pastContext } from '#shared/tools/apiserver/server/stored.ts'
 import { StatusError } from '#shared/tools/apiserver/status.ts'
 import { readHooks } from '#shared/tools/apiserver/webhooks/hook.ts'
@@ -77,14 +78,6 @@ async function start(documents: object[], settings: Settings = {}, getRbac = cur
   return { send, list, reasons }
 }
 
-function merge(object: JsonObject, patch: JsonObject): JsonObject {
-  const merged = Object.entries({ ...object, ...patch }).map(([key, value]) => [
-    key,
-    key in patch && isJsonObject(value) ? merge(objectAt(object, key), value) : value,
-  ])
-  return Object.fromEntries(merged.filter(([, value]) => value !== null))
-}
-
 const pod = (labels: object, metadata: object = {}) => ownedPod(undefined, { labels, ...metadata })
 const workload = (kind: string, { metadata, spec }: JsonObject, own: object = {}): JsonObject => ({
   apiVersion: `${GROUPS[kind] ?? 'apps'}/v1`,
@@ -95,7 +88,8 @@ const workload = (kind: string, { metadata, spec }: JsonObject, own: object = {}
     template: { metadata: { labels: objectAt(metadata, 'labels') }, spec: spec! },
   },
 })
-const update = (object: JsonObject, patch: JsonObject) => [merge(object, patch), object] as const
+const update = (object: JsonObject, patch: JsonObject) =>
+  [mergePatch(object, patch), object] as const
 
 /** This is true of `GOOD`, false of `BAD`, and an error for `BROKEN`. */
 const IS_WEB = "object.metadata.labels['tier'] == 'web'"
@@ -110,7 +104,7 @@ const DENIED = 'sent, denied'
 const SENT = 'sent, admitted'
 const REFUSED = 'refused, denied'
 
-const HELD = merge(BROKEN, { metadata: { finalizers: ['a', 'b'] } })
+const HELD = mergePatch(BROKEN, { metadata: { finalizers: ['a', 'b'] } })
 const RELABELLED = { metadata: { labels: { other: 'a' } } }
 const JOBS = { ...PODS, apiGroups: ['batch'], resources: ['jobs'] }
 const ALWAYS = matching({ operations: ['*'] })
@@ -360,7 +354,7 @@ describe('the cost limit is not reached by', () => {
   test.each<[string, object[], Change, string]>([
     ['counting very many arguments', [rule("object.spec.containers.all(c, c.args.all(a, a.startsWith('a')))")], withArgs(times(60_000, () => 'a')), SENT],
     ['an old object that is large', [rule(`oldObject${NO_SECRETS}`, matching({ operations: ['UPDATE'] }))], [withArgs([]), withArgs([text(600)])], SENT],
-    ['a large part that no policy reads', [WEB], merge(GOOD, { spec: container({ args: [text(5000)] }) }), SKIPPED],
+    ['a large part that no policy reads', [WEB], mergePatch(GOOD, { spec: container({ args: [text(5000)] }) }), SKIPPED],
     ['an exempt Pod of which a policy expects another type', [rule("object.spec.containers.image.startsWith('a')"), exception('true')], GOOD, SKIPPED],
   ])('%s', async (_, documents, change, outcome) => {
     expect(await (await start(documents)).send(change)).toBe(outcome)
