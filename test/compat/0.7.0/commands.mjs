@@ -35,7 +35,7 @@ function lintFolder([name, files]) {
 }
 
 /** A URL tells its policies, whether they are on trial, and whether a stale webhook is evaluated. */
-const readWebhooks = ({ out }) =>
+export const readWebhooks = ({ out }) =>
   readYaml(out)
     .flatMap(({ webhooks = [] }) => webhooks)
     .map(({ failurePolicy, clientConfig }) => `${failurePolicy} ${clientConfig.url}`)

@@ -45,7 +45,7 @@ const REFUSED = {
 /** Of those, the Pods whose images are listed together. Today's policy gives them their fallbacks. */
 const WITH_FALLBACKS = ['of-another-owner', 'with-the-tag-of-another-owner', 'of-another-job']
 
-const ADMITTED_TODAY = {
+export const ADMITTED_WITH_FALLBACKS = {
   ...ADMITTED,
   ...Object.fromEntries(WITH_FALLBACKS.map((name) => [name, REFUSED[name]])),
 }
@@ -65,7 +65,7 @@ function readOutcome({ verdict, object }) {
 const formatList = (items) => JSON.stringify({ apiVersion: 'v1', kind: 'List', items })
 
 /** The row that simulates the Pods beside these objects. */
-function simulate(name, objects, admitted = ADMITTED) {
+function simulate(name, objects, admitted) {
   writeFiles({ [`${name}.json`]: formatList([...listNamespaces(), ...objects]) })
   const readPods = (answer) => {
     const pods = json(answer).requests.map((each) => [
@@ -88,15 +88,20 @@ const compare = (before, now) => [
 
 /**
  * `renewed` has the release's webhooks and policy with the roles of today's refresh, and `upgraded`
- * has today's webhooks and policy too.
+ * has today's webhooks and policy too. `admitted` has the Pods that the release's policy brings back.
  */
-export async function checkOutage({ renewed, upgraded }) {
+export async function checkOutage({ renewed, upgraded }, admitted = ADMITTED) {
   writeFiles({ 'pods.json': formatList(PODS) })
-  await checkOutputs('last-hour', [simulate('stored', readSynced())], compare, afterHours(11))
+  await checkOutputs(
+    'last-hour',
+    [simulate('stored', readSynced(), admitted)],
+    compare,
+    afterHours(11),
+  )
   const rows = [
     simulate('expired', readSynced(), {}),
-    simulate('renewed', listInstalled(renewed)),
-    simulate('upgraded', listInstalled(upgraded), isRecording ? ADMITTED : ADMITTED_TODAY),
+    simulate('renewed', listInstalled(renewed), admitted),
+    simulate('upgraded', listInstalled(upgraded), isRecording ? admitted : ADMITTED_WITH_FALLBACKS),
   ]
   await checkOutputs('outage', rows, compare, afterHours(12))
 }

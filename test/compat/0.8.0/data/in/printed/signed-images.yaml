@@ -1,0 +1,67 @@
+# Every matching image of a Pod or workload, in a container or a volume, must be signed with the key of this project.
+apiVersion: policies.kyverno.io/v1
+kind: ImageValidatingPolicy
+metadata:
+  name: signed-images
+spec:
+  # With Deny, unsigned images are denied. Audit admits them and reports them in audit annotations and logs.
+  validationActions: [Audit]
+  failurePolicy: Fail
+  matchConstraints:
+    # Workloads are listed because Kyverno's autogen skips a policy that names pods/ephemeralcontainers.
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        # kubectl debug adds its container through pods/ephemeralcontainers.
+        resources: [pods, pods/ephemeralcontainers, replicationcontrollers]
+      - apiGroups: [apps]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [daemonsets, deployments, replicasets, statefulsets]
+      - apiGroups: [batch]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [cronjobs, jobs]
+  matchConditions:
+    # Skip updates that do not change the Pod spec or template. With Deny, the API server evaluates
+    # this condition itself, so scaling and removing finalizers work while the webhooks are down.
+    # On creation, Kyverno passes an empty oldObject instead of null.
+    - name: something-new-runs
+      expression: >-
+        oldObject == null || !has(oldObject.spec) ||
+        object.spec.?template.or(object.spec.?jobTemplate).orValue(object.spec)
+        != oldObject.spec.?template.or(oldObject.spec.?jobTemplate).orValue(oldObject.spec)
+  # Only matching images are checked. Every other image is left to the default-deny policy.
+  matchImageReferences:
+    - glob: "127.0.0.1:25110/shop/*"
+  # Containers of every kind are found automatically. Image volumes must be listed.
+  images:
+    - name: volumes
+      expression: >-
+        object.?spec.volumes
+          .or(object.?spec.template.spec.volumes)
+          .or(object.?spec.jobTemplate.spec.template.spec.volumes)
+          .orValue([]).filter(v, v.?image.reference.hasValue()).map(v, v.image.reference)
+  attestors:
+    - name: project
+      cosign:
+        key:
+          data: |
+            -----BEGIN PUBLIC KEY-----
+            MFkwEwYHKoZIzj0CAQYIKoZIzj0DAQcDQgAEbLQo20qVe0Dt03Lyke2ZlLHjtqsw
+            vn6ppl7Kw+hJ7lVmM6HOAR00k2ZWU+GX3HLIuCrIid4C4p/xy6F5PwiNpg==
+            -----END PUBLIC KEY-----
+        ctlog:
+          # Check the key only, without a transparency log.
+          insecureIgnoreTlog: true
+  variables:
+    # images has a list for each kind of container, and one for the volumes.
+    - name: unsigned
+      expression: >-
+        images.map(name, images[name]).flatten()
+          .filter(image, verifyImageSignatures(image, [attestors.project]) == 0)
+  validations:
+    - expression: variables.unsigned.size() == 0
+      message: an image is not signed by the key of this project
+      messageExpression: '"not signed by the key of this project: " + variables.unsigned.distinct().join(", ")'
