@@ -20,8 +20,8 @@ interface Plan {
  * Decides which webhooks that pin get a twin that fails open.
  *
  * For the exempt tags of listed Pods, a webhook that fails open needs none. One that fails closed
- * gets a twin, unless a silent network would then make the request time out. In that case it takes
- * those Pods itself, and its policies are obstacles.
+ * gets a twin, unless the request would then time out in a network that drops packets. In that case
+ * it takes those Pods itself, and its policies are obstacles.
  *
  * For the Pods that the digest map has marked, a webhook gets a twin only if validate denies each
  * tag that the twin leaves bare. Trials are shortened to leave time for those twins.

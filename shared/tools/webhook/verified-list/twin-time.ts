@@ -12,8 +12,8 @@ import {
 import type { WebhookOptions } from '../types.ts'
 import { matchesWorkload, PODS } from '../workloads.ts'
 
-// In a silent network, a Pod waits for each webhook that fails open until its timeout. It comes
-// back only if all of them together end before the API server gives up on the request.
+// If the network drops packets, a Pod waits for each webhook that fails open until its timeout. It
+// comes back only if all of them together end before the API server gives up on the request.
 
 /** What the webhooks of one request may take, in seconds. The rest is for the API server's own work. */
 const REQUEST_SECONDS = WRITE_TIMEOUT_MS / 1000 - 2
