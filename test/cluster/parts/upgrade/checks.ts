@@ -1,0 +1,100 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { expect } from 'vitest'
+import type { StatusReport } from '#shared/tools/fleet/status/report.ts'
+import { DIGEST_MAP_MINOR } from '#shared/tools/webhook/digest-map/format.ts'
+import { whileAsking } from '../load.ts'
+import { pod } from '../objects.ts'
+import {
+  listLasting,
+  nameIntruder,
+  sortNames,
+  tryNextPod,
+  tryNextPods,
+} from '../story/invariants.ts'
+import { listTagged } from '../story/outages.ts'
+import { INTRUDER, MADE_UP_OWNER } from '../story/rules.ts'
+import { DOWN, type Story } from '../story/story.ts'
+import type { Workload } from '../story/workloads.ts'
+import { SERVER_MINOR } from '../version.ts'
+import { run } from './project.ts'
+
+/** Leaves CPU time for the command that runs meanwhile. */
+const PAUSE_MS = 2000
+
+const HAS_MAP = SERVER_MINOR >= DIGEST_MAP_MINOR
+
+/** The workloads that are not meant to come back in an outage. */
+async function listBlocked(story: Story): Promise<Workload[]> {
+  return HAS_MAP ? [] : listTagged(story)
+}
+
+/** Gives the answers to unsigned Pods, by tag and by digest, that are no refusal by Countersign. */
+async function tryUnsigned(story: Story): Promise<string[]> {
+  const { tag, pinned } = story.builds.find(nameIntruder(story))
+  const wrong: string[] = []
+  for (const image of [tag, pinned]) {
+    const intruder = pod(image, { ...INTRUDER, ...MADE_UP_OWNER })
+    const { refusal = 'admitted' } = await story.tryCreating(intruder)
+    if (!refusal.includes('countersign.dev')) wrong.push(`${image}: ${refusal}`)
+  }
+  return wrong
+}
+
+/** Does the work while controllers replace Pods and clients ask for more, and expects no wrong verdict. */
+export async function whileCreatingPods(story: Story, work: () => Promise<void>): Promise<void> {
+  const lasting = listLasting(story)
+  const idle = story.pick('api', 'auth', 'search', 'ingress', 'checkout')
+  let round = 0
+  await whileAsking([work], async () => {
+    const replaced = idle.shift()!
+    await story.replacePods([replaced])
+    idle.push(replaced)
+    const signed = [
+      await tryNextPod(story, lasting[round++ % lasting.length]!),
+      // Without an owner, a Pod needs both functions.
+      await story.tryCreating(pod(story.find('api').image, INTRUDER)),
+    ]
+    await sleep(PAUSE_MS)
+    return [...signed.flatMap(({ refusal }) => refusal ?? []), ...(await tryUnsigned(story))]
+  })
+  // A controller tries again, so only its events tell of a refusal.
+  const events = await story.stage.plane.api('GET', '/api/v1/events?fieldSelector=type=Warning')
+  const items: { message: string }[] = JSON.parse(events).items
+  expect.soft(items.filter(({ message }) => message.includes('countersign'))).toEqual([])
+}
+
+/** Listed workloads have to get their next Pods without the functions, and without the registry. */
+export async function checkOutages(story: Story): Promise<void> {
+  const { functions, registry } = story.stage
+  const blocked = sortNames(await listBlocked(story))
+  async function check(outage: string): Promise<void> {
+    expect.soft((await tryNextPods(story)).refused, `refused without ${outage}`).toEqual(blocked)
+    expect.soft(await tryUnsigned(story), `unsigned Pods without ${outage}`).toEqual([])
+  }
+  await functions.while(DOWN, () => check('the functions'))
+  await registry.while(503, async () => {
+    await story.project.recycleCold()
+    await check('the registry')
+  })
+  await story.project.recycle()
+}
+
+export async function replaceAllInOutage(story: Story): Promise<void> {
+  const blocked = await listBlocked(story)
+  const listed = story.workloads.filter((each) => !blocked.includes(each))
+  await story.stage.functions.while(DOWN, () => story.replacePods(listed))
+}
+
+/** Expects exactly these problems, each as its level and its type. */
+export async function checkStatus(story: Story, expected: readonly string[]): Promise<void> {
+  const { stdout } = await run(story, 'countersign status -o json')
+  const { problems, replacements } = (JSON.parse(stdout) as StatusReport).clusters[0]!
+  const found = new Set(problems.map(({ level, type }) => `${level} ${type}`))
+  const possible = expected.filter((each) => HAS_MAP || !each.includes('digest-map'))
+  expect.soft(found, JSON.stringify(problems)).toEqual(new Set(possible))
+  // Between two versions, status may have no forecast.
+  if (expected.length > 0 && replacements?.forecast === undefined) return
+  const { length } = listLasting(story)
+  const comeBack = length - (await listBlocked(story)).length
+  expect.soft(replacements?.forecast).toMatchObject({ workloads: length, comeBack })
+}

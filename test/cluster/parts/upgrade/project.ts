@@ -1,0 +1,98 @@
+import { appendFileSync, writeFileSync } from 'node:fs'
+import path from 'node:path'
+import { packPackage } from '#cli/commands/init/pack.ts'
+import { packageVersion } from '#cli/common/package.ts'
+import { ROOT } from '#test/docs/pages.ts'
+import { Scratch } from '#test/package/scratch.ts'
+import { buildRelease, commitGood } from '../going-back.ts'
+import { waitForRbac } from '../rbac.ts'
+import { POLICY } from '../story/project.ts'
+import { applyWorkloads, exemptVendors, pushFirstBuilds } from '../story/steps/arriving.ts'
+import { translateRules } from '../story/steps/migrating.ts'
+import type { Story } from '../story/story.ts'
+import { type Result, succeeded } from '../workspace.ts'
+
+export const DEPLOY = 'npm run deploy'
+
+/** Runs a command with the Countersign that the project has installed. `STEPS_LOG=FILE` records what it prints. */
+export async function run({ project, stage }: Story, command: string): Promise<Result> {
+  if (command === DEPLOY) return project.deploy()
+  const { workspace } = stage
+  const line = command.replace('VERSION', packageVersion())
+  const args = ['-c', `cd '${workspace.folder}' && PATH=node_modules/.bin:$PATH && ${line}`]
+  // Only npm sees the settings of whoever runs the test.
+  const result = await (line.startsWith('npm ')
+    ? new Scratch(workspace.folder, 'npm-').start('sh', args, {})
+    : workspace.run('sh', args))
+  const { code, stdout, stderr } = result
+  if (process.env.STEPS_LOG)
+    appendFileSync(process.env.STEPS_LOG, `$ ${line}\n${stdout}${stderr}[exit code ${code}]\n\n`)
+  return result
+}
+
+export async function waitUntilInForce({ stage }: Story): Promise<void> {
+  await Promise.all([stage.neighbours.inForce(), waitForRbac(stage.plane.api)])
+}
+
+export async function runAll(story: Story, ...commands: string[]): Promise<void> {
+  for (const command of commands) succeeded(await run(story, command))
+}
+
+/** Replaces the story's project with the one that this release's `init` writes, with the same two edits. */
+export async function initWithRelease(story: Story, commit: string): Promise<void> {
+  const { project } = story
+  const { workspace, registry } = story.stage
+  const release = await buildRelease(workspace, commit)
+  await runAll(
+    story,
+    `node '${release}' init admission --target terraform --cluster prod-eu`,
+    // The workspace also has the files of the cluster, which Git must not restore.
+    'git init -q admission && git -C admission add .',
+    'rm -r node_modules policies && cp -a admission/. .',
+    'npm install',
+  )
+  project.edit('countersign.yaml', (config) => {
+    config.set('registries', { allow: [registry.host], plainHttp: [registry.host] })
+  })
+  const module = project.read('main.tf').replace('["sealing", "signing"]', '["sealing"]')
+  workspace.write('main.tf', module)
+}
+
+/** The operators' workloads and the two oldest name digests, and all others name tags. */
+export async function startWorkloads(story: Story): Promise<void> {
+  const { builds, workloads } = story
+  await pushFirstBuilds(story)
+  for (const each of workloads) {
+    const build = builds.find(each.image)
+    if (each.isOldest) await builds.sign(build, 'image-signing')
+    if (each.isOldest || each.kind === 'Database') each.image = build.pinned
+  }
+  await applyWorkloads(story)
+}
+
+export function commitProject(story: Story): Promise<void> {
+  return runAll(story, commitGood('$(git ls-files) *.tgz package-lock.json clusters policies'))
+}
+
+export async function protectCluster(story: Story): Promise<void> {
+  story.project.edit(POLICY, (policy) => policy.setIn(['spec', 'validationActions'], ['Deny']))
+  const exempt = exemptVendors(story)
+  await translateRules(story)
+  await runAll(
+    story,
+    'countersign clusters add prod-eu --context test --with replacements --yes',
+    DEPLOY,
+    'countersign sync',
+  )
+  await commitProject(story)
+  await waitUntilInForce(story)
+  story.intent = { denies: true, covered: '', exempt, keys: ['image-signing'] }
+  await story.replacePods(story.workloads)
+  await runAll(story, 'countersign sync --refresh-only')
+}
+
+export async function replacePackedFile(story: Story): Promise<void> {
+  await runAll(story, 'rm countersign-*.tgz')
+  const file = path.join(story.stage.workspace.folder, `countersign-${packageVersion()}.tgz`)
+  writeFileSync(file, await packPackage(ROOT))
+}
