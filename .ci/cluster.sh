@@ -10,7 +10,7 @@ is_in_part() {
   local part
   case ${1#test/cluster/} in
     story*) part=story ;;
-    saved-steps* | deploy* | terraform* | changes* | pipeline*) part=deploy ;;
+    saved-steps* | deploy* | terraform* | changes* | pipeline* | upgrade*) part=deploy ;;
     scan* | simulate* | kinds* | library* | chart*) part=scan ;;
     sync* | status* | audit* | reports* | controller* | clusters* | logins* | tokens* | verified-list* | digest-map* | not-passing*) part=fleet ;;
     *) part=admission ;;
