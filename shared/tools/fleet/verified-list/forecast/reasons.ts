@@ -64,7 +64,7 @@ const TEXTS: Record<
   ],
   'unknown-injector': () => [
     'another webhook may add an image to its Pods, and it has no Pod that shows which',
-    'keep one Pod of the workload, or one finished Job of a CronJob, or leave the workload out in that webhook',
+    "keep one Pod of the workload, or leave the workload out in that webhook. For a CronJob, keep a Job that has run since the last change to its Pod template's labels or annotations",
   ],
   'foreign-tag': ({ policy, isMutated }) => [
     `another webhook or an operator sets an image that policy ${policy} covers, and may set it without a digest`,

@@ -54,6 +54,12 @@ export async function pinByRestarting(story: Story): Promise<void> {
   await story.settle()
   await project.refresh()
   expect(sortNames(await listTagged(story))).toEqual(Object.keys(KEEP_THEIR_TAGS))
+  // The new annotation could change what its injector adds, so the audit asks for another run.
+  const { blocked } = (await project.audit()).clusters[0]!.replacements!
+  expect(blocked.filter(({ reason }) => reason === 'unknown-injector')).toMatchObject([
+    { workloads: [{ name: 'report' }] },
+  ])
+  await story.replacePods(story.pick('report'))
 }
 
 /** The injectors add other tags from now on, and no refresh has seen those. */
