@@ -280,6 +280,6 @@ function findAbsentKeys(file: string, { defaults, clusters }: Config): Diagnosti
     )
   if (effects.length === 0) return []
   const next =
-    'Before you add a line, read docs/guides/upgrading.md#settings-that-an-older-project-lacks'
+    'Before you change the config, read docs/guides/upgrading.md#settings-that-an-older-project-lacks'
   return [{ path: file, message: `${effects.join('; ')}. ${next}` }]
 }
