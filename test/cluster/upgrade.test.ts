@@ -5,6 +5,7 @@ import { checkStarts } from './parts/story/invariants.ts'
 import type { Story } from './parts/story/story.ts'
 import { type Step, tellStory } from './parts/story/tell.ts'
 import {
+  checkForecastAtRest,
   checkOutages,
   checkStatus,
   replaceAllInOutage,
@@ -80,6 +81,7 @@ const STEPS: Step[] = [
   ],
   ['the project takes the new defaults', underLoad(raiseDefaults)],
   ['after the upgrade, Pods are replaced without the functions', replaceAllInOutage],
+  ['the forecast of the new version counts those workloads', checkForecastAtRest],
   [
     'the earlier project is restored, and syncs',
     underLoad(restoreProject, OTHER_VERSION, NEWER_MAP),
@@ -87,6 +89,7 @@ const STEPS: Step[] = [
   ['the previous release is deployed', underLoad(follow(DEPLOY), NEWER_MAP)],
   ['the previous release restores the list and the map', underLoad(follow(SYNC, APPLY_MAP_POLICY))],
   ['after going back, Pods are replaced without the functions', replaceAllInOutage],
+  ['the forecast of the previous release counts those workloads', checkForecastAtRest],
 ]
 
 tellStory('the upgrade from the previous release, and back', STEPS, {

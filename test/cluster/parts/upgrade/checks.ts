@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { expect } from 'vitest'
 import type { StatusReport } from '#shared/tools/fleet/status/report.ts'
 import { DIGEST_MAP_MINOR } from '#shared/tools/webhook/digest-map/format.ts'
-import { whileAsking } from '../load.ts'
+import { CLIENTS, whileAsking } from '../load.ts'
 import { pod } from '../objects.ts'
 import {
   listLasting,
@@ -16,7 +16,7 @@ import { INTRUDER, MADE_UP_OWNER } from '../story/rules.ts'
 import { DOWN, type Story } from '../story/story.ts'
 import type { Workload } from '../story/workloads.ts'
 import { SERVER_MINOR } from '../version.ts'
-import { run } from './project.ts'
+import { run, runAll } from './project.ts'
 
 /** Leaves CPU time for the command that runs meanwhile. */
 const PAUSE_MS = 2000
@@ -85,16 +85,36 @@ export async function replaceAllInOutage(story: Story): Promise<void> {
   await story.stage.functions.while(DOWN, () => story.replacePods(listed))
 }
 
-/** Expects exactly these problems, each as its level and its type. */
-export async function checkStatus(story: Story, expected: readonly string[]): Promise<void> {
+async function readStatus(story: Story) {
   const { stdout } = await run(story, 'countersign status -o json')
-  const { problems, replacements } = (JSON.parse(stdout) as StatusReport).clusters[0]!
+  return (JSON.parse(stdout) as StatusReport).clusters[0]!
+}
+
+async function countWorkloads(story: Story): Promise<{ workloads: number; comeBack: number }> {
+  const workloads = listLasting(story).length
+  return { workloads, comeBack: workloads - (await listBlocked(story)).length }
+}
+
+/** Expects exactly these problems after a step under load, each as its level and its type. */
+export async function checkStatus(story: Story, expected: readonly string[]): Promise<void> {
+  const { problems, replacements } = await readStatus(story)
   const found = new Set(problems.map(({ level, type }) => `${level} ${type}`))
   const possible = expected.filter((each) => HAS_MAP || !each.includes('digest-map'))
   expect.soft(found, JSON.stringify(problems)).toEqual(new Set(possible))
   // Between two versions, status may have no forecast.
   if (expected.length > 0 && replacements?.forecast === undefined) return
-  const { length } = listLasting(story)
-  const comeBack = length - (await listBlocked(story)).length
-  expect.soft(replacements?.forecast).toMatchObject({ workloads: length, comeBack })
+  const { workloads, comeBack } = await countWorkloads(story)
+  // Each client leaves one workload without a Pod for a moment. A refresh in that moment cannot
+  // see what an injector adds to the workload, and does not count it.
+  const counts = Array.from({ length: CLIENTS + 1 }, (_, unseen) => comeBack - unseen)
+  expect
+    .soft(replacements?.forecast)
+    .toMatchObject({ workloads, comeBack: expect.toBeOneOf(counts) })
+}
+
+/** A refresh that sees a Pod of every workload has to count exactly those that come back. */
+export async function checkForecastAtRest(story: Story): Promise<void> {
+  await runAll(story, 'countersign sync --refresh-only')
+  const { replacements } = await readStatus(story)
+  expect(replacements?.forecast).toMatchObject(await countWorkloads(story))
 }
