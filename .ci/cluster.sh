@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2034,SC2154 # It shares variables with .ci/run and .ci/steps.sh.
 # The job cluster of .ci/run, and its parts: a real control plane, real GitOps tools, signers and registries, and a real node.
 # In a full run, each part has to end within an hour on two cores. A new part also needs its job in .github/workflows/ci.yaml.
-suite_parts=(story deploy scan fleet admission)
+suite_parts=(story story-outages deploy scan fleet admission)
 older_parts=(kubernetes-1.34 kubernetes-1.30)
 cluster_parts=("${suite_parts[@]}" "${older_parts[@]}" gitops clients node)
 
@@ -9,6 +9,7 @@ cluster_parts=("${suite_parts[@]}" "${older_parts[@]}" gitops clients node)
 is_in_part() {
   local part
   case ${1#test/cluster/} in
+    story-outages*) part=story-outages ;;
     story*) part=story ;;
     saved-steps* | deploy* | terraform* | changes* | pipeline* | upgrade*) part=deploy ;;
     scan* | simulate* | kinds* | library* | chart*) part=scan ;;
@@ -31,6 +32,7 @@ run_part() {
 }
 
 job_story() { run_part story; }
+job_story-outages() { run_part story-outages; }
 job_deploy() { run_part deploy; }
 job_scan() { run_part scan; }
 job_fleet() { run_part fleet; }

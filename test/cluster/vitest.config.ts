@@ -11,6 +11,7 @@ if (MISSING.length > 0) {
 // The first one sleeps for a minute, which costs nothing while the others work.
 const FIRST = [
   'quiet',
+  'story-outages-pinned',
   'story-outages',
   'story',
   'story-default-deny',
@@ -19,6 +20,7 @@ const FIRST = [
   'terraform-api',
   'deployed',
   'scan-validation',
+  'forecast',
   // A control plane is handed on only to the very next file, so those that share one run in a row.
   'policies',
   'verified-list',

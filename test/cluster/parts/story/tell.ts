@@ -24,7 +24,7 @@ interface Telling {
   check?: typeof checkInvariants
 }
 
-const VARIANTS: Variant[] = [
+export const VARIANTS: Variant[] = [
   { pin: 'pods', uploads: true },
   { pin: 'workloads', uploads: false },
 ]

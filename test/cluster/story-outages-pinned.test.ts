@@ -1,0 +1,4 @@
+// @module-tag full
+import { tellSecondHalf } from './parts/story/second-half.ts'
+
+tellSecondHalf('workloads')
