@@ -84,7 +84,9 @@ stop_background() {
 always() {
   local name=$2 began=$SECONDS code=0
   printf '\n== %s\n' "$name"
-  finish "$@" || code=1
+  finish "$@" || code=$?
+  # timeout says nothing itself, and exits with this code.
+  if [ "$code" -eq 124 ]; then echo "$name was stopped at its limit of $1 s"; fi
   if [ "$code" -eq 0 ]; then passed=$((passed + 1)); else fail "$name"; fi
   printf '== %s took %s s\n' "$name" $((SECONDS - began))
   times+=("$name" $((SECONDS - began)))
@@ -109,7 +111,7 @@ suite() {
   local run=("$seconds" "$name" env "TEST_REPORT=$report" npm run --silent "${name%@*}" -- "${files[@]}")
   if [ -n "$is_early" ]; then start "${run[@]}" && return; fi
   always "${run[@]}"
-  if read -r good bad skipped < <(node .ci/reports.mjs count "$report"); then
+  if [ -f "$report" ] && read -r good bad skipped < <(node .ci/reports.mjs count "$report"); then
     reports+=("$report")
     passed=$((passed + good))
     failed=$((failed + bad))

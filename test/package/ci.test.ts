@@ -25,6 +25,7 @@ second() { step 100 second bash -c 'touch second; until [ -e runs ]; do sleep 0.
 tests() { suite 100 test; }
 job_bundles() { beside first second; }
 job_package() { beside tests true; }
+job_cluster() { suite 1 test; }
 run_jobs "$@"`
 
 function createProject(files: Record<string, string>): Scratch {
@@ -137,6 +138,16 @@ test.each([
     code: 1,
     output: expect.stringMatching(output),
   })
+})
+
+test('a suite that outlasts its limit fails the run, which says so', () => {
+  const hanging = `${IMPORTS}test('hangs', () => new Promise(() => undefined))`
+  const { code, output } = runIn(createProject({ 'cases/a.test.ts': hanging }), ['cluster'])
+  expect([code, output]).toEqual([
+    1,
+    expect.stringContaining('test was stopped at its limit of 1 s'),
+  ])
+  expect(output).not.toContain('ENOENT')
 })
 
 const GOOD = `${IMPORTS}test('passes', () => undefined)`
