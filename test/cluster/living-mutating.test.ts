@@ -192,7 +192,7 @@ describeCluster('objects under MutatingPolicies', () => {
       const written = workload('StatefulSet', IMAGE, await createOwner())
       await ns.create(written)
       await expect.poll(() => ns.images('Pod')).toEqual([images.signed.pinned, proxy.pinned])
-      await ns.kubectl('replace -f -', written)
+      await ns.kubectl(...ns.toReplacement(written))
       await ns.kubectl('apply --server-side --force-conflicts -f -', written)
       expect((await ns.get('StatefulSet')).metadata.generation).toBe(1)
     })
@@ -200,7 +200,7 @@ describeCluster('objects under MutatingPolicies', () => {
     test("an operator's StatefulSet that is older than the policies is not restarted", async () => {
       const written = workload('StatefulSet', IMAGE, await createOwner())
       await stage.beforeWebhooks(() => stage.plane.api('POST', ns.pathOf('StatefulSet'), written))
-      await ns.kubectl('replace -f -', written)
+      await ns.kubectl(...ns.toReplacement(written))
       expect((await ns.get('StatefulSet')).metadata.generation).toBe(1)
     })
 

@@ -13,7 +13,7 @@ const template = (spec: object) => JSON.stringify({ spec: { template: { spec } }
 /** The ways to bring an image into a Deployment: a line for kubectl, and its input. */
 const WAYS: Record<string, (image: string) => [string, object?]> = {
   'set image': (image) => [`set image deployment/web app=${image}`],
-  replace: (image) => ['replace -f -', deployment(image)],
+  replace: (image) => ns.toReplacement(deployment(image)),
   apply: (image) => ['apply -f -', deployment(image)],
   'server-side apply': (image) => ['apply --server-side --force-conflicts -f -', deployment(image)],
   'a merge patch': (image) => [
@@ -146,11 +146,9 @@ describeCluster('updates', () => {
 
     test('when an owner is there for one update and gone with the next', FULL_ONLY, async () => {
       await ns.create(workload('ReplicaSet', images.signed.tag, {}, { replicas: 0 }))
-      await ns.kubectl(
-        'replace -f -',
-        workload('ReplicaSet', images.unsigned.pinned, MADE_UP, { replicas: 0 }),
-      )
-      await ns.kubectl('replace -f -', workload('ReplicaSet', images.unsigned.pinned))
+      const owned = workload('ReplicaSet', images.unsigned.pinned, MADE_UP, { replicas: 0 })
+      await ns.kubectl(...ns.toReplacement(owned))
+      await ns.kubectl(...ns.toReplacement(workload('ReplicaSet', images.unsigned.pinned)))
       await expect.poll(() => ns.events()).toContain(DENIED)
       expect(await ns.list('Pod')).toEqual([])
     })

@@ -37,6 +37,15 @@ export class Namespace {
     return stderr.replace(/^Warning: .*\n/gm, '')
   }
 
+  /**
+   * The line and the input for kubectl to replace a workload. Without `--raw`, kubectl sends the version that it has just read, and gets a
+   * conflict if a controller writes the status meanwhile.
+   */
+  toReplacement(object: KubeObject): [string, KubeObject] {
+    const where = `${this.#locate(object)}/${object.metadata.name}?fieldManager=kubectl-replace`
+    return [`replace --raw=${where} -f -`, object]
+  }
+
   /** The object as it was stored. The request is that of `kubectl create --validate=false`. */
   async create(object: KubeObject): Promise<KubeObject> {
     const where = `${this.#locate(object)}?fieldManager=kubectl-create&fieldValidation=Ignore`
