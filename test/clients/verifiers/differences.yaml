@@ -192,8 +192,15 @@
 - reason: A company's certificate may have no extended key usage, or the one for any purpose. The library demands code signing, and cosign does not.
   ours: verified
   library:
+    - "company-signer: under a company's CA, the named signer, without an extended key usage gives its verdict"
     - "sigstore/trust/own-certificates: own certificates are verified > 'for every purpose'"
     - "sigstore/trust/own-certificates: own certificates are verified > 'without a purpose'"
+
+- reason: A company's certificate has no OIDC issuer. Like cosign, we match the pattern against the empty text. The library throws a TypeError.
+  ours: verified
+  library:
+    - "company-signer: under a company's CA, a pattern for no issuer gives its verdict"
+    - "company-signer: under a company's CA, the named signer gives its verdict"
 
 # We cannot tell, and they accept. Neither an allow list nor a block list admits such an image.
 
@@ -224,6 +231,7 @@
 - reason: The signer's certificate is that of a CA, or is a keyless one that is not marked for code signing. Fulcio issues neither, and cosign does not check that.
   ours: inconclusive
   cosign:
+    - "company-signer: under a company's CA, a certificate that cannot be checked gives its verdict"
     - "sigstore/authority: a signer whose 'only purpose is anyExtendedKeyUsage' is not supported"
     - "sigstore/trust/own-certificates: a CA that signs images itself is not supported, unless it is a stranger"
     - "sigstore/verify/unsupported: a bundle in a form that is not supported > is inconclusive with 'a certificate of an authority'"

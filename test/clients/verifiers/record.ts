@@ -25,9 +25,11 @@ import { applySettings, EMPTY_ROOT, withAuthority } from './trusted-root.ts'
 
 // `hooks.mjs` leads the calls of the functions with these names here. Each returns what the real one does.
 
-/** The verifier gets trust and identities in parsed form, and the others must get what they were parsed from. */
+/** The verifier gets trust in parsed form, and the others must get what it was parsed from. */
 const rootSources = new WeakMap<Trust, Json>()
-const identitySources = new WeakMap<identity.IdentityMatcher, readonly Identity[]>()
+
+/** The identities of each matcher that `findIdentities` has reached. */
+let reached: (readonly Identity[])[] | undefined
 
 type Observer<Real extends (...args: never[]) => unknown> = (
   real: Real,
@@ -58,8 +60,10 @@ export const createIdentityMatcher: Observer<typeof identity.createIdentityMatch
   identities,
 ) => {
   const matcher = await real(identities)
-  identitySources.set(matcher, identities)
-  return matcher
+  return (certificate) => {
+    reached?.push(identities)
+    return matcher(certificate)
+  }
 }
 
 export const verifyBundle: Observer<typeof verify.verifyBundle> = (real, source, expected) =>
@@ -109,7 +113,7 @@ async function record(
   const ours = await decide()
   const { signer, now } = expected
   const roots = expected.trust.map((root) => {
-    const json = getSource(rootSources, root)
+    const json = requireSource(rootSources.get(root))
     if (!('certificate' in signer)) return { json, thresholds: root.thresholds }
     return { json: withAuthority(json, signer.certificate), thresholds: root.thresholds }
   })
@@ -127,7 +131,7 @@ async function record(
 
 function describeSigner(signer: SigstoreSigner): Signer {
   if ('key' in signer) return { key: toBase64(signer.spki), hashAlgorithm: signer.hashAlgorithm }
-  if ('identity' in signer) return { identities: getSource(identitySources, signer.identity) }
+  if ('identity' in signer) return { identities: findIdentities(signer.identity) }
   const { leaf, anchors } = signer.certificate
   // A pinned certificate without a CA stands for its key.
   if (leaf !== undefined && anchors.length === 0)
@@ -165,11 +169,16 @@ function readRoots(bytes: Uint8Array): Json[] {
   return trustedRoot.parseTrustedRoots(bytes).map((json) => JSON.parse(stringifyJson(json)))
 }
 
-function getSource<Parsed extends object, Source>(
-  sources: WeakMap<Parsed, Source>,
-  parsed: Parsed,
-): Source {
-  const source = sources.get(parsed)
+/** An attestor with a company's CA wraps its matcher, so only a call shows which identities it has. */
+function findIdentities(matcher: identity.IdentityMatcher): readonly Identity[] {
+  reached = []
+  matcher({ issuer: undefined, names: [], extension: () => undefined })
+  const [identities] = reached
+  reached = undefined
+  return requireSource(identities)
+}
+
+function requireSource<Source>(source: Source | undefined): Source {
   if (source !== undefined) return source
   throw new Error(
     'other verifiers cannot be given trust or identities that a test has built by hand: use createTrust, loadTrustedRoots or createIdentityMatcher',
