@@ -7,7 +7,10 @@ import type { Webhooks } from './peers/contender.ts'
 import { send, times } from './peers/load.ts'
 import { createNamespace } from './peers/pods.ts'
 
-/** The slowest sample of a run may take this many times as long as the fastest. */
+/**
+ * The slowest sample of a run may take this many times as long as the fastest. On two cores, samples
+ * differ by a quarter when nothing else runs, and by about a half when another process takes a core.
+ */
 const MAX_CHANGE = 1.5
 
 /** For the connections and the heap of an API server that has just started. */
