@@ -21,7 +21,7 @@ import { type CompiledPolicy, isImageScope, policyId } from '#shared/policy/type
 import type { KmsPort } from '#shared/ports.ts'
 import { type Result, tryKeys, trySealingKey, trySecrets } from './keys.ts'
 import {
-  denies,
+  deniesPod,
   listOwnPolicies,
   listPolicyResults,
   selectForQuestion,
@@ -146,7 +146,7 @@ async function evaluatePod(
     () => toResults(policies, { state: 'error', code: 'DEADLINE_EXCEEDED' }),
   )
   const mark = (result: Result) =>
-    c.var.cluster.mode !== 'audit' && denies(result, policies)
+    c.var.cluster.mode !== 'audit' && deniesPod(result, policies)
       ? { ...result, effect: 'deny' }
       : result
   return [...evaluated.map(mark), ...toResults(withheld, { state: 'withheld' })]

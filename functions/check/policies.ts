@@ -4,6 +4,7 @@ import type { Live } from '#shared/engine/host-calls/types.ts'
 import type { PolicyRecord } from '#shared/engine/messages/policy-record.ts'
 import type { AppliedPolicy, EngineCall, EngineDecision } from '#shared/engine/types.ts'
 import { getName, stringAt } from '#shared/json/fields.ts'
+import { denies } from '#shared/policy/decide.ts'
 import { outsideNeeds } from '#shared/policy/outside.ts'
 import { asksLabels, labelsIn, matchesLabels } from '#shared/policy/selector.ts'
 import {
@@ -121,9 +122,9 @@ export function listPolicyResults(
 }
 
 /** Whether the result denies its Pod in a cluster that enforces. */
-export function denies({ name, state }: Result, policies: readonly CompiledPolicy[]): boolean {
+export function deniesPod({ name, state }: Result, policies: readonly CompiledPolicy[]): boolean {
   const policy = policies.find((each) => policyId(each) === name)
-  if (!policy?.validationActions.includes('Deny')) return false
+  if (policy === undefined || !denies(policy)) return false
   const isIgnored = isMutatingKind(policy.kind) && policy.failurePolicy === 'Ignore'
   return state === 'rejected' || (state === 'error' && !isIgnored)
 }

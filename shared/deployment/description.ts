@@ -1,5 +1,6 @@
 import { toHex, utf8 } from '../bytes.ts'
 import { canonicalJson, type JsonValue } from '../json.ts'
+import { denies } from '../policy/decide.ts'
 import {
   type CompiledException,
   type CompiledPolicy,
@@ -114,7 +115,7 @@ function describePolicy(
   // The policy's own hash is left out because it covers the exceptions, and its source because that
   // is only a file name and a line number.
   const variants = own.map(({ hash: _, exceptions: __, source: ___, ...content }) => content)
-  const validating = policy.validationActions.includes('Deny') ? 'deny' : 'audit'
+  const validating = denies(policy) ? 'deny' : 'audit'
   return {
     id,
     key: policyKey(policy),

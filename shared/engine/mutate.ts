@@ -5,7 +5,7 @@ import type { AdmissionRequest, Decision, JsonPatchOperation } from '../admissio
 import { isOutage, toAdmissionError } from '../errors.ts'
 import { pinPatches } from '../image/pin.ts'
 import { lazy, startEarly } from '../lazy.ts'
-import { decide } from '../policy/decide.ts'
+import { decide, denies } from '../policy/decide.ts'
 import { createView, type RequestView } from '../policy/request-view.ts'
 import { isMutatingScope } from '../policy/types.ts'
 import { dropIfAging, type IncomingSeal, openIncomingSeal } from '../seal/incoming.ts'
@@ -257,8 +257,7 @@ function respond(
       ...unpinnedWarnings(pinned.failures, findings),
       ...warnOfUnwantedPins(pinned.view.request, pinned.pins, pinned.digests),
       // Deny policies are reported by validate, their warnings included.
-      ...decide(toResults(findings).filter((each) => !each.validationActions.includes('Deny')))
-        .warnings,
+      ...decide(toResults(findings).filter((each) => !denies(each))).warnings,
       // With `onMissing: deny`, validate calls no registry, so only mutate knows why an exception
       // could not be evaluated for a tag.
       ...(instance.options.outcomes.onMissing === 'deny' ? exceptionErrorWarnings(findings) : []),

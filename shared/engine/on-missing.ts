@@ -1,6 +1,7 @@
 import { isPatchable } from '../admission/patchable.ts'
 import type { AdmissionRequest } from '../admission/types.ts'
 import { isPinned } from '../image/pin.ts'
+import { denies } from '../policy/decide.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { RequestView } from '../policy/request-view.ts'
 import { policyKey } from '../policy/types.ts'
@@ -32,7 +33,7 @@ export function checkOutcomesAnnotation(
   { object }: AdmissionRequest,
   policies: readonly PreparedPolicy[],
 ): string | undefined {
-  if (!policies.some(({ policy }) => policy.validationActions.includes('Deny'))) return undefined
+  if (!policies.some(({ policy }) => denies(policy))) return undefined
   if (!hasAnnotations(object)) return 'annotations not present on object, image verification failed'
   if (getAnnotation(object, OUTCOMES_ANNOTATION) === undefined) {
     return `${OUTCOMES_ANNOTATION} annotation not present`

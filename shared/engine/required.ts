@@ -1,5 +1,6 @@
 import { isPod } from '../admission/workloads.ts'
 import { isPinned } from '../image/pin.ts'
+import { denies } from '../policy/decide.ts'
 import { isDefaultDeny } from '../policy/default-deny.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import { type RequestView, runsImages } from '../policy/request-view.ts'
@@ -63,13 +64,13 @@ function hasEvidence(policy: CompiledPolicy, image: string, scope: EvidenceScope
  * signer's policy has to deny too. One that does not deny foretells what it will do once all deny.
  */
 export function countsFor(
-  { validationActions }: CompiledPolicy,
+  policy: CompiledPolicy,
   signer: CompiledPolicy,
   { signers }: Pick<EngineCall, 'signers'>,
 ): boolean {
   return (
     signer.kind === 'ImageValidatingPolicy' &&
-    (signer.validationActions.includes('Deny') || !validationActions.includes('Deny')) &&
+    (denies(signer) || !denies(policy)) &&
     (signers?.includes(signer.name) ?? true)
   )
 }

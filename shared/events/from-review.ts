@@ -9,6 +9,7 @@ import {
   MAX_RECORDED,
   MAX_RECORDED_CHARS,
 } from '../limits/events.ts'
+import { denies } from '../policy/decide.ts'
 import { getClusterScope } from '../policy/types.ts'
 import { truncate } from '../truncate.ts'
 import {
@@ -144,7 +145,7 @@ function getAction(
 ) {
   if (status === 'warn') return 'warn'
   if (status !== 'fail' && status !== 'error') return 'allow'
-  if (isFinal({ phase, policyKind: kind }) && validationActions.includes('Deny')) {
+  if (isFinal({ phase, policyKind: kind }) && denies({ validationActions })) {
     return mode === 'audit' ? 'audit' : 'deny'
   }
   if (validationActions.includes('Warn')) return 'warn'

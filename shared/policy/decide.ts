@@ -111,6 +111,11 @@ export function failsOpen(policy: Pick<CompiledPolicy, 'failurePolicy'>): boolea
   return policy.failurePolicy === 'Ignore'
 }
 
+/** True if a failure of the policy denies the request, and does not only audit or warn. */
+export function denies(policy: Pick<CompiledPolicy, 'validationActions'>): boolean {
+  return policy.validationActions.includes('Deny')
+}
+
 function isAgainst(result: PolicyResult, action: ValidationAction): boolean {
   const isBad = result.status === 'fail' || result.status === 'error'
   return isBad && result.validationActions.includes(action)

@@ -1,6 +1,7 @@
 import { hasCustomController } from '../admission/owner.ts'
 import type { AdmissionRequest } from '../admission/types.ts'
 import { isPod } from '../admission/workloads.ts'
+import { denies } from './decide.ts'
 import { type CompiledPolicy, isMutatingKind } from './types.ts'
 
 /** The setting of a cluster, as its config, its calls and its webhook options have it. */
@@ -14,11 +15,8 @@ export interface TrialSetting {
  * webhooks fail open, and its failures are warnings. A MutatingPolicy has no actions, and is never
  * on trial.
  */
-export function isOnTrial(
-  { kind, validationActions }: CompiledPolicy,
-  { trialUntilDeny }: TrialSetting,
-): boolean {
-  return trialUntilDeny === true && !isMutatingKind(kind) && !validationActions.includes('Deny')
+export function isOnTrial(policy: CompiledPolicy, { trialUntilDeny }: TrialSetting): boolean {
+  return trialUntilDeny === true && !isMutatingKind(policy.kind) && !denies(policy)
 }
 
 /**

@@ -2,6 +2,7 @@ import type { MutateErrors } from '#cli/common/explanation.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import type { PolicyRecord, RecordedError } from '#shared/engine/messages/policy-record.ts'
 import type { ReviewPhase } from '#shared/engine/types.ts'
+import { denies } from '#shared/policy/decide.ts'
 import {
   isMutatingScope,
   POLICY_SCOPES,
@@ -22,7 +23,7 @@ const NO_TLS = ['EPROTO', 'ERR_SSL_WRONG_VERSION_NUMBER', 'ERR_SSL_PACKET_LENGTH
 
 /** Lists the policies and clusters that never deny a request. */
 export function listAuditNotes({ config, policies }: Deployment): string[] {
-  const unenforced = policyKeys(policies.filter((each) => !each.validationActions.includes('Deny')))
+  const unenforced = policyKeys(policies.filter((each) => !denies(each)))
   const audited = config.clusters.filter(({ mode }) => mode === 'audit').map(({ name }) => name)
   return [
     ...unenforced.map(

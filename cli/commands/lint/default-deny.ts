@@ -3,6 +3,7 @@ import type { Diagnostic } from '#shared/errors.ts'
 import { listNeeds } from '#shared/policy/analysis/list-needs.ts'
 import { mayTakeEvidence } from '#shared/policy/analysis/own-evidence.ts'
 import { namesSigner } from '#shared/policy/analysis/signers.ts'
+import { denies } from '#shared/policy/decide.ts'
 import { isDefaultDeny } from '#shared/policy/default-deny.ts'
 import { selectorKey } from '#shared/policy/selector.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
@@ -45,11 +46,8 @@ async function warnInSetup({ policies, options }: WebhookSetup) {
   const environment = webhookEnvironment(options.minor, await loadRegex())
   const prepared = await prepareAsDenying(sources, environment, options)
   const entries = await groupIntoEntries(prepared)
-  const denies = ({ source: { key } }: Prepared) =>
-    sources.some(
-      (each) =>
-        each.route === 'ivpol' && each.key === key && each.base.validationActions.includes('Deny'),
-    )
+  const deniesNow = ({ source: { key } }: Prepared) =>
+    sources.some((each) => each.route === 'ivpol' && each.key === key && denies(each.base))
   return prepared
     .filter(({ source }) => isDefaultDeny(source.base))
     .flatMap((own) =>
@@ -57,12 +55,12 @@ async function warnInSetup({ policies, options }: WebhookSetup) {
         .filter((each) => isSignerFor(own, each))
         .flatMap((signer): Diagnostic[] => {
           const { name } = own.source.base
-          const start = `policy ${name} ${denies(own) ? 'denies' : 'would deny'} the images of policy ${signer.source.key}, even signed ones`
+          const start = `policy ${name} ${deniesNow(own) ? 'denies' : 'would deny'} the images of policy ${signer.source.key}, even signed ones`
           if (!listSharing(own.source, entries).includes(signer.source)) {
             const cause = explainSplit(own, signer, entries, options)
             return [toWarning(`${start}: the two cannot share a webhook, because`, cause)]
           }
-          if (denies(own) && !denies(signer))
+          if (deniesNow(own) && !deniesNow(signer))
             return [toWarning(`${start}, because`, explainTrial(own, signer))]
           return warnOfRules(own.source.base, signer.source.base)
         }),

@@ -2,6 +2,7 @@ import { listFieldOwners } from '../../admission/field-manager.ts'
 import { isControllerOwned } from '../../admission/owner.ts'
 import type { JsonPatchOperation } from '../../admission/types.ts'
 import { pinPatches } from '../../image/pin.ts'
+import { denies } from '../../policy/decide.ts'
 import { getPinScopeOf } from '../../policy/pin-scope.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
 import type { RequestView } from '../../policy/request-view.ts'
@@ -161,7 +162,7 @@ async function tryPins(view: RequestView, run: EngineRun): Promise<PinOutcome> {
     pins.some(({ policy, isWritten }) => isWritten && policy === prepared.policy)
   const failed =
     requireEvidence([...again.findings, ...evaluated], { view: pinned, callCache }).find(
-      (each) => isFailure(each) && (denies(each) || isPinning(each)),
+      (each) => isFailure(each) && (denies(each.prepared.policy) || isPinning(each)),
     ) ?? (await findValidatingDenial(pinned, run))
   return failed === undefined
     ? { digests }
@@ -198,7 +199,7 @@ async function findValidatingDenial(
   for (const call of await listCalls(['vpol', 'nvpol'], view, run)) {
     const { evaluateValidatingPolicies } = await import('../validating.ts')
     const findings = await evaluateValidatingPolicies(view, { ...run, call })
-    const denial = findings.find((each) => isFailure(each) && denies(each))
+    const denial = findings.find((each) => isFailure(each) && denies(each.prepared.policy))
     if (denial !== undefined) return denial
   }
   return undefined
@@ -206,8 +207,4 @@ async function findValidatingDenial(
 
 function isFailure({ status }: Finding): boolean {
   return status === 'fail' || status === 'error'
-}
-
-function denies({ prepared }: Finding): boolean {
-  return prepared.policy.validationActions.includes('Deny')
 }

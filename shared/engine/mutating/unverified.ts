@@ -1,5 +1,6 @@
 import type { JsonObject } from '../../json.ts'
 import { MAX_IMAGES } from '../../limits/review.ts'
+import { denies } from '../../policy/decide.ts'
 import { matchesImage } from '../../policy/images.ts'
 import {
   ALLOW_UNVERIFIED,
@@ -94,7 +95,7 @@ async function findLoss(
   const gained = without(after, before)
   const successors = await withLookups(run, (lookups) =>
     gained
-      .filter(denies)
+      .filter(isDenying)
       .filter(({ prepared, view }) =>
         requiresSignature(prepared, view, to.image, lookups(prepared.policy)),
       ),
@@ -102,11 +103,11 @@ async function findLoss(
   // A new policy whose namespace selector could not be evaluated may not apply. It replaces an old
   // policy only if both have the same selector.
   const isReplaced = (old: Coverage) =>
-    (denies(old) ? successors : gained).some(
+    (isDenying(old) ? successors : gained).some(
       ({ undecided }) => undecided === undefined || undecided === old.undecided,
     )
   const left = lost.filter((each) => !isReplaced(each))
-  const [first, ...others] = left.some(denies) ? left.filter(denies) : left
+  const [first, ...others] = left.some(isDenying) ? left.filter(isDenying) : left
   return first ? [{ ...rewrite, policies: [first, ...others] }] : []
 }
 
@@ -115,8 +116,8 @@ function without(all: readonly Coverage[], others: readonly Coverage[]): Coverag
   return all.filter(({ prepared }) => !keys.has(policyKey(prepared.policy)))
 }
 
-function denies({ prepared }: Coverage): boolean {
-  return prepared.policy.validationActions.includes('Deny')
+function isDenying({ prepared }: Coverage): boolean {
+  return denies(prepared.policy)
 }
 
 /**
@@ -128,7 +129,7 @@ function withLosses(
   losses: readonly Loss[],
   isStored: (rewrite: Rewrite) => boolean,
 ): Finding {
-  const denied = losses.filter(({ policies }) => policies.some(denies))
+  const denied = losses.filter(({ policies }) => policies.some(isDenying))
   const loss = denied.find((each) => !isStored(each)) ?? denied[0] ?? losses[0]
   if (loss === undefined) return finding
   const message = describeLoss(loss)

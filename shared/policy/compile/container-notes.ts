@@ -1,5 +1,6 @@
 import { ruleMismatch } from '../../admission/rule.ts'
 import { listVerifiedContainers } from '../analysis/image-volumes.ts'
+import { denies } from '../decide.ts'
 import { addNote, type Diagnostics, type Path } from '../document/shape.ts'
 import { compileGlob } from '../glob.ts'
 import { POD_CREATION } from '../match.ts'
@@ -19,7 +20,7 @@ export function addContainerNotes(
   path: Path,
   notes: Diagnostics,
 ): void {
-  if (!isImagePolicy(policy) || policy.autogen || !policy.validationActions.includes('Deny')) return
+  if (!isImagePolicy(policy) || policy.autogen || !denies(policy)) return
   if (!listVerifiedContainers(policy).includes('containers')) return
   const verified = all.filter((each) => mayVerifyFor(each, policy)).flatMap(listVerifiedContainers)
   const missing = [
@@ -47,7 +48,7 @@ function mayVerifyFor(other: CompiledPolicy, policy: CompiledPolicy): boolean {
   if (other.kind !== policy.kind || other.namespace !== policy.namespace) return false
   if (other.name === policy.name) return true
   // Without `required`, only a denial keeps an unsigned image out.
-  if (!policy.required && !other.validationActions.includes('Deny')) return false
+  if (!policy.required && !denies(other)) return false
   const [own, others] = [listGlobs(policy), listGlobs(other)]
   return own.every((glob) =>
     others.some((each) => each === glob || compileGlob(each).matches(glob)),

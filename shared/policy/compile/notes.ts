@@ -4,6 +4,7 @@ import type { Node } from '../../cel/ast.ts'
 import { walk } from '../../cel/tree.ts'
 import type { CheckedExpression } from '../../cel/types.ts'
 import { findVolumeCoverage, IMAGE_VOLUMES } from '../analysis/image-volumes.ts'
+import { denies } from '../decide.ts'
 import { aliasWithScheme } from '../document/attestations.ts'
 import type { LoadOptions } from '../document/options.ts'
 import type { PolicySpec } from '../document/schema.ts'
@@ -120,7 +121,7 @@ export function addVolumeNotes(
   path: Path,
   notes: Diagnostics,
 ): void {
-  if (!policy.validationActions.includes('Deny') || !matchesPodSpecs(policy)) return
+  if (!denies(policy) || !matchesPodSpecs(policy)) return
   const { readsVolumes, readsContainers, extractors } = findVolumeCoverage(policy)
   if (readsVolumes || !readsContainers) return
   const [name] = extractors
@@ -163,7 +164,7 @@ export function matchesPodSpecs({ matchConstraints }: CompiledPolicy): boolean {
  * that message, and its variable counts every image as failing.
  */
 export function addMigrationNotes(policy: CompiledPolicy, path: Path, notes: Diagnostics): void {
-  const verb = policy.validationActions.includes('Deny') ? 'denies' : 'fails'
+  const verb = denies(policy) ? 'denies' : 'fails'
   for (const [index, { expression, messageExpression }] of policy.validations.entries()) {
     if (!messageExpression?.source.includes(UNFINISHED_MIGRATION)) continue
     const [, name] = /^variables\.(\w+)\.size\(\) == 0$/.exec(expression.source.trim()) ?? []

@@ -2,6 +2,7 @@ import { ruleMismatch } from '../../admission/rule.ts'
 import type { CheckedExpression } from '../../cel/types.ts'
 import { findFieldReads } from '../analysis/field-reads.ts'
 import { listReadContainers, listVerifiedContainers } from '../analysis/image-volumes.ts'
+import { denies } from '../decide.ts'
 import type { LoadOptions } from '../document/options.ts'
 import { addNote, type Diagnostics, type Path } from '../document/shape.ts'
 import { compileGlob } from '../glob.ts'
@@ -27,7 +28,7 @@ export function addPodNotes(
   path: Path,
   notes: Diagnostics,
 ): void {
-  if (!isImagePolicy(policy) || policy.autogen || !policy.validationActions.includes('Deny')) return
+  if (!isImagePolicy(policy) || policy.autogen || !denies(policy)) return
   const note = (message: string) =>
     addNote(notes, [...path, 'matchConstraints', 'resourceRules'], message)
   if (covers(policy, 'pods') && !covers(policy, 'pods/ephemeralcontainers')) {
@@ -78,7 +79,7 @@ function checksDebugFor(other: CompiledPolicy, policy: CompiledPolicy): boolean 
   return (
     resourceRules.some((rule) => isForDebug(rule) && !rule.resourceNames?.length) &&
     !excludeResourceRules.some(isForDebug) &&
-    other.validationActions.includes('Deny') &&
+    denies(other) &&
     (other.failurePolicy === 'Fail' || policy.failurePolicy === 'Ignore') &&
     selectsSamePods(other, policy) &&
     (deniesAll(other) || checksSameImages(other, policy))

@@ -5,6 +5,7 @@ import {
   WRITE_REQUESTS,
   type WriteRequest,
 } from '../analysis/write-requests.ts'
+import { denies } from '../decide.ts'
 import { covers } from '../document/unmatchable.ts'
 import { matchesLabels, selectorKey, selectsAll } from '../selector.ts'
 import { type CompiledPolicy, isValidatingKind, type ResourceRule } from '../types.ts'
@@ -72,7 +73,7 @@ function isDenying(policy: CompiledPolicy): boolean {
     isValidatingKind(policy.kind) &&
     policy.mode === undefined &&
     policy.autogen === undefined &&
-    policy.validationActions.includes('Deny')
+    denies(policy)
   )
 }
 

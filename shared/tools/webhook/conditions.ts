@@ -6,6 +6,7 @@ import { OLDEST_MINOR } from '../../cel/compile/profiles.ts'
 import { walk } from '../../cel/tree.ts'
 import type { CheckedExpression, RegexEngine } from '../../cel/types.ts'
 import { MAX_MATCH_CONDITIONS } from '../../limits/webhook.ts'
+import { denies, failsOpen } from '../../policy/decide.ts'
 import { isQualifiedName } from '../../policy/document/names.ts'
 import type { CompiledCondition, CompiledPolicy } from '../../policy/types.ts'
 import { autogenForms, mutatingForms } from './condition-forms.ts'
@@ -113,13 +114,13 @@ interface Reach {
 }
 
 function getReach({ base, variants }: PolicySource): Reach {
-  const { namespace, matchConstraints, failurePolicy, validationActions } = base
+  const { namespace, matchConstraints, failurePolicy } = base
   const { excludeResourceRules, resourceRules, namespaceSelector } = matchConstraints
   const parts: [string, boolean][] = [
     ['excludeResourceRules', excludeResourceRules.length > 0],
     ['resourceNames', resourceRules.some(({ resourceNames = [] }) => resourceNames.length > 0)],
     ['namespaceSelector', namespace !== undefined && namespaceSelector !== undefined],
-    ['validationActions without Deny', !validationActions.includes('Deny')],
+    ['validationActions without Deny', !denies(base)],
   ]
   const names = parts.flatMap(([name, isThere]) => (isThere ? [name] : []))
   const isOpen = failurePolicy === 'Ignore' || names.length === 0
@@ -221,8 +222,8 @@ function describeDifference(index: number, { base, isLenient }: OffloadContext) 
  * True if the policy denies on a condition error, as the API server does. In both, a false
  * condition takes precedence over an error.
  */
-export function deniesErrors({ failurePolicy, validationActions }: CompiledPolicy): boolean {
-  return failurePolicy === 'Fail' && validationActions.includes('Deny')
+export function deniesErrors(policy: CompiledPolicy): boolean {
+  return !failsOpen(policy) && denies(policy)
 }
 
 /** The first compile error of a condition in the API server's environment, if any. */

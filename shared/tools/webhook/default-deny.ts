@@ -1,4 +1,5 @@
 import { namesSigner } from '../../policy/analysis/signers.ts'
+import { denies } from '../../policy/decide.ts'
 import { isDefaultDeny } from '../../policy/default-deny.ts'
 import { selectorKey } from '../../policy/selector.ts'
 import { isOnTrial } from '../../policy/trial.ts'
@@ -40,7 +41,7 @@ function getKey(
     isOnTrial(base, options),
     selectorKey(base.matchConstraints.namespaceSelector),
     // An entry of the verified list has to pass every policy of its webhook, also one that only audits.
-    options.replacements && base.validationActions.includes('Deny'),
+    options.replacements && denies(base),
   ])
 }
 

@@ -1,4 +1,5 @@
 import { ADMISSION_RESOURCES } from '../../policy/analysis/resource-rules.ts'
+import { denies } from '../../policy/decide.ts'
 import { UNSENT_REVIEWS_MINOR } from '../../policy/unlabelled.ts'
 import type { Prepared } from './entries.ts'
 import { IP_ADDRESSES, namesIpAddresses } from './own-requests.ts'
@@ -95,7 +96,7 @@ function describeOutage(
   const failsClosed = failure === 'fail'
   const when = [
     ...(failsClosed ? ['the functions are down'] : []),
-    ...(base.validationActions.includes('Deny') ? ['the policy denies them'] : []),
+    ...(denies(base) ? ['the policy denies them'] : []),
   ]
   const vital = namesIpAddresses(rules) ? [...VITAL, NAMED_ADDRESSES] : VITAL
   const reached = vital.filter(

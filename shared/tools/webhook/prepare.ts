@@ -1,5 +1,6 @@
 import type { Environment } from '../../cel/compile/environment.ts'
 import { namesSigner } from '../../policy/analysis/signers.ts'
+import { denies } from '../../policy/decide.ts'
 import { isDefaultDeny } from '../../policy/default-deny.ts'
 import { isOnTrial } from '../../policy/trial.ts'
 import { type CompiledPolicy, isValidatingKind } from '../../policy/types.ts'
@@ -29,8 +30,7 @@ export async function preparePolicies(
     await prepareEach(sources, environment, options, diagnostics),
     options,
   )
-  const isTried = ({ base }: PolicySource) =>
-    isDefaultDeny(base) && !base.validationActions.includes('Deny')
+  const isTried = ({ base }: PolicySource) => isDefaultDeny(base) && !denies(base)
   if (!sources.some(isTried)) return prepared
   const entries = await groupIntoEntries(await prepareAsDenying(sources, environment, options))
   return prepared.map((each) => {

@@ -1,6 +1,7 @@
 import { listNeeds } from '../../policy/analysis/list-needs.ts'
 import { mayTakeEvidence } from '../../policy/analysis/own-evidence.ts'
 import { deniesBareTags } from '../../policy/bare-tags.ts'
+import { denies } from '../../policy/decide.ts'
 import { isDefaultDeny } from '../../policy/default-deny.ts'
 import { selectorKey } from '../../policy/selector.ts'
 import { isOnTrial } from '../../policy/trial.ts'
@@ -31,7 +32,7 @@ export function listTraits(policy: CompiledPolicy, options: WebhookOptions): unk
  */
 function listOutageTraits(policy: CompiledPolicy): unknown[] {
   return [
-    policy.validationActions.includes('Deny'),
+    denies(policy),
     policy.matchConditions.map(({ expression }) => expression.source),
     listNeeds(policy).length > 0,
     seesEveryImage(policy),

@@ -1,4 +1,5 @@
 import { DEFAULT_TIMEOUT_SECONDS, MAX_TIMEOUT_SECONDS } from '../../limits/review.ts'
+import { denies } from '../../policy/decide.ts'
 import type { Entry } from './entries.ts'
 import { mutates, type PolicySource } from './sources.ts'
 import type { WebhookOptions, WebhookPhase } from './types.ts'
@@ -37,7 +38,6 @@ export function getTimeout(
  */
 export function enforcesNothing({ identity, sources }: Entry): boolean {
   return (
-    identity.failure === 'ignore' &&
-    sources.every((each) => !mutates(each) && !each.base.validationActions.includes('Deny'))
+    identity.failure === 'ignore' && sources.every((each) => !mutates(each) && !denies(each.base))
   )
 }

@@ -1,5 +1,6 @@
 import type { Changes } from '#shared/deployment/changes.ts'
 import { isJsonEqual, type JsonObject } from '#shared/json.ts'
+import { denies } from '#shared/policy/decide.ts'
 import { shortenImages } from '#shared/policy/denial-message.ts'
 import { isMutatingKind, isValidatingKind, policyId } from '#shared/policy/types.ts'
 import type { NewPod } from '#shared/tools/fleet/audit/new-pods.ts'
@@ -60,9 +61,7 @@ export function selectPodsToCompare(
 ): PodToCompare[] {
   const { deployment, cluster, hash } = read.subject
   const enforced = selectPolicies(deployment, cluster, hash)
-    .filter(
-      ({ kind, validationActions }) => isMutatingKind(kind) || validationActions.includes('Deny'),
-    )
+    .filter((policy) => isMutatingKind(policy.kind) || denies(policy))
     .map(policyId)
   const counts = (id: string) => enforced.includes(id)
   // With a bundle, the files do not say which policies the functions have.

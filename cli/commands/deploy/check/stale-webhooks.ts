@@ -5,6 +5,7 @@ import { findCluster, listEnforced, listPolicies } from '#shared/deployment/chan
 import { getClusterPolicies } from '#shared/deployment/deployment.ts'
 import type { DescribedPolicy, Description } from '#shared/deployment/description.ts'
 import type { JsonObject } from '#shared/json.ts'
+import { denies } from '#shared/policy/decide.ts'
 import { selectorKey } from '#shared/policy/selector.ts'
 import {
   type CompiledPolicy,
@@ -182,10 +183,10 @@ function selectForStale(subject: Subject, webhooks: readonly JsonObject[]): Stal
 
 /** The policies for Pods that a stale webhook runs, and whose error denies. */
 function listPoliciesRunBy(subject: Subject, { scope }: StaleUrl): CompiledPolicy[] {
-  return listPodPolicies(subject).filter(({ kind, validationActions, failurePolicy }) =>
-    isMutatingKind(kind)
-      ? POLICY_SCOPES[kind] === scope && failurePolicy === 'Fail'
-      : !isMutatingScope(scope) && validationActions.includes('Deny'),
+  return listPodPolicies(subject).filter((policy) =>
+    isMutatingKind(policy.kind)
+      ? POLICY_SCOPES[policy.kind] === scope && policy.failurePolicy === 'Fail'
+      : !isMutatingScope(scope) && denies(policy),
   )
 }
 

@@ -4,6 +4,7 @@ import { renderDefaultDeny } from '#cli/common/sample-policies/default-deny.ts'
 import type { Scope } from '#cli/common/sample-policies/signer-policy.ts'
 import { readText } from '#cli/files/read.ts'
 import { isRecord } from '#shared/json.ts'
+import { denies } from '#shared/policy/decide.ts'
 import { isDefaultDeny } from '#shared/policy/default-deny.ts'
 import { listObjects, readDocuments } from '#shared/policy/document/read.ts'
 import { Diagnostics, own } from '#shared/policy/document/shape.ts'
@@ -30,8 +31,6 @@ export interface Project {
   /** That of the default-deny policy, unless it is the one that `init` writes. */
   scope: Scope | undefined
 }
-
-export const denies = ({ validationActions }: CompiledPolicy) => validationActions.includes('Deny')
 
 /** Throws `POLICY_INVALID` if the project's policies do not load. */
 export async function readProject(image: string, settings: Settings): Promise<Project> {

@@ -1,4 +1,5 @@
 import { AdmissionError } from '../../../errors.ts'
+import { denies } from '../../../policy/decide.ts'
 import type { Contents } from './contents.ts'
 import { checkDigests } from './digests/check.ts'
 import { addDigests } from './digests/findings.ts'
@@ -85,11 +86,12 @@ function getCoverage(
   pods: readonly EvaluatedPod[],
   { cluster, shared: { plan }, isWhatIf }: AuditRun,
 ): Pick<ClusterAudit, 'coverage' | 'uncheckedImages'> {
-  const denies = (key: string) =>
-    (isWhatIf || cluster.mode !== 'audit') &&
-    plan.policies.get(key)?.policy.validationActions.includes('Deny') === true
+  const isEnforced = (key: string) => {
+    const planned = plan.policies.get(key)
+    return (isWhatIf || cluster.mode !== 'audit') && planned !== undefined && denies(planned.policy)
+  }
   const isPartial = listPolicies(plan).some((policy) => whySkipped(policy) !== undefined)
-  const { coverage, uncheckedImages } = countImages(pods, denies)
+  const { coverage, uncheckedImages } = countImages(pods, isEnforced)
   return {
     coverage: { ...coverage, ...(isPartial && { isPartial }) },
     ...(uncheckedImages.length > 0 && { uncheckedImages }),

@@ -6,6 +6,7 @@ import type { AppliedPolicy } from '../../../engine/types.ts'
 import { createValidate } from '../../../engine/validate.ts'
 import { toAdmissionError } from '../../../errors.ts'
 import { isPinned, pinnedDigest } from '../../../image/pin.ts'
+import { denies } from '../../../policy/decide.ts'
 import { createView } from '../../../policy/request-view.ts'
 import { policyKey } from '../../../policy/types.ts'
 import { grouped, groupsOf } from '../../grouped.ts'
@@ -88,9 +89,7 @@ async function examinePod(pod: RunningPod, run: Run): Promise<AuditWarning[]> {
         const result = results.get(policyKey(pin.policy))
         return result ? { pin, result } : []
       })
-      const isDenied = own.some(
-        ({ result }) => result.status !== 'pass' && result.validationActions.includes('Deny'),
-      )
+      const isDenied = own.some(({ result }) => result.status !== 'pass' && denies(result))
       return isDenied || own.length === 0 ? [] : toWarning(tag, own, pod)
     })
   }

@@ -1,3 +1,4 @@
+import { denies } from '../../../policy/decide.ts'
 import { type CompiledPolicy, policyKey } from '../../../policy/types.ts'
 import type { PodVerdict } from './evaluate-pod.ts'
 import { type AuditPlan, whySkipped } from './policies.ts'
@@ -36,9 +37,7 @@ export function isNewOrChangedDeny(
     each.kind === proposed.kind &&
     policyKey(each) === policyKey(proposed) &&
     each.hash === proposed.hash
-  return (
-    proposed.mode !== 'JSON' && proposed.validationActions.includes('Deny') && !current.some(isSame)
-  )
+  return proposed.mode !== 'JSON' && denies(proposed) && !current.some(isSame)
 }
 
 /** A Pod's verdict under one set of policies. */
@@ -55,14 +54,15 @@ export function markNew(proposed: PlanVerdict, current: PlanVerdict): PodVerdict
   const isKnown = (finding: PodFinding) =>
     finding.type === 'skip' ||
     finding.passesByTag === true ||
-    (((!current.plan.isAuditOnly && denies(current, finding)) || !denies(proposed, finding)) &&
+    (((!current.plan.isAuditOnly && isDenied(current, finding)) || !isDenied(proposed, finding)) &&
       current.verdict.findings.some((old) => covers(old, finding)))
   const findings = proposed.verdict.findings.map((each) => ({ ...each, isNew: !isKnown(each) }))
   return { ...proposed.verdict, findings }
 }
 
-function denies({ plan }: PlanVerdict, { policy = '' }: PodFinding): boolean {
-  return plan.policies.get(policy)?.policy.validationActions.includes('Deny') ?? false
+function isDenied({ plan }: PlanVerdict, { policy = '' }: PodFinding): boolean {
+  const planned = plan.policies.get(policy)
+  return planned !== undefined && denies(planned.policy)
 }
 
 function covers(old: PodFinding, { type, policy, images }: PodFinding): boolean {

@@ -1,5 +1,6 @@
 import { mayShareImages } from '../../../policy/analysis/own-evidence.ts'
 import { deniesBareTags } from '../../../policy/bare-tags.ts'
+import { denies } from '../../../policy/decide.ts'
 import { isDefaultDeny } from '../../../policy/default-deny.ts'
 import { selectorKey } from '../../../policy/selector.ts'
 import { isOnTrial } from '../../../policy/trial.ts'
@@ -44,7 +45,7 @@ export async function findBlockedMap(subject: Subject): Promise<BlockedMap[]> {
   const policies = selectPolicies(deployment, cluster, hash).filter(checksNewPods)
   // A default-deny policy leaves the digests to the signers' policies.
   const denying = policies.filter(
-    (each) => each.validationActions.includes('Deny') && (pinsTags(each) || !isDefaultDeny(each)),
+    (each) => denies(each) && (pinsTags(each) || !isDefaultDeny(each)),
   )
   if (denying.length === 0) return []
   const files = await findVerifiedLists(subject)
@@ -163,7 +164,7 @@ function findOtherCause(
   const name = policyKey(other)
   return {
     why: `policy ${name} pins tags too, and does not deny an image without a digest`,
-    fix: other.validationActions.includes('Deny')
+    fix: denies(other)
       ? `set validationConfigurations.verifyDigest: true in policy ${name}`
       : `set failurePolicy: Ignore and webhookConfiguration.timeoutSeconds: 5 in policy ${name}`,
   }

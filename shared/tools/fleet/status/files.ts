@@ -1,4 +1,5 @@
 import type { ClusterConfig } from '../../../deployment/config.ts'
+import { denies } from '../../../policy/decide.ts'
 import { isOnTrial } from '../../../policy/trial.ts'
 import { type CompiledPolicy, compareTexts, policyKeys } from '../../../policy/types.ts'
 import { fail, note, type Problem } from '../inspect/problems.ts'
@@ -13,11 +14,10 @@ export const ENDS_SOON_MS = 14 * 86_400_000
 
 /** Sorts a cluster's policies into those that deny, and those that only audit or warn. */
 export function listActions(policies: readonly CompiledPolicy[], { mode }: ClusterConfig) {
-  const denies = (policy: CompiledPolicy) =>
-    mode !== 'audit' && policy.validationActions.includes('Deny')
+  const isEnforced = (policy: CompiledPolicy) => mode !== 'audit' && denies(policy)
   return {
-    deny: policyKeys(policies.filter(denies)),
-    audit: policyKeys(policies.filter((policy) => !denies(policy))),
+    deny: policyKeys(policies.filter(isEnforced)),
+    audit: policyKeys(policies.filter((policy) => !isEnforced(policy))),
   }
 }
 

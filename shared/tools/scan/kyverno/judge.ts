@@ -1,4 +1,5 @@
 import { createPolicySelector } from '../../../engine/selection.ts'
+import { denies } from '../../../policy/decide.ts'
 import { withoutStandIns } from '../../../policy/digest-reads.ts'
 import { isPolicyKind } from '../../../policy/document/kinds.ts'
 import {
@@ -203,11 +204,9 @@ function createReporter(
 
 function getVerdict(
   status: PolicyCheck['status'],
-  { validationActions }: CompiledPolicy,
+  policy: CompiledPolicy,
   { cluster }: KyvernoSettings,
 ): ScanFinding['verdict'] {
   if (status === 'unknown') return 'unknown'
-  return status === 'failed' && validationActions.includes('Deny') && cluster?.mode !== 'audit'
-    ? 'fail'
-    : 'warn'
+  return status === 'failed' && denies(policy) && cluster?.mode !== 'audit' ? 'fail' : 'warn'
 }

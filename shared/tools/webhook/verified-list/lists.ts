@@ -3,6 +3,7 @@ import {
   listNeeds,
   readsFinalizers,
 } from '../../../policy/analysis/list-needs.ts'
+import { denies } from '../../../policy/decide.ts'
 import { type CompiledPolicy, compareTexts } from '../../../policy/types.ts'
 import { distinct } from '../../grouped.ts'
 import { autogenForms } from '../condition-forms.ts'
@@ -136,8 +137,8 @@ export async function planLists(
   const obstacles = policies.flatMap((prepared) => {
     const { source, failure, selectors } = prepared
     // Even behind a webhook that fails open, such a policy denies while a registry is down.
-    const denies = checksImages(source) && source.base.validationActions.includes('Deny')
-    const blocks = failure === 'fail' || denies
+    const deniesImages = checksImages(source) && denies(source.base)
+    const blocks = failure === 'fail' || deniesImages
     const onPods = analyzed.find((each) => each.source === source)
     const found = onPods && (onPods.causes[0] ?? uncopied.get(source))
     const cause =

@@ -1,3 +1,4 @@
+import { denies } from '../../../../policy/decide.ts'
 import {
   type CompiledPolicy,
   isImagePolicy,
@@ -30,7 +31,7 @@ export function describeFindings(
       return describeSealOrSecretFinding(finding, first, policies, subject)
     const policy = policies.find((each) => policyId(each) === finding.name)
     if (policy === undefined) return []
-    const level = denies(policy, subject) ? getLevel(finding) : note
+    const level = isEnforced(policy, subject) ? getLevel(finding) : note
     return level(...describePolicyFinding(finding, first, policy, subject))
   })
   // A Pod with images of two registries is in the findings of both.
@@ -42,8 +43,8 @@ function getLevel({ state, isLimited }: CheckFinding): typeof note {
   return state === 'fails' || state === 'rejects-all' ? fail : note
 }
 
-function denies({ validationActions }: CompiledPolicy, { cluster }: Subject): boolean {
-  return cluster.mode !== 'audit' && validationActions.includes('Deny')
+function isEnforced(policy: CompiledPolicy, { cluster }: Subject): boolean {
+  return cluster.mode !== 'audit' && denies(policy)
 }
 
 /** True if the policy fails only because its key cannot be read, which is reported by itself. */
@@ -69,7 +70,7 @@ function describeSealOrSecretFinding(
   const { config } = subject.deployment
   const isSeal = finding.type === 'seal'
   const affected = isSeal ? policies.filter(isImagePolicy) : policies
-  const level = affected.some((policy) => denies(policy, subject)) ? fail : note
+  const level = affected.some((policy) => isEnforced(policy, subject)) ? fail : note
   // The validate function verifies the images again if it cannot open a seal, unless
   // `outcomes.onMissing` is `deny`.
   if (isSeal && first.state === 'ok')

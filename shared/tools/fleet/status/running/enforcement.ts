@@ -1,11 +1,7 @@
 import { listCheckResults } from '../../../../admission/dry-run/checks.ts'
 import { withoutDigest } from '../../../../image/pin.ts'
-import {
-  type CompiledPolicy,
-  isImagePolicy,
-  isMutatingKind,
-  policyId,
-} from '../../../../policy/types.ts'
+import { denies } from '../../../../policy/decide.ts'
+import { isImagePolicy, isMutatingKind, policyId } from '../../../../policy/types.ts'
 import { groupsOf } from '../../../grouped.ts'
 import { withContainerImages } from '../../../pod-images.ts'
 import { selectPolicies } from '../../../webhook/cluster-options.ts'
@@ -24,10 +20,6 @@ const MAX_TRIED_PODS = 4
 
 /** No manifest has this digest, so nobody has signed it. */
 const UNSIGNED_DIGEST = `sha256:${'0'.repeat(64)}`
-
-function denies({ validationActions }: CompiledPolicy): boolean {
-  return validationActions.includes('Deny')
-}
 
 /**
  * Counts the running images that a denying policy would not pass without a signature. The Pods in

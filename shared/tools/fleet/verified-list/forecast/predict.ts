@@ -1,5 +1,6 @@
 import { getName, objectAt, stringAt, withFields } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
+import { denies } from '../../../../policy/decide.ts'
 import { type CompiledPolicy, isImagePolicy } from '../../../../policy/types.ts'
 import { creatorsOf, toControllerUser } from '../../../../policy/workload-pod.ts'
 import { selectPolicies } from '../../../webhook/cluster-options.ts'
@@ -66,10 +67,7 @@ export async function createPredictor(files: Subject, listing: Listing, options:
   const findSent = await createSentPodFinder(listing, { ...planned, policies, now, ports })
   // Even if the webhook fails open, the functions deny an image whose registry does not answer.
   const deniesWhileUp = (policy: CompiledPolicy) =>
-    ports !== undefined &&
-    cluster.mode !== 'audit' &&
-    isImagePolicy(policy) &&
-    policy.validationActions.includes('Deny')
+    ports !== undefined && cluster.mode !== 'audit' && isImagePolicy(policy) && denies(policy)
   const isStop = ({ outcome, hook, policies }: Call) =>
     outcome !== 'listed' &&
     (hook.failurePolicy === 'Fail' || (hook.phase === 'validate' && policies.some(deniesWhileUp)))

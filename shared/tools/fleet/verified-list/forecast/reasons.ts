@@ -1,4 +1,5 @@
 import { MARK_ANNOTATION } from '../../../../admission/digest-mark.ts'
+import { denies } from '../../../../policy/decide.ts'
 import { PIN_ANNOTATION } from '../../../../policy/pin-scope.ts'
 import { type CompiledPolicy, policyKey } from '../../../../policy/types.ts'
 import { MAX_LISTED_ITEMS } from '../../../webhook/verified-list/names.ts'
@@ -256,7 +257,7 @@ export function findMapObstacle(compiled: CompiledPolicy, detail: string): Block
     fix: `${fix}, ${DEPLOY_AND_SYNC}`,
     detail,
   })
-  if (!compiled.validationActions.includes('Deny'))
+  if (!denies(compiled))
     return compiled.failurePolicy === 'Ignore'
       ? advise('only audits, and shares its webhook', `set ${SHORT_TIMEOUT} in the policy`)
       : advise(
