@@ -153,6 +153,9 @@ function toConfig(document: ConfigDocument): Config {
       ...(trialUntilDeny && { trialUntilDeny }),
       ...(hasDefault(document.defaults, 'sharedWebhooks') && { sharedWebhooks: true }),
       ...(hasDefault(document.defaults, 'dropsSuppliedDigests') && { dropsSuppliedDigests: true }),
+      ...(hasDefault(document.defaults, 'needsSignerAnnotation') && {
+        needsSignerAnnotation: true,
+      }),
       ...toCluster(cluster),
     })),
   }

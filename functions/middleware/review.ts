@@ -13,6 +13,7 @@ import { type EngineCall, getPinScope } from '#shared/engine/types.ts'
 import { type AdmissionError, type ErrorCode, toAdmissionError } from '#shared/errors.ts'
 import { type JsonValue, parseJson } from '#shared/json.ts'
 import { lazy } from '#shared/lazy.ts'
+import { getSignerSetting } from '#shared/policy/default-deny.ts'
 import { isMutatingScope, type PolicyScope } from '#shared/policy/types.ts'
 import { parseUrlSegments, type UrlSegments } from '#shared/policy/url-segments.ts'
 import type { HashPort } from '#shared/ports.ts'
@@ -170,6 +171,7 @@ function engineCall(
     timeMs,
     memory: c.get('slot'),
     granted,
+    ...getSignerSetting(cluster),
     ...(exceptions && { exceptions }),
   }
 }

@@ -157,6 +157,7 @@ const OPTIONAL: Readonly<
   replacesAtomic: (value) => value === true,
   allowsUnverified: (value) => value === true,
   schemas: (value) => isRecord(value) && Object.values(value).every(isRecord),
+  signerAttestations: listOf(isNonEmptyText),
   credentials: isRecord,
   timeoutSeconds: isSeconds,
   background: (value) => value === false,

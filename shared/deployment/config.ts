@@ -96,6 +96,8 @@ export interface ClusterConfig {
   sharedWebhooks?: true
   /** From `defaults`: under `pin: pods`, a digest that somebody has supplied is not written back. */
   dropsSuppliedDigests?: true
+  /** From `defaults`: an attestation counts for default deny only if its policy's annotation says so. */
+  needsSignerAnnotation?: true
   limits?: { bodyBytes?: number; concurrentReviews?: number }
   /** What the cluster runs on. Admission does not use it. */
   platform?: PlatformName

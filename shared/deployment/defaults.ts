@@ -1,8 +1,8 @@
 /** The value of `defaults` that `init` writes. */
-export const NEWEST_DEFAULTS = '0.8'
+export const NEWEST_DEFAULTS = '0.9'
 
 /** The values of the config's `defaults`, oldest first. A value freezes with its release. */
-export const DEFAULTS_VERSIONS = ['0.7', NEWEST_DEFAULTS] as const
+export const DEFAULTS_VERSIONS = ['0.7', '0.8', NEWEST_DEFAULTS] as const
 
 export type DefaultsVersion = (typeof DEFAULTS_VERSIONS)[number]
 
@@ -28,6 +28,8 @@ const SINCE = {
   leaveGitOpsWebhooks: '0.7',
   /** Policies with variables are refused, and so is any given folder that kustomize would change. */
   refuseUnrendered: '0.8',
+  /** An attestation counts for default deny only if its policy's `countersign.dev/signer` lists it. */
+  needsSignerAnnotation: '0.9',
 } as const satisfies Record<string, DefaultsVersion>
 
 type Default = keyof typeof SINCE

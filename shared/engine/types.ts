@@ -1,6 +1,7 @@
 import type { Phase } from '../admission/response.ts'
 import type { AdmissionRequest, AdmissionStatus, Decision } from '../admission/types.ts'
 import type { AdmissionError } from '../errors.ts'
+import type { SignerSetting } from '../policy/default-deny.ts'
 import type { PinScope } from '../policy/pin-scope.ts'
 import type { TrialSetting } from '../policy/trial.ts'
 import type {
@@ -16,7 +17,7 @@ import type { KeyVersion } from '../signature/types.ts'
 export type ReviewPhase = Phase | 'image-review'
 
 /** The caller and its settings, taken from the authenticated route and never from the body. */
-export interface EngineCall extends TrialSetting {
+export interface EngineCall extends TrialSetting, SignerSetting {
   cluster: string
   /** The kind of policy. The namespaced kinds see the policies of the request's namespace. */
   scope: PolicyScope

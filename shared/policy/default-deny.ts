@@ -3,6 +3,46 @@ import { getChildren } from '../cel/tree.ts'
 import { COUNTS } from './image-library.ts'
 import type { CompiledPolicy } from './types.ts'
 
+/** The annotation of a policy that lists the attestations which say who made an image. */
+export const SIGNER_ANNOTATION = 'countersign.dev/signer'
+
+/** What decides which policies count as signers in a cluster, as its calls and webhook options have it. */
+export interface SignerSetting {
+  /** An attestation counts for default deny only if `SIGNER_ANNOTATION` lists it. */
+  needsSignerAnnotation?: boolean | undefined
+  /** The functions cannot read a namespace's labels, so only a webhook can select by them. */
+  lacksApiLogin?: boolean | undefined
+}
+
+/** Derives the setting from a cluster's config. */
+export function getSignerSetting(cluster: {
+  needsSignerAnnotation?: boolean | undefined
+  api?: unknown
+}): SignerSetting {
+  return {
+    needsSignerAnnotation: cluster.needsSignerAnnotation,
+    lacksApiLogin: cluster.api === undefined,
+  }
+}
+
+/**
+ * The setting for a policy in another webhook than the default-deny policy, under any config.
+ * Releases before 0.9 counted nothing of such a policy, so an upgrade must not make a scanner count.
+ */
+export const IN_OTHER_WEBHOOK: SignerSetting = { needsSignerAnnotation: true }
+
+/**
+ * True if this attestation of the policy can name an image's maker. A scanner attests whatever is
+ * pushed, so an attestation alone says nothing of that.
+ */
+export function namesMaker(
+  { signerAttestations }: CompiledPolicy,
+  attestation: string,
+  { needsSignerAnnotation }: SignerSetting,
+): boolean {
+  return !needsSignerAnnotation || signerAttestations?.includes(attestation) === true
+}
+
 const known = new WeakMap<CompiledPolicy, boolean>()
 
 /**

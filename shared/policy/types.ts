@@ -161,6 +161,8 @@ export interface CompiledPolicy {
   variables: readonly { name: string; expression: CheckedExpression }[]
   attestors: readonly PolicyAttestor[]
   attestations: readonly Attestation[]
+  /** The names in the annotation `countersign.dev/signer`: these attestations say who made an image. */
+  signerAttestations?: readonly string[]
   validations: readonly {
     expression: CheckedExpression
     message?: string

@@ -159,7 +159,11 @@ function explainSplit(
     }
   }
   const sharing = listSharing(own.source, entries).map(({ base }) => base)
-  return explainOutageSplit(policy, sharing.filter(namesSigner), options)
+  return explainOutageSplit(
+    policy,
+    sharing.filter((each) => namesSigner(each)),
+    options,
+  )
 }
 
 /** With the verified list, policies that would take it away from the others have a webhook of their own. */

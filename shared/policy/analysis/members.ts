@@ -58,6 +58,7 @@ interface OfImages extends Common {
   // Its expressions see the image's name, and nothing of the request.
   matchImageReferences: 'applied to each image'
   attestations: 'applied to each image'
+  signerAttestations: 'applied to each image'
   credentials: 'applied to each image'
   moreNeverHurts: 'applied to each image'
   mutateDigest: 'applied to each image'
@@ -85,6 +86,7 @@ export type CopyablePolicy = Analyzed<
     images: 'for other policies'
     attestors: 'for other policies'
     attestations: 'for other policies'
+    signerAttestations: 'for other policies'
     credentials: 'for other policies'
     moreNeverHurts: 'for other policies'
     mutateDigest: 'for other policies'

@@ -39,6 +39,7 @@ import {
   addWholeObjectNotes,
 } from './notes.ts'
 import type { ExpressionOptions } from './policy-environments.ts'
+import { addSignerAttestations, readSignerAttestations } from './signer-annotation.ts'
 import { addValidatingNotes } from './validating-notes.ts'
 
 const POD_FIELDS = /(object|oldObject)\.(spec|metadata)(?!\.namespace(?!\w))/g
@@ -82,12 +83,17 @@ export async function compilePolicy(
   const builder = { source, specPath, shared, options, compileOptions, errors }
   addUnmatchableErrors(document, compiled, specPath, errors)
   const policy = await build(document, compiled, builder)
+  const signers = policy && readSignerAttestations(value, policy, path, errors)
   if (errors.count > 0 || policy === undefined) return []
+  const annotate = (all: readonly CompiledPolicy[]) =>
+    Promise.all(
+      all.map((each) => (isAllowed ? allowUnverified(each) : addSignerAttestations(each, signers))),
+    )
   if (spec.evaluation?.admission?.enabled === false) {
     const at = [...specPath, 'evaluation', 'admission', 'enabled']
     if (policy.background !== false && !isMutatingKind(kind) && !isJsonMode(value)) {
       addNote(notes, at, 'the policy is switched off at admission, so only an audit evaluates it')
-      return compileForBackground(policy, value, document, builder)
+      return annotate(await compileForBackground(policy, value, document, builder))
     }
     const more = spec.evaluation.mutateExisting?.enabled
       ? ', and existing objects are not mutated'
@@ -130,8 +136,7 @@ export async function compilePolicy(
     const compiledVariant = await compileVariant(value, variant, document, builder)
     if (compiledVariant !== undefined) policies.push(compiledVariant)
   }
-  if (errors.count > 0) return []
-  return isAllowed ? Promise.all(policies.map(allowUnverified)) : policies
+  return errors.count > 0 ? [] : annotate(policies)
 }
 
 /**

@@ -5,6 +5,7 @@ import {
   getUrlPolicySet,
 } from '../../deployment/deployment.ts'
 import { hashFormerVerdictSettings, hashVerdictSettings } from '../../deployment/settings-hash.ts'
+import { getSignerSetting } from '../../policy/default-deny.ts'
 import { type CompiledPolicy, policyKey } from '../../policy/types.ts'
 import type { HashPort } from '../../ports.ts'
 import { CLUSTER_LABEL, KYVERNO_BASE_NAME, KYVERNO_LABEL } from './names.ts'
@@ -46,7 +47,9 @@ export function getGroupingOptions({
   trialUntilDeny,
   sharedWebhooks,
   replacements,
-}: Pick<WebhookOptions, 'trialUntilDeny' | 'sharedWebhooks'> & {
+  ...cluster
+}: Pick<WebhookOptions, 'trialUntilDeny' | 'sharedWebhooks' | 'needsSignerAnnotation'> & {
+  api?: unknown
   replacements?: { tags?: boolean | undefined } | undefined
 }): WebhookOptions {
   const digestMap = replacements?.tags && { hasDigestMap: true as const }
@@ -54,6 +57,7 @@ export function getGroupingOptions({
     target: { kind: 'url', base: '' },
     trialUntilDeny,
     sharedWebhooks,
+    ...getSignerSetting(cluster),
     ...(replacements && { replacements: { settings: '', formerSettings: '', ...digestMap } }),
   }
 }
@@ -89,6 +93,7 @@ export function toWebhookOptions(
     timeouts,
     trialUntilDeny: cluster.trialUntilDeny,
     sharedWebhooks: cluster.sharedWebhooks,
+    ...getSignerSetting(cluster),
     pin: cluster.pin,
     platform: cluster.platform,
     policySet: getUrlPolicySet(deployment, cluster, hash),

@@ -1,4 +1,5 @@
 import type { PlatformName } from '../../cluster/types.ts'
+import type { SignerSetting } from '../../policy/default-deny.ts'
 import type { TrialSetting } from '../../policy/trial.ts'
 import type { LabelSelector } from '../../policy/types.ts'
 
@@ -61,7 +62,7 @@ export type WebhookTarget =
   | { kind: 'url'; base: ByPhase }
   | { kind: 'service'; namespace: string; name: string; port?: number; path?: ByPhase }
 
-export interface WebhookOptions extends TrialSetting {
+export interface WebhookOptions extends TrialSetting, SignerSetting {
   target: WebhookTarget
   /**
    * The hash of the cluster's policies and exceptions, under `staleWebhooks: evaluate`. With it, each

@@ -52,7 +52,7 @@ export async function omitMatched(
   own: readonly CompiledPolicy[],
   say: (line: string) => void,
 ): Promise<SignersReport> {
-  const signers = await prepareImagePolicies(own.filter(namesSigner))
+  const signers = await prepareImagePolicies(own.filter((each) => namesSigner(each)))
   const matched = new Set(
     report.owners
       .flatMap(({ images }) => images)

@@ -158,7 +158,7 @@ function describeCoverage(image: string, globs: readonly string[], project: Proj
     .some((glob) => spellings(image).some((each) => glob.matches(each)))
   if (!isCovered) return [`no glob of --images matches ${image}, so the policy does not cover it`]
   return project.matching
-    .filter(namesSigner)
+    .filter((each) => namesSigner(each))
     .map(({ name }) => `policy ${name} also matches this image, and still asks for its own signer`)
 }
 

@@ -33,6 +33,7 @@ export function toHashedPolicy(policy: CompiledPolicy) {
     // An attestor's own hash covers its keys and its trusted root.
     attestors: policy.attestors.map((each) => ({ name: each.name, hash: each.hash })),
     attestations: policy.attestations.map(toAttestation),
+    signerAttestations: policy.signerAttestations,
     validations: policy.validations.map((each) => ({
       expression: each.expression.source,
       message: each.message,

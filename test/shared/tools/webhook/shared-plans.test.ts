@@ -38,6 +38,8 @@ const OF_OPTIONS: Changes<Omit<WebhookOptions, 'replacements'>> = {
   platform: ['gke', 'plans anew'],
   isStatic: [true, 'plans anew'],
   trialUntilDeny: [true, 'plans anew'],
+  needsSignerAnnotation: [true, 'plans anew'],
+  lacksApiLogin: [true, 'plans anew'],
 }
 
 const OF_REPLACEMENTS: Changes<Replacements> = {
