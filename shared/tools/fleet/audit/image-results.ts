@@ -1,4 +1,5 @@
 import type { AppliedPolicy } from '../../../engine/types.ts'
+import { isDefaultDeny, namesMaker, type SignerSetting } from '../../../policy/default-deny.ts'
 import { getImages } from '../../../policy/images.ts'
 import { loadRuntime, type PreparedPolicy, preparePolicy } from '../../../policy/prepare.ts'
 import { createView, type RequestView } from '../../../policy/request-view.ts'
@@ -45,7 +46,8 @@ export async function listImageResults(
       const container = running.containers[at] ?? own
       const result = await narrowResult(running, container, unanswered, run)
       const isInDoubt = running.isInDoubt || planned.readsUser !== undefined
-      const found = result && (await readResult(result, container, planned, isInDoubt, test))
+      const context = { isInDoubt, test, setting: run.replay.signerSetting }
+      const found = result && (await readResult(result, container, planned, context))
       if (found)
         results.push({ policy: running.result.policy, image: getRunningReference(own), ...found })
     }
@@ -84,8 +86,7 @@ async function readResult(
   result: AppliedPolicy,
   container: Container,
   { policy, readsUser }: PlannedPolicy,
-  isInDoubt: boolean,
-  test: SignatureTest,
+  { isInDoubt, test, setting }: { isInDoubt: boolean; test: SignatureTest; setting: SignerSetting },
 ): Promise<Pick<ImageResult, 'status' | 'isCovered'> | undefined> {
   const { status, isExempt, exempted, exceptions, signed = [], checks } = result
   const isOwn = (image: string) => isEvaluatedAs(container, image)
@@ -104,8 +105,11 @@ async function readResult(
   if (status === 'fail') return asOpen(isInDoubt ? 'unknown' : 'failing')
   // `required` is met by this policy's own verification, or by a signer's if it makes none.
   const own = checks.filter(({ image }) => isOwn(image))
-  const isRequired =
-    policy.required && (own.length === 0 || own.some((each) => each.status === 'verified'))
+  const isMakers = ({ status, attestation }: (typeof own)[number]) =>
+    status === 'verified' && (attestation === undefined || namesMaker(policy, attestation, setting))
+  // Only default deny refuses the evidence of a scanner.
+  const takesSigners = isDefaultDeny(policy) || !setting.needsSignerAnnotation
+  const isRequired = policy.required && (own.length === 0 ? takesSigners : own.some(isMakers))
   if (isRequired || signed.some(isOwn)) return { status: 'verified', isCovered: true }
   // Only the policy's expressions know what the values that an exception allows have exempted.
   return exceptions.length > 0 ? asExempt() : undefined

@@ -21,9 +21,9 @@ import { getOwnerKey } from './owners.ts'
 import { withWorkTimeout } from './pauses.ts'
 import { dropDebugContainers, type RunningPod, toCreateRequest } from './pod.ts'
 import type { PodGroup } from './pod-groups.ts'
+import { listCalls } from './policies.ts'
 import { isEvaluatedAs, listEvaluatedImages, Replay } from './replay.ts'
 import type { AuditWarning } from './report.ts'
-import { AUDIT_SCOPE } from './tags.ts'
 import type { OwnedWarning } from './warnings.ts'
 
 interface Run
@@ -119,16 +119,8 @@ async function listPins(
   const request = toCreateRequest(pod, images)
   const view = createView(request)
   const pins: Pin[] = []
-  for (const { namespace = request.namespace, ...route } of plan.routes) {
-    if (namespace !== request.namespace) continue
-    const call = {
-      cluster: AUDIT_SCOPE,
-      policies: [],
-      trialUntilDeny: cluster.trialUntilDeny,
-      signal,
-      ...(plan.exceptions && { exceptions: plan.exceptions }),
-      ...route,
-    }
+  for (const planned of listCalls(plan, request.namespace, signal)) {
+    const call = { ...planned, trialUntilDeny: cluster.trialUntilDeny }
     const run = { call, instance, resolver: instance.createResolver(call, request) }
     const applied = await applyPolicies(await instance.select(request, call), view, run)
     const keeping = await selectKeepingTags(applied.policies, view, run)

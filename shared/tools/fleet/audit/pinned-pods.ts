@@ -11,9 +11,9 @@ import { CONCURRENT_PODS, createAuditInstance, POD_TIMEOUT_MS } from './evaluate
 import { PODS, readObject } from './objects/stored.ts'
 import { withWorkTimeout } from './pauses.ts'
 import { toPodCreation } from './pod.ts'
+import { listCalls } from './policies.ts'
 import type { PodFinding } from './report.ts'
 import type { AuditRun } from './run.ts'
-import { AUDIT_SCOPE } from './tags.ts'
 
 interface Evaluated {
   object: JsonObject
@@ -33,14 +33,13 @@ export function createPodPinner({ cluster, shared, ports, evaluateObject }: Audi
   const limit = pLimit(CONCURRENT_PODS)
   const pin = async (sent: JsonObject, signal: AbortSignal) => {
     let object = sent
-    const [name, own] = [getName(sent), stringAt(sent, 'metadata', 'namespace')]
-    for (const { namespace = own, ...route } of plan.routes) {
-      if (namespace !== own) continue
+    const [name, namespace] = [getName(sent), stringAt(sent, 'metadata', 'namespace')]
+    for (const call of listCalls(plan, namespace, signal)) {
       const request = toPodCreation({ name, namespace, object })
       const { patch } = await mutate(request, {
-        ...{ cluster: AUDIT_SCOPE, policies: [], signal, ...route },
-        ...{ pin: getPinScope(cluster), trialUntilDeny: cluster.trialUntilDeny },
-        ...(plan.exceptions && { exceptions: plan.exceptions }),
+        ...call,
+        pin: getPinScope(cluster),
+        trialUntilDeny: cluster.trialUntilDeny,
       })
       const pins = patch.filter(({ path }) => path.endsWith('/image'))
       object = applyPatch(

@@ -4,7 +4,7 @@ import type { CompiledPolicy } from '../../../policy/types.ts'
 import type { PodVerdict } from './evaluate-pod.ts'
 import { type ObjectPlan, planObjectAudit, type VariantPlan } from './objects/plan.ts'
 import type { RunningPod } from './pod.ts'
-import { type AuditedCluster, type AuditPlan, planAudit } from './policies.ts'
+import { type AuditedCluster, type AuditPlan, getPlanOptions, planAudit } from './policies.ts'
 import { createPodKey } from './reads.ts'
 import { planMutations } from './templates/mutations.ts'
 import { planOwned } from './templates/owned-plan.ts'
@@ -16,7 +16,7 @@ import { planOwned } from './templates/owned-plan.ts'
 const MAX_SHARED_VERDICTS = 10_000
 const MAX_SHARED_KEY_CHARS = 4000
 
-/** What the clusters with the same policies, exceptions and selectors share. */
+/** What the clusters with the same policies, exceptions and settings share. */
 export interface SharedPlan {
   plan: AuditPlan
   /** In a what-if, the policies that are in force. `plan` then has the proposed ones. */
@@ -63,12 +63,10 @@ export function createPlanner(
     }
   }
   return (cluster) => {
-    const { namespaceSelector, objectSelector, forceIgnore } = cluster.webhooks ?? {}
-    const webhooks = [namespaceSelector, objectSelector, forceIgnore, cluster.trialUntilDeny]
     const key = JSON.stringify([
       cluster.policies,
       cluster.exceptions,
-      webhooks,
+      getPlanOptions(cluster),
       current && cluster.mode,
     ])
     const shared = known.get(key) ?? create(cluster)

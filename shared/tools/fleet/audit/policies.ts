@@ -4,8 +4,11 @@ import type { CheckedExpression } from '../../../cel/types.ts'
 import type { ClusterConfig } from '../../../deployment/config.ts'
 import type { EngineCall } from '../../../engine/types.ts'
 import { AdmissionError } from '../../../errors.ts'
-import { namesSigner } from '../../../policy/analysis/signers.ts'
-import { isDefaultDeny } from '../../../policy/default-deny.ts'
+import {
+  getSignerSetting,
+  isDefaultDeny,
+  type SignerSetting,
+} from '../../../policy/default-deny.ts'
 import { matchesPodCreation, POD_CREATION } from '../../../policy/match.ts'
 import { everyExpression } from '../../../policy/prepare.ts'
 import {
@@ -18,14 +21,15 @@ import { grouped } from '../../grouped.ts'
 import { restoreConditions } from '../../migrated-conditions.ts'
 import { getGroupingOptions } from '../../webhook/cluster-options.ts'
 import { webhookEnvironment } from '../../webhook/conditions.ts'
-import { groupIntoEntries } from '../../webhook/entries.ts'
+import { type Entry, groupIntoEntries } from '../../webhook/entries.ts'
 import type { Term } from '../../webhook/platforms.ts'
 import { preparePolicies } from '../../webhook/prepare.ts'
-import { groupPolicySources } from '../../webhook/sources.ts'
+import { groupPolicySources, type PolicySource } from '../../webhook/sources.ts'
 import type { WebhookOptions } from '../../webhook/types.ts'
 import { listNeeds } from '../needs.ts'
 import { readsRequest } from './reads.ts'
 import type { AuditedPolicy } from './report.ts'
+import { AUDIT_SCOPE } from './tags.ts'
 
 /** The part of a cluster's config that an audit depends on. */
 export interface AuditedCluster
@@ -35,6 +39,8 @@ export interface AuditedCluster
     | 'pin'
     | 'trialUntilDeny'
     | 'sharedWebhooks'
+    | 'needsSignerAnnotation'
+    | 'api'
     | 'mode'
     | 'policies'
     | 'exceptions'
@@ -65,7 +71,7 @@ export interface AuditPlan {
   policies: ReadonlyMap<string, PlannedPolicy>
   /**
    * There is one route for each webhook, because only policies in the same webhook can satisfy each
-   * other's `required`.
+   * other's `required`. The engine finds the signers of a default-deny policy in other webhooks.
    */
   routes: readonly (Pick<EngineCall, 'scope' | 'granted' | 'signers'> & {
     policies?: readonly string[]
@@ -74,6 +80,7 @@ export interface AuditPlan {
   /** The webhooks that `kubectl debug` may call. Only a plan of image policies has them. */
   debugRoutes?: AuditPlan['routes']
   exceptions: ReadonlySet<string> | undefined
+  signerSetting: SignerSetting
   /** The cluster is in audit mode, so none of these policies denies. */
   isAuditOnly?: boolean
 }
@@ -88,13 +95,7 @@ export async function planAudit(
   )
   const exceptions = cluster.exceptions && new Set(cluster.exceptions)
   const { sources } = groupPolicySources(own)
-  const { namespaceSelector, objectSelector, forceIgnore } = cluster.webhooks ?? {}
-  const options: WebhookOptions = {
-    ...getGroupingOptions(cluster),
-    ...(namespaceSelector && { namespaceSelector }),
-    ...(objectSelector && { objectSelector }),
-    ...(forceIgnore && { forceIgnore }),
-  }
+  const options = getPlanOptions(cluster)
   const environment = webhookEnvironment(undefined, await loadRegex())
   const prepared = await preparePolicies(sources, environment, options, { notes: [], errors: [] })
   const entries = await groupIntoEntries(prepared)
@@ -106,12 +107,7 @@ export async function planAudit(
         .map((some) => ({
           scope: entry.identity.route,
           policies: some.map(({ base }) => base.name),
-          signers: (entry.signers ?? entry.sources)
-            .filter(({ base }) => base.admission !== false || some[0].base.admission === false)
-            .filter(
-              ({ base }) => some.some((each) => isDefaultDeny(each.base)) && namesSigner(base),
-            )
-            .map(({ key }) => key),
+          signers: (entry.signers ?? listSeparated(entry, some))?.map(({ key }) => key),
           namespace: some[0].base.namespace,
         })),
     )
@@ -120,7 +116,39 @@ export async function planAudit(
     routes: listRoutes((policy) => whySkipped(policy) === undefined),
     debugRoutes: listRoutes(coversDebugContainers),
     exceptions,
+    signerSetting: getSignerSetting(cluster),
   }
+}
+
+/** A default-deny policy that runs only in the background keeps the signers of its entry. */
+function listSeparated({ sources }: Entry, some: readonly PolicySource[]) {
+  const isSeparated = some.some(({ base }) => base.admission === false && isDefaultDeny(base))
+  return isSeparated ? sources : undefined
+}
+
+/** What decides how a cluster's policies are grouped, and which of them count as signers. */
+export function getPlanOptions(cluster: AuditedCluster): WebhookOptions {
+  const { namespaceSelector, objectSelector, forceIgnore } = cluster.webhooks ?? {}
+  return {
+    ...getGroupingOptions(cluster),
+    ...(namespaceSelector && { namespaceSelector }),
+    ...(objectSelector && { objectSelector }),
+    ...(forceIgnore && { forceIgnore }),
+  }
+}
+
+/** Lists the calls of the engine that stand for the plan's webhooks, for a request in this namespace. */
+export function listCalls(
+  plan: AuditPlan,
+  namespace: string | undefined,
+  signal: AbortSignal,
+  routes = plan.routes,
+): EngineCall[] {
+  const { exceptions, signerSetting } = plan
+  const common = { cluster: AUDIT_SCOPE, policies: [], signal, ...signerSetting }
+  return routes.flatMap(({ namespace: only = namespace, ...route }) =>
+    only === namespace ? { ...common, ...(exceptions && { exceptions }), ...route } : [],
+  )
 }
 
 export function planPolicy(loaded: CompiledPolicy, enabled?: ReadonlySet<string>): PlannedPolicy {

@@ -2,6 +2,7 @@ import type { AppliedPolicy, Engine } from '../../../engine/types.ts'
 import { AdmissionError } from '../../../errors.ts'
 import { pinnedDigest } from '../../../image/pin.ts'
 import { objectAt, objectsAt } from '../../../json/fields.ts'
+import type { SignerSetting } from '../../../policy/default-deny.ts'
 import {
   type Container,
   getRunningReference,
@@ -10,9 +11,8 @@ import {
   toCreateRequest,
   toDebugRequest,
 } from './pod.ts'
-import type { AuditPlan } from './policies.ts'
+import { type AuditPlan, listCalls } from './policies.ts'
 import type { PodFinding, RunningImage } from './report.ts'
-import { AUDIT_SCOPE } from './tags.ts'
 
 /** The results of one request, by policy key. */
 export type Results = ReadonlyMap<string, AppliedPolicy>
@@ -44,6 +44,10 @@ export class Replay {
     this.listsSigned = listsSigned
   }
 
+  get signerSetting(): SignerSetting {
+    return this.#plan.signerSetting
+  }
+
   /**
    * Evaluates the Pod with these images, one for each container. Throws if the engine could not
    * evaluate the request.
@@ -69,24 +73,18 @@ export class Replay {
     const known = this.#results.get(key)
     if (known !== undefined) return known
     const creation = toCreateRequest(pod, images)
-    const { exceptions } = this.#plan
     const [request, routes] = hasDebugContainers(pod)
       ? [toDebugRequest(creation), this.#plan.debugRoutes ?? []]
       : [creation, this.#plan.routes]
     const results = new Map<string, AppliedPolicy>()
-    for (const { namespace = request.namespace, ...route } of routes) {
-      if (namespace !== request.namespace) continue
+    for (const call of listCalls(this.#plan, request.namespace, this.#signal, routes)) {
       const { applied, status } = await this.#validate(request, {
-        cluster: AUDIT_SCOPE,
-        policies: [],
+        ...call,
         // No mutate phase runs, so validate evaluates a tag with the digest that it would be pinned
         // to.
         pin: 'nothing',
         standsInForMutate: true,
         listsSigned: this.listsSigned,
-        signal: this.#signal,
-        ...(exceptions && { exceptions }),
-        ...route,
       })
       if (applied === undefined) throw new AdmissionError('INTERNAL', status?.message ?? '')
       for (const result of applied()) results.set(result.policy, result)

@@ -90,9 +90,15 @@ function createGroupEvaluator({ plan, current, share }: SharedPlan, options: Clu
 /**
  * ImagePolicyWebhook has no selectors, so its policies also evaluate what the webhooks leave out.
  */
-async function createReviewEvaluator({ name, reviewed }: AuditedCluster, options: ClusterOptions) {
+async function createReviewEvaluator(cluster: AuditedCluster, options: ClusterOptions) {
+  const { name, reviewed, needsSignerAnnotation, api } = cluster
   if (reviewed === undefined) return undefined
-  const shared = await options.getPlan({ name, ...reviewed })
+  const shared = await options.getPlan({
+    name,
+    ...reviewed,
+    ...(needsSignerAnnotation && { needsSignerAnnotation }),
+    ...(api && { api }),
+  })
   // The keys of the groups are from another plan, so they mean nothing to other clusters.
   return createGroupEvaluator({ ...shared, share: (_, evaluate) => evaluate() }, options)
 }

@@ -118,7 +118,7 @@ function createGroup(policies: readonly CompiledPolicy[], ports: EntryPorts): Gr
   }))
   return {
     policies,
-    plan: { policies: new Map(), routes, exceptions: undefined },
+    plan: { policies: new Map(), routes, exceptions: undefined, signerSetting: {} },
     // There is no cluster or HTTP client, so a policy that tries to use one fails and gets no
     // entry.
     validate: createAuditValidate(policies, { ...ports, context: {} }),

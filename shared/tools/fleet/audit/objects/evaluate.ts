@@ -11,11 +11,10 @@ import { listSkips, markEnded } from '../exceptions.ts'
 import { dropNeedlessSkips } from '../needless-skips.ts'
 import { withWorkTimeout } from '../pauses.ts'
 import { splitDebugRequest } from '../pod.ts'
-import type { PlannedPolicy } from '../policies.ts'
+import { listCalls, type PlannedPolicy, whySkipped } from '../policies.ts'
 import { sharePolicyUses } from '../policy-use.ts'
 import { listFailing, toRunningImage } from '../replay.ts'
 import type { PodFinding } from '../report.ts'
-import { AUDIT_SCOPE } from '../tags.ts'
 import { markNew } from '../what-if.ts'
 import type { VariantPlan } from './plan.ts'
 import type { StoredObject } from './stored.ts'
@@ -65,24 +64,11 @@ function createEvaluator(plan: VariantPlan, ports: EvaluationPorts) {
       now,
     }),
   )
-  const { routes, exceptions } = plan
   const toUse = sharePolicyUses()
-  const apply = async (
-    { request, namespace, granted: listedFor }: StoredObject,
-    own: AbortSignal,
-  ) => {
+  const apply = async ({ request, namespace, granted }: StoredObject, own: AbortSignal) => {
     const results: AppliedPolicy[] = []
-    for (const { scope, namespace: only = namespace, ...route } of routes) {
-      if (only !== namespace) continue
-      const granted = listedFor ?? route.granted
-      const { applied, status } = await validate(request, {
-        cluster: AUDIT_SCOPE,
-        scope,
-        policies: [],
-        signal: own,
-        ...(granted && { granted }),
-        ...(exceptions && { exceptions }),
-      })
+    for (const call of listCalls(plan, namespace, own)) {
+      const { applied, status } = await validate(request, { ...call, ...(granted && { granted }) })
       if (applied === undefined) throw new AdmissionError('INTERNAL', status?.message ?? '')
       results.push(...applied())
     }
@@ -133,8 +119,9 @@ function toVerdict(
   for (const result of results) {
     // An old ReplicaSet keeps a template that its Deployment has replaced.
     if (result.autogen !== undefined && controller !== undefined) continue
-    const { readsUser } = policies.get(result.policy) ?? {}
-    const finding = toFinding(result, readsUser)
+    const planned = policies.get(result.policy)
+    if (planned === undefined || whySkipped(planned.policy) !== undefined) continue
+    const finding = toFinding(result, planned.readsUser)
     if (finding !== undefined) findings.push(...markEnded([finding], result))
     else if (result.status === 'pass') passed.push(result.policy)
   }

@@ -1,3 +1,4 @@
+import { getSignerSetting } from '../../../../policy/default-deny.ts'
 import { type CompiledPolicy, isValidatingKind, policyKey } from '../../../../policy/types.ts'
 import { grouped } from '../../../grouped.ts'
 import { listNeeds, type ResourceNeed } from '../../needs.ts'
@@ -40,6 +41,7 @@ export function planObjectAudit(
       namespace,
     })),
     exceptions,
+    signerSetting: getSignerSetting(cluster),
     variants,
     needs: listNeeds(variants),
     changed: new Set(

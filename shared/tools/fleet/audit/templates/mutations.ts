@@ -7,6 +7,7 @@ import type { AppliedPolicy } from '../../../../engine/types.ts'
 import { AdmissionError, toAdmissionError } from '../../../../errors.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { SEAL_TTL_MS } from '../../../../limits/seal.ts'
+import { getSignerSetting } from '../../../../policy/default-deny.ts'
 import { outsideNeeds } from '../../../../policy/outside.ts'
 import { everyExpression } from '../../../../policy/prepare.ts'
 import {
@@ -65,6 +66,7 @@ export function planMutations(
       return keys.length > 0 ? { scope, granted: new Set(keys), namespace: undefined } : []
     }),
     exceptions: cluster.exceptions && new Set(cluster.exceptions),
+    signerSetting: getSignerSetting(cluster),
     variants,
   }
 }
@@ -110,7 +112,7 @@ function createRunner(
   { live, context, now, native, signal: outer }: MutatorPorts,
   isCurrent = false,
 ) {
-  const { variants, exceptions } = plan
+  const { variants, exceptions, signerSetting } = plan
   const scopes = (['mpol', 'nmpol'] as const).filter((scope) =>
     variants.some(({ kind }) => POLICY_SCOPES[kind] === scope),
   )
@@ -145,6 +147,7 @@ function createRunner(
           scope,
           policies: [],
           signal,
+          ...signerSetting,
           ...(exceptions && { exceptions }),
         }
         const { applied, status, warnings, patch } = await applyMutatingPolicies(

@@ -2,7 +2,7 @@ import { mayTrustControllers } from '../../../../policy/controllers.ts'
 import { selectsAll } from '../../../../policy/selector.ts'
 import { type CompiledPolicy, isImagePolicy, policyKey } from '../../../../policy/types.ts'
 import type { VariantPlan } from '../objects/plan.ts'
-import { type AuditPlan, planPolicy, whySkipped } from '../policies.ts'
+import { type AuditPlan, planPolicy } from '../policies.ts'
 
 /**
  * Adds the autogen variants to a plan of image policies. Admission normally skips an owned
@@ -10,11 +10,10 @@ import { type AuditPlan, planPolicy, whySkipped } from '../policies.ts'
  * admission evaluates the workload too, with the digests of its tags, and pins nothing.
  */
 export function planOwned(all: readonly CompiledPolicy[], plan: AuditPlan): VariantPlan {
-  const variants = all.flatMap((policy) => {
-    const written = isImagePolicy(policy) && plan.policies.get(policyKey(policy))?.policy
-    const isAudited = written && whySkipped(written) === undefined
-    return isAudited ? planPolicy(policy, plan.exceptions).policy : []
-  })
+  // A policy that is not audited may still be the signer that default deny needs.
+  const variants = all
+    .filter((policy) => isImagePolicy(policy) && plan.policies.has(policyKey(policy)))
+    .map((policy) => planPolicy(policy, plan.exceptions).policy)
   return { ...plan, variants }
 }
 
