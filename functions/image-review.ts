@@ -1,3 +1,4 @@
+import { getSignerSetting } from '#shared/policy/default-deny.ts'
 import type { MiddlewareHandler } from 'hono'
 import { Hono } from 'hono/tiny'
 import {
@@ -52,6 +53,7 @@ export function createImageReviewApp(services: Services) {
         signal,
         memory: slot,
         granted,
+        ...getSignerSetting(cluster),
         ...(exceptions && { exceptions }),
       }
       // An ImageReview has no uid, but logs and events need one.

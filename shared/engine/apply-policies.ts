@@ -17,6 +17,11 @@ export interface Applied {
   findings: readonly Finding[]
 }
 
+/** A call of a webhook, with the answers that it has got so far. */
+export interface CachedRun extends EngineRun {
+  callCache: CallCache
+}
+
 /**
  * Applies match conditions and exceptions to the selected policies, reading the request's namespace
  * from the cluster when one of them needs it. The conditions' lookups go through `callCache`, if
@@ -38,6 +43,14 @@ export async function applyPolicies(
   )
   await learnNamespace(applied.policies, view, resolver, 'evaluation')
   return applied
+}
+
+export function mergeApplied(all: readonly Applied[]): Applied {
+  return {
+    policies: all.flatMap(({ policies }) => policies),
+    exemptions: new Map(all.flatMap(({ exemptions }) => [...exemptions])),
+    findings: all.flatMap(({ findings }) => findings),
+  }
 }
 
 interface ConditionOptions {

@@ -1,67 +1,56 @@
 import type { RequestView } from '../policy/request-view.ts'
 import type { IncomingSeal } from '../seal/incoming.ts'
-import { type Applied, applyPolicies } from './apply-policies.ts'
+import type { Applied, CachedRun } from './apply-policies.ts'
+import { evaluateWithEvidence } from './evaluate-with-evidence.ts'
 import { evaluateAll } from './evaluation.ts'
-import { addSigners, isReported } from './evidence-only.ts'
 import { isPass } from './excuses.ts'
+import { selectSignersToSeal } from './exempt-signers.ts'
+import { withFirstOutageMessage, withPinningFailures } from './failures/explain.ts'
 import type { Finding } from './finding.ts'
 import type { CallCache } from './host-calls/call-cache.ts'
-import type { EngineRun } from './instance.ts'
-import { withFirstOutageMessage, withPinningFailures } from './messages/explain.ts'
 import { withFailingImages } from './messages/failing-images.ts'
 import { withOtherImages } from './messages/other-images.ts'
 import type { Pinning } from './pinning.ts'
-import { selectMatching } from './policies-to-evaluate.ts'
-import { requireEvidence, selectExempting } from './required.ts'
 import type { SealingOptions } from './sealing.ts'
 
 /** What mutate has found out, and seals. */
-export interface Evaluation {
+export interface Evaluation extends Pick<SealingOptions, 'unreported'> {
   findings: readonly Finding[]
-  ofExempt: SealingOptions['ofExempt']
   callCache: CallCache
 }
 
 /** Evaluates the policies in the mutate phase, on the object with its digests. */
 export async function evaluateForSeal(
-  own: Applied,
+  applied: Applied,
   { view, failures }: Pinning & { view: RequestView },
   incoming: IncomingSeal,
-  sent: EngineRun & { callCache: CallCache },
+  run: CachedRun,
 ): Promise<Evaluation> {
-  const run = { ...sent, call: addSigners(sent.call) }
-  const { call, instance, resolver, callCache } = run
-  const { policies, exemptions, findings: settled } = await addEvidenceOnly(own, view, run)
-  const evaluated = await evaluateAll(policies, view, { callCache, resolver, exemptions })
-  const all = [...settled, ...evaluated]
-  const scope = { view, callCache, signers: call.signers }
-  const unconditionally = { callCache, resolver, exemptions: new Map() }
-  const ofExempt = await evaluateAll(selectExempting(all, scope), view, unconditionally)
-  const found = requireEvidence(all, scope)
+  const { instance, resolver, callCache } = run
+  const { findings, ofSigners, ofExempt, exemptions } = await evaluateWithEvidence(
+    applied,
+    view,
+    run,
+  )
+  const toSeal = await selectSignersToSeal(findings, view, run)
+  const sealed = await evaluateAll(toSeal, view, { callCache, resolver, exemptions: new Map() })
+  const unreported = [
+    ...ofSigners.filter(({ exempt, failedOpen }) => !exempt && !failedOpen),
+    ...ofExempt,
+    ...sealed,
+  ]
+  if (findings.every(isPass)) return { findings, unreported, callCache }
   const known = { view, callCache, exemptions, resolver }
-  const named = withFailingImages(withPinningFailures(found, failures), known)
-  const explained = await Promise.all(named.map((each) => withOtherImages(each, known)))
-  const worded = withFirstOutageMessage(incoming, explained, instance.options)
-  const findings = worded.every(isPass)
-    ? worded
-    : await (await import('./messages/by-name.ts')).withFinalWording({
-        ...run,
-        ...known,
-        findings: worded,
-      })
-  // The signers' own webhooks pin and seal for them.
-  const isOwn = ({ prepared }: Finding) => isReported(prepared.policy, call)
-  return { findings: findings.filter(isOwn), ofExempt: ofExempt.filter(isOwn), callCache }
-}
-
-async function addEvidenceOnly(own: Applied, view: RequestView, run: EngineRun): Promise<Applied> {
-  if (!run.call.evidenceOnly?.length || own.policies.length === 0) return own
-  const matching = await selectMatching(view, run)
-  const signers = matching.filter(({ policy }) => !isReported(policy, run.call))
-  const added = await applyPolicies(signers, view, run)
+  const explain = async (some: readonly Finding[]) => {
+    const named = withFailingImages(withPinningFailures(some, failures), known)
+    const explained = await Promise.all(named.map((each) => withOtherImages(each, known)))
+    return withFirstOutageMessage(incoming, explained, instance.options)
+  }
+  const { classifyFailures } = await import('./failures/classify.ts')
+  const explained = { findings: await explain(findings), ofSigners: await explain(ofSigners) }
   return {
-    policies: [...own.policies, ...added.policies],
-    exemptions: new Map([...own.exemptions, ...added.exemptions]),
-    findings: [...own.findings, ...added.findings],
+    findings: await classifyFailures({ ...run, ...known, ...explained }),
+    unreported,
+    callCache,
   }
 }

@@ -20,9 +20,7 @@ export async function excuseFailures(
     return findings.map((each) => (isPass(each) ? each : { ...each, excuse: 'mirror-pod' }))
   if (isNew) return findings
   const { markPreexisting } = await import('./existing/preexisting.ts')
-  const { exceptions: enabled, signers } = call
-  const options = { callCache, resolver, now: instance.options.now, enabled, signers }
-  return markPreexisting(findings, view, options)
+  return markPreexisting(findings, view, { call, instance, resolver, callCache })
 }
 
 export function isPass({ status }: Finding): boolean {

@@ -1,12 +1,18 @@
 import { hasCustomController } from '../admission/owner.ts'
 import { isPod } from '../admission/workloads.ts'
+import { isPinned } from '../image/pin.ts'
 import { isDefaultDeny } from '../policy/default-deny.ts'
+import { getImages } from '../policy/images.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { RequestView } from '../policy/request-view.ts'
 import { findTags } from '../policy/tags.ts'
 import { type Applied, applyPolicies } from './apply-policies.ts'
 import { ofAllWebhooks } from './existing/unchanged.ts'
+import { acceptTags, type Finding, isExcepted } from './finding.ts'
 import type { EngineRun } from './instance.ts'
+
+// A signer's policy pins and seals for default deny too, even where an exception exempts an image
+// from it. The default-deny policy is usually not among the policies of that mutate call.
 
 /**
  * Selects the policies that an exception skips, and that pin a Pod's tags all the same: a
@@ -26,15 +32,48 @@ export async function selectExemptSigners(
     .map(({ prepared }) => prepared)
     .filter((each) => findTags(each, view).length > 0)
   if (skipped.length === 0 || !isPod(request) || hasCustomController(request.object)) return []
-  const all = await ofAllWebhooks(request, run)
-  const defaultDeny = all.filter(({ policy }) => isDefaultDeny(policy))
-  // The labels of the namespace may be unknown here. A digest too many is the safe side then.
-  const { policies, exemptions, findings: open } = await applyPolicies(defaultDeny, view, run)
-  const undecided = open.filter(({ status }) => status === 'error').map(({ prepared }) => prepared)
-  const needed = [...policies, ...undecided].flatMap((each) =>
-    findTags(each, view)
-      .map(({ image }) => image)
-      .filter((image) => !exemptions.get(each)?.exemptsTag(image)),
-  )
+  const needed = await listNeededImages(view, run)
   return skipped.filter((each) => findTags(each, view).some(({ image }) => needed.includes(image)))
+}
+
+/** Selects the signers' policies that mutate runs without their exceptions, to seal what they verify. */
+export async function selectSignersToSeal(
+  findings: readonly Finding[],
+  view: RequestView,
+  run: EngineRun,
+): Promise<PreparedPolicy[]> {
+  const excepted = findings.filter(isExcepted)
+  if (excepted.length === 0) return []
+  // A tag may move, so it gets no facts.
+  const needed = (await listNeededImages(view, run)).filter(isPinned)
+  if (needed.length === 0) return []
+  const { namesSigner } = await import('../policy/analysis/signers.ts')
+  return excepted
+    .filter(({ prepared }) => listImages(prepared, view).some((image) => needed.includes(image)))
+    .filter(({ prepared }) => namesSigner(prepared.policy, run.call))
+    .map(acceptTags)
+}
+
+/** The images that a default-deny policy of any webhook matches, and does not exempt. */
+async function listNeededImages(view: RequestView, run: EngineRun): Promise<string[]> {
+  const all = await ofAllWebhooks(view.request, run)
+  const defaultDeny = all.filter(({ policy }) => isDefaultDeny(policy))
+  const { policies, exemptions, findings } = await applyPolicies(defaultDeny, view, run)
+  // The labels of the namespace may be unknown here. An image too many is the safe side then.
+  const undecided = findings
+    .filter(({ status }) => status === 'error')
+    .map(({ prepared }) => prepared)
+  const now = run.instance.options.now()
+  return [...policies, ...undecided].flatMap((each) => {
+    const exemption = exemptions.get(each) ?? each.exceptions?.about(view, now, run.call.exceptions)
+    if (exemption?.status === 'skipped') return []
+    const isExempt = (image: string) =>
+      exemption?.status === 'partial' && exemption.namesImage(image)
+    return listImages(each, view).filter((image) => !isExempt(image))
+  })
+}
+
+function listImages(prepared: PreparedPolicy, view: RequestView): readonly string[] {
+  const found = getImages(prepared, view)
+  return found.status === 'ok' ? found.all : []
 }

@@ -100,6 +100,19 @@ export function finding(
   return { prepared, status, message, auditAnnotations: {}, images: [], reasons: [] }
 }
 
+/** True if an exception may have kept the policy from verifying an image. Allowed values can do that too. */
+export function isExcepted({ exempt, exempted, exceptions }: Finding): boolean {
+  return Boolean(exempt || exempted?.size || exceptions)
+}
+
+/**
+ * The finding's policy, for a run without its exceptions. An exempt tag may have no digest, so
+ * `verifyDigest` would fail the policy before it verifies.
+ */
+export function acceptTags({ prepared }: Finding): PreparedPolicy {
+  return { ...prepared, acceptsTags: true }
+}
+
 /** Names the exceptions that had an effect; one that matches but exempts no image is left out. */
 export function withExceptions(found: Finding, exemption: PartialExemption | undefined): Finding {
   if (exemption === undefined) return found

@@ -1,3 +1,4 @@
+import { evaluateWithEvidence } from './evaluate-with-evidence.ts'
 import { type ImageReview, podRequest } from '../admission/image-review.ts'
 import { denied } from '../admission/response.ts'
 import { toAdmissionError } from '../errors.ts'
@@ -6,7 +7,6 @@ import { createView, type RequestView } from '../policy/request-view.ts'
 import { type CompiledPolicy, isImagePolicy, policyKey } from '../policy/types.ts'
 import { FactSet } from '../seal/facts.ts'
 import { applyPolicies } from './apply-policies.ts'
-import { evaluateAll } from './evaluation.ts'
 import { isPass } from './excuses.ts'
 import type { Finding } from './finding.ts'
 import { CallCache } from './host-calls/call-cache.ts'
@@ -14,7 +14,6 @@ import type { Resolver } from './host-calls/resolver.ts'
 import type { InstanceState } from './instance.ts'
 import { withFailingImages } from './messages/failing-images.ts'
 import { withoutDigests } from './messages/reporting.ts'
-import { requireEvidence, selectExempting } from './required.ts'
 import type { EngineCall, EngineDecision } from './types.ts'
 import { toDecision, unvalidated } from './verdict.ts'
 
@@ -117,19 +116,18 @@ async function findingsOf(
   call: EngineCall,
   instance: InstanceState,
   resolver: Resolver,
-): Promise<Finding[]> {
-  const selected = await instance.select(view.request, call)
-  const applied = await applyPolicies(selected, view, { call, instance, resolver })
-  const { policies, exemptions, findings } = applied
+): Promise<readonly Finding[]> {
   const callCache = new CallCache(new FactSet(), { isSealed: () => false })
-  const evaluated = await evaluateAll(policies, view, { callCache, resolver, exemptions })
-  const all = [...findings, ...evaluated]
-  const known = { view, callCache, resolver, exemptions }
-  await evaluateAll(selectExempting(all, known), view, { ...known, exemptions: new Map() })
-  const found = withFailingImages(requireEvidence(all, known), known)
-  if (found.every(isPass)) return found
-  const { withFinalWording } = await import('./messages/by-name.ts')
-  return withFinalWording({ ...known, call, instance, findings: found })
+  const run = { call, instance, resolver }
+  const applied = await applyPolicies(await instance.select(view.request, call), view, run)
+  const known = {
+    ...run,
+    callCache,
+    ...(await evaluateWithEvidence(applied, view, { ...run, callCache })),
+  }
+  if (known.findings.every(isPass)) return known.findings
+  const { classifyFailures } = await import('./failures/classify.ts')
+  return classifyFailures({ ...known, findings: withFailingImages(known.findings, known) })
 }
 
 /** Why the review cannot be decided; undefined when it can. */

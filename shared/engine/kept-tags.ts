@@ -10,14 +10,12 @@ import { policyKey } from '../policy/types.ts'
 import type { FactSet } from '../seal/facts.ts'
 import type { IncomingSeal } from '../seal/incoming.ts'
 import type { Fact } from '../seal/types.ts'
-import { type Applied, applyPolicies } from './apply-policies.ts'
+import { type CachedRun, type Applied, applyPolicies } from './apply-policies.ts'
 import { evaluateAll } from './evaluation.ts'
-import { selectExemptSigners } from './exempt-signers.ts'
 import { ofAllWebhooks } from './existing/unchanged.ts'
 import type { Finding } from './finding.ts'
-import type { CallCache } from './host-calls/call-cache.ts'
 import type { EngineRun } from './instance.ts'
-import { withPinningFailures } from './messages/explain.ts'
+import { withPinningFailures } from './failures/explain.ts'
 import { checkMirroredTags } from './mirrored-tags.ts'
 import { canCarrySeal } from './on-missing.ts'
 import {
@@ -27,7 +25,7 @@ import {
   patchView,
   planPins,
   resolvePins,
-  selectKeepingTags,
+  listPins,
 } from './pinning.ts'
 import { needsNoSeal } from './unsealed-workloads.ts'
 
@@ -96,11 +94,11 @@ export function withSealedDigests(
 export async function evaluateAsPinned(
   applied: Applied,
   view: RequestView,
-  run: EngineRun,
-  { seal, callCache }: { seal: IncomingSeal; callCache: CallCache },
+  run: CachedRun,
+  seal: IncomingSeal,
 ): Promise<{ findings: Finding[]; view: RequestView }> {
   const { policies, exemptions } = applied
-  const { resolver } = run
+  const { resolver, callCache } = run
   const sealed = readSealedDigests(seal.facts)
   // If a workload needs no seal, some webhooks may not have added their tags to the seal that it
   // has. So that seal is not treated as complete.
@@ -158,15 +156,13 @@ export async function planKeptTags(
   run: EngineRun,
   { sealed, hasSeal, left }: SealedTags = { sealed: new Map(), hasSeal: false, left: [] },
 ): Promise<KeptTags> {
-  const { policies, exemptions } = applied
-  const pinning = [...policies, ...(await selectExemptSigners(applied, view, run))]
-  const keeping = [...new Set([...(await selectKeepingTags(pinning, view, run)), ...left])]
-  const pins = planPins({ policies: keeping, exemptions }, view, keeping, run.call)
+  const { pins: all, keeping } = await planPins(applied, view, run, left)
+  const pins = all.filter(({ isWritten }) => !isWritten)
   const unsealed = pins.filter(({ image }) => !sealed.has(image))
   const elsewhere = hasSeal ? [] : await planPinsOfOtherWebhooks(unsealed, view, run)
   // A digest that was resolved only for a policy on trial must not change what other policies see.
   const isOnlyTrial = getPinScopeOf(view.request.object, run.call.pin) === undefined
-  const demanding = policies.filter(
+  const demanding = applied.policies.filter(
     (each) => (each.policy.verifyDigest || isOnlyTrial) && !keeping.includes(each),
   )
   return { pins, open: [...unsealed, ...elsewhere], demanding }
@@ -194,5 +190,5 @@ async function planPinsOfOtherWebhooks(
   const all = await ofAllWebhooks(view.request, run)
   const pinning = all.filter(({ policy }) => policy.mutateDigest)
   const applied = await applyPolicies(pinning, view, run)
-  return planPins(applied, view, applied.policies, run.call).filter(({ image }) => tags.has(image))
+  return listPins(applied, view, applied.policies, run.call).filter(({ image }) => tags.has(image))
 }

@@ -11,10 +11,9 @@ import { isMutatingScope } from '../policy/types.ts'
 import { dropIfAging, type IncomingSeal, openIncomingSeal } from '../seal/incoming.ts'
 import { withEarlierWebhooks } from '../seal/record.ts'
 import { answerMark, NOTHING_RESOLVED, type Resolved } from './answer-mark.ts'
-import { type Applied, applyPolicies } from './apply-policies.ts'
+import { type CachedRun, type Applied, applyPolicies } from './apply-policies.ts'
 import { type Evaluation, evaluateForSeal } from './evaluate-for-seal.ts'
 import { appliedPolicies } from './event-data.ts'
-import { selectExemptSigners } from './exempt-signers.ts'
 import { recordDigestManagers } from './existing/digest-managers.ts'
 import { warnOfDroppedDigests, warnOfOldDigests } from './existing/old-digests.ts'
 import {
@@ -45,7 +44,6 @@ import {
   planPins,
   policiesToPin,
   resolvePins,
-  selectKeepingTags,
   writePins,
 } from './pinning.ts'
 import { selectMatching } from './policies-to-evaluate.ts'
@@ -209,11 +207,9 @@ async function pinTags(
   matched: Applied,
   view: RequestView,
   { facts }: IncomingSeal,
-  run: EngineRun & { callCache: CallCache },
+  run: CachedRun,
 ): Promise<Pinned> {
-  const policies = [...matched.policies, ...(await selectExemptSigners(matched, view, run))]
-  const keeping = await selectKeepingTags(policies, view, run)
-  const pins = planPins({ ...matched, policies }, view, keeping, run.call)
+  const { pins } = await planPins(matched, view, run)
   const resolved = await resolvePins(pins, run.resolver)
   const mirrored = { applied: matched, view, pins, ...run }
   const pinning = { ...resolved, digests: await checkMirroredTags(resolved.digests, mirrored) }
@@ -222,7 +218,7 @@ async function pinTags(
 }
 
 function sealFacts(
-  { findings, ofExempt, callCache }: Evaluation,
+  { findings, unreported, callCache }: Evaluation,
   { view, pins, digests }: Pinned,
   { incoming, key }: Pick<SealingOptions, 'incoming' | 'key'>,
   { call, instance, resolver: { silent } }: EngineRun,
@@ -230,7 +226,7 @@ function sealFacts(
   const tags = toTagFacts(pins, digests)
   return sealFindings(findings, view.request, call, {
     callCache,
-    ofExempt,
+    unreported,
     incoming,
     key,
     silent,

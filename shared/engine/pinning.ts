@@ -1,3 +1,4 @@
+import { selectExemptSigners } from './exempt-signers.ts'
 import { isControllerOwned, isEmptyReplicaSet } from '../admission/owner.ts'
 import { applyPatch } from '../admission/patch.ts'
 import type { AdmissionRequest, JsonPatchOperation } from '../admission/types.ts'
@@ -65,7 +66,7 @@ export async function policiesToPin(
  * a workload that a controller owns, those on trial in workloads and in operators' Pods, and under
  * `pin: pods` those that will pin and verify the same images in the workload's Pods.
  */
-export async function selectKeepingTags(
+async function selectKeepingTags(
   policies: readonly PreparedPolicy[],
   view: RequestView,
   run: EngineRun,
@@ -96,6 +97,22 @@ export async function leavesTagsToPods(
 }
 
 /**
+ * Decides which tags of the request get pinned, or are evaluated as if they were.
+ *
+ * @param left policies that keep their tags, even if they would normally pin them
+ */
+export async function planPins(
+  applied: Applied,
+  view: RequestView,
+  run: EngineRun,
+  left: readonly PreparedPolicy[] = [],
+): Promise<{ pins: Pin[]; keeping: readonly PreparedPolicy[] }> {
+  const policies = [...applied.policies, ...(await selectExemptSigners(applied, view, run))]
+  const keeping = [...(await selectKeepingTags(policies, view, run)), ...left]
+  return { pins: listPins({ ...applied, policies }, view, keeping, run.call), keeping }
+}
+
+/**
  * Lists the tags to pin. A policy with `mutateDigest` writes the digests of the tags that the
  * request brings in. One of `keeping` writes none, and is evaluated with the digests of all its tags,
  * as it would be if they had been written.
@@ -103,7 +120,7 @@ export async function leavesTagsToPods(
  * An exempt tag is pinned in Pods only. Its exception covers a digest only while the tag points to
  * it, so a template with that digest would make no more Pods once the tag is pushed again.
  */
-export function planPins(
+export function listPins(
   { policies, exemptions }: Pick<Applied, 'policies' | 'exemptions'>,
   view: RequestView,
   keeping: readonly PreparedPolicy[],

@@ -1,78 +1,119 @@
 import { isPod } from '../admission/workloads.ts'
 import { isPinned } from '../image/pin.ts'
 import { denies } from '../policy/decide.ts'
-import { isDefaultDeny } from '../policy/default-deny.ts'
+import { IN_OTHER_WEBHOOK, isDefaultDeny, type SignerSetting } from '../policy/default-deny.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import { type RequestView, runsImages } from '../policy/request-view.ts'
+import { hasVerifiedSigner } from '../policy/required-signatures.ts'
 import type { CompiledPolicy } from '../policy/types.ts'
 import { isNewImage } from '../policy/update/new-images.ts'
 import type { Finding } from './finding.ts'
-import type { CallCache } from './host-calls/call-cache.ts'
-import { hasRequiredSignature } from './required-signature.ts'
+import { type CallCache, createPass } from './host-calls/call-cache.ts'
+import { isGood } from './host-calls/call-parts.ts'
 import type { EngineCall } from './types.ts'
 
 /** What the evidence of one request is taken from. */
-export interface EvidenceScope extends Pick<EngineCall, 'signers'> {
+export interface EvidenceScope {
   view: RequestView
   /** The request as it was sent, if `view` has digests that its object will not get. */
   sent?: RequestView
   callCache: CallCache
+  call: EngineCall
 }
 
 /**
  * Enforces `validationConfigurations.required`: every matched image of a passing policy must have
- * been verified, by signature or attestation, by some policy of its scope. For a default-deny
- * policy, that has to be a signer's policy. The first image that was not turns the pass into a
- * failure. Exempt images and DELETE requests need no evidence, nor do the images that run already
- * when `kubectl debug` adds a container.
+ * been verified, by signature or attestation, by some policy of its webhook. For a default-deny
+ * policy, that has to be a signer's policy, in any webhook. The first image that was not turns the
+ * pass into a failure.
  */
-export function requireEvidence(findings: readonly Finding[], scope: EvidenceScope): Finding[] {
-  const { view, sent = view, callCache } = scope
-  if (!runsImages(view)) return [...findings]
-  return findings.map((finding) => {
-    const { status, prepared } = finding
-    const { policy } = prepared
-    if (status !== 'pass' || finding.failedOpen || !policy.required) return finding
-    // A policy may have been evaluated with either form of an added tag.
-    const isAdded = (image: string) => [view, sent].some((of) => isNewImage(prepared, of, image))
-    const images = finding.images
-      .filter((each) => !prepared.debug || isAdded(each))
-      .filter((each) => !hasEvidence(policy, each, scope))
-    const [image] = images
-    if (image === undefined) return finding
-    const isAttempted = callCache.evidence(policy, image) === 'attempted'
-    const message = missingEvidence(image, isAttempted)
-    const failed: Finding = { ...finding, status: 'fail', image, message }
-    return isDefaultDeny(policy) ? { ...failed, images, lacksSigner: true } : failed
-  })
+export function requireEvidence(finding: Finding, scope: EvidenceScope): Finding {
+  const images = listUnverified(finding, scope)
+  const [image] = images
+  if (image === undefined) return finding
+  const { policy } = finding.prepared
+  const message = wasAttempted(policy, image, scope.callCache)
+    ? `image ${image} failed signature or attestation verification`
+    : `image ${image} is not verified: no policy performed a signature or attestation check on it`
+  const failed: Finding = { ...finding, status: 'fail', image, message }
+  return isDefaultDeny(policy) ? { ...failed, images, lacksSigner: true } : failed
+}
+
+/**
+ * The images of a passing policy for which its `required` has no evidence yet. Exempt images and
+ * DELETE requests need none, nor do the images that run already when `kubectl debug` adds a container.
+ */
+export function listUnverified(finding: Finding, scope: EvidenceScope): string[] {
+  const { status, prepared, failedOpen, images } = finding
+  const { view, sent = view } = scope
+  if (status !== 'pass' || failedOpen || !prepared.policy.required || !runsImages(view)) return []
+  // A policy may have been evaluated with either form of an added tag.
+  const isAdded = (image: string) => [view, sent].some((of) => isNewImage(prepared, of, image))
+  return images
+    .filter((each) => !prepared.debug || isAdded(each))
+    .filter((each) => !hasEvidence(prepared.policy, each, scope))
 }
 
 function hasEvidence(policy: CompiledPolicy, image: string, scope: EvidenceScope): boolean {
-  const { view, callCache } = scope
-  if (callCache.evidence(policy, image) !== 'verified') return false
-  if (!isDefaultDeny(policy)) return true
+  const { view, callCache, call } = scope
+  if (!isDefaultDeny(policy)) return callCache.evidence(policy, image) === 'verified'
   return callCache.evaluated.some(
     (signer) =>
-      countsFor(policy, signer.policy, scope) &&
+      countsFor(policy, signer.policy) &&
       !isLeftUnpinned(signer, image, view) &&
-      hasRequiredSignature(signer, image, view, callCache),
+      isSignedFor(signer, image, scope, getSettingFor(signer.policy, call)),
   )
+}
+
+/** True if a policy whose verifications `policy` could use has tried to verify the image. */
+export function wasAttempted(policy: CompiledPolicy, image: string, callCache: CallCache): boolean {
+  if (!isDefaultDeny(policy)) return callCache.evidence(policy, image) === 'attempted'
+  return callCache.evaluated.some(
+    (each) => !each.policy.namespace && callCache.learned(each.policy, image).length > 0,
+  )
+}
+
+/** True if this request has shown the policy who made the image. */
+export function isSignedFor(
+  prepared: PreparedPolicy,
+  image: string,
+  { view, callCache }: Pick<EvidenceScope, 'view' | 'callCache'>,
+  { needsSignerAnnotation }: SignerSetting,
+): boolean {
+  const { policy } = prepared
+  return hasVerifiedSigner(prepared, view, image, {
+    needsSignerAnnotation,
+    listVerified: (of) =>
+      callCache.learned(policy, of).flatMap(({ query, settled }) => (isGood(settled) ? query : [])),
+    lookUp: (call) => callCache.peek(policy, call, createPass('low')),
+  })
 }
 
 /**
  * True if what `signer` verifies may count for a default-deny policy. For one that denies, the
  * signer's policy has to deny too. One that does not deny foretells what it will do once all deny.
  */
-export function countsFor(
-  policy: CompiledPolicy,
-  signer: CompiledPolicy,
-  { signers }: Pick<EngineCall, 'signers'>,
-): boolean {
+export function countsFor(policy: CompiledPolicy, signer: CompiledPolicy): boolean {
   return (
     signer.kind === 'ImageValidatingPolicy' &&
     (denies(signer) || !denies(policy)) &&
-    (signers?.includes(signer.name) ?? true)
+    (signer.admission !== false || policy.admission === false)
   )
+}
+
+/** True if the policy is in the webhook of the call's default-deny policy, or will be after its trial. */
+export function sharesWebhook({ name }: CompiledPolicy, call: EngineCall): boolean {
+  return selectsAll(call) || (call.signers ?? call.policies).includes(name)
+}
+
+/** True for a call that names no policy, or comes from a stale webhook. */
+export function selectsAll({ policies, stale }: EngineCall): boolean {
+  return stale !== undefined || policies.length === 0
+}
+
+/** The setting that decides which of this policy's attestations count in the call. */
+export function getSettingFor(signer: CompiledPolicy, call: EngineCall): SignerSetting {
+  return call.needsSignerAnnotation || sharesWebhook(signer, call) ? call : IN_OTHER_WEBHOOK
 }
 
 /**
@@ -86,59 +127,4 @@ function isLeftUnpinned(signer: PreparedPolicy, image: string, view: RequestView
     isPod(view.request) &&
     isNewImage(signer, view, image)
   )
-}
-
-/** True if the policy has `required` and one of its images is not verified yet. */
-function lacksEvidence({ prepared: { policy }, images }: Finding, scope: EvidenceScope): boolean {
-  return policy.required && images.some((image) => !hasEvidence(policy, image, scope))
-}
-
-/** Two ways to run policies, whose verifications end up in the call cache. */
-interface EvidenceSources {
-  /** Evaluates the policies, honouring their match conditions and exceptions. */
-  evaluateIfApplicable(policies: readonly PreparedPolicy[]): Promise<unknown>
-  /** Evaluates the policies, ignoring their match conditions and exceptions. */
-  evaluateUnconditionally(policies: readonly PreparedPolicy[]): Promise<unknown>
-}
-
-/**
- * Runs skipped and excepted policies if another policy has `required` and needs their
- * verifications. Their own results are ignored.
- */
-export async function gatherEvidence(
-  findings: readonly Finding[],
-  skipped: readonly PreparedPolicy[],
-  scope: EvidenceScope,
-  { evaluateIfApplicable, evaluateUnconditionally }: EvidenceSources,
-): Promise<void> {
-  if (skipped.length > 0 && findings.some((each) => lacksEvidence(each, scope)))
-    await evaluateIfApplicable(skipped)
-  await evaluateUnconditionally(selectExempting(findings, scope))
-}
-
-/**
- * Selects the policies that an exception has kept from verifying images, if another policy relies
- * on those verifications for `required`. They are run without the exception, which would otherwise
- * cause a signed image to be denied.
- */
-export function selectExempting(
-  findings: readonly Finding[],
-  scope: EvidenceScope,
-): PreparedPolicy[] {
-  // Allowed values can end a validation before it verifies, which default deny would hold against the image.
-  const hasDefaultDeny = findings.some(({ prepared }) => isDefaultDeny(prepared.policy))
-  const exempting = findings.filter(
-    ({ exempt, exempted, exceptions }) =>
-      exempt || exempted?.size || (hasDefaultDeny && exceptions),
-  )
-  const relies = (each: Finding) => each.status === 'pass' && lacksEvidence(each, scope)
-  if (exempting.length === 0 || !runsImages(scope.view) || !findings.some(relies)) return []
-  // An exempt tag may have no digest, so `verifyDigest` would fail the policy before it verifies.
-  return exempting.map(({ prepared }) => ({ ...prepared, acceptsTags: true }))
-}
-
-function missingEvidence(image: string, isAttempted: boolean): string {
-  return isAttempted
-    ? `image ${image} failed signature or attestation verification`
-    : `image ${image} is not verified: no policy performed a signature or attestation check on it`
 }

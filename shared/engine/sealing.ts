@@ -15,7 +15,7 @@ import { type Finding, finding } from './finding.ts'
 import type { CallCache } from './host-calls/call-cache.ts'
 import type { Settled, VerificationQuery } from './host-calls/settled.ts'
 import type { EngineOptions } from './instance.ts'
-import { toProperties } from './messages/causes.ts'
+import { toProperties } from './failures/recorded.ts'
 import { NO_SEALING_KEY } from './messages/outage.ts'
 import { getRuleName, recordKey } from './messages/reporting.ts'
 import type { EngineCall } from './types.ts'
@@ -28,8 +28,8 @@ const MAX_UNRESPONSIVE_TARGETS = 20
 
 export interface SealingOptions {
   callCache: CallCache
-  /** The findings for exempt images, which were verified only for other policies' `required`. */
-  ofExempt: readonly Finding[]
+  /** The findings of policies that were run only for other policies' `required`. */
+  unreported: readonly Finding[]
   /** Repositories and registries that did not answer this request. */
   silent: readonly UnresponsiveTarget[]
   /** The digests of tags that were resolved and left as written. */
@@ -173,13 +173,13 @@ interface Proven {
  */
 function provenBy(
   findings: readonly Finding[],
-  { callCache, tags, ofExempt }: SealingOptions,
+  { callCache, tags, unreported }: SealingOptions,
   others: Outcomes,
 ): Proven {
   const facts = FactSet.of(others)
   for (const fact of tags) facts.add(fact)
   let isBorrowed = !isEmpty(others)
-  for (const { prepared, status, images, exempted = NONE } of [...findings, ...ofExempt]) {
+  for (const { prepared, status, images, exempted = NONE } of [...findings, ...unreported]) {
     const { policy } = prepared
     if (status !== 'error') facts.addPolicy(policyKey(policy), policy.hash)
     for (const image of exempted.keys()) {

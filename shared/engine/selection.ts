@@ -37,14 +37,20 @@ export function createPolicySelector(
   return async (request, call) => {
     const byNamespace = kinds[toClusterScope(call.scope)]
     const names = new Set(call.stale ? [] : call.policies)
-    const matching = listCandidates(byNamespace, request, call).filter(
-      ({ key, policy, constraints }) =>
-        (policy.autogen === 'extract') === (call.workload !== undefined) &&
-        (names.size === 0 || names.has(policy.name)) &&
-        (call.granted?.has(key) ?? true) &&
-        matchesConstraints(constraints, call.workload ?? request),
+    const candidates = listCandidates(byNamespace, request, call)
+    const matches = ({ key, policy, constraints }: Keyed) =>
+      (policy.autogen === 'extract') === (call.workload !== undefined) &&
+      (call.granted?.has(key) ?? true) &&
+      matchesConstraints(constraints, call.workload ?? request)
+    const matching = candidates.filter(
+      (each) => (names.size === 0 || names.has(each.policy.name)) && matches(each),
     )
     const chosen = applyWebhookSelector(matching, request, call)
+    if (names.size > 0 && call.ofOtherWebhooks !== undefined) {
+      const others = new Set(call.ofOtherWebhooks.filter((name) => !names.has(name)))
+      for (const each of candidates)
+        if (others.has(each.policy.name) && matches(each)) chosen.push(each.policy)
+    }
     const known = chosen.map((policy) => prepared.get(policy))
     if (known.every((each) => each !== undefined)) return known
     return Promise.all(chosen.map((policy) => prepared.get(policy) ?? prepare(policy)))

@@ -27,12 +27,12 @@ export interface EngineCall extends TrialSetting, SignerSetting {
    */
   policies: readonly string[]
   /**
-   * Set for a default-deny policy that does not deny: the names of the signers' policies that will
-   * share its webhook once all deny. Only their verifications count for it.
+   * Set for a default-deny policy that does not deny: the names of signers' policies that will share
+   * its webhook once all deny, and so count as if they did.
    */
   signers?: readonly string[] | undefined
-  /** Those of `policies` that are evaluated only for their verifications. `addSigners` sets it. */
-  evidenceOnly?: readonly string[]
+  /** Further policies to select, for a default-deny policy. The calling webhook has not applied their selectors. */
+  ofOtherWebhooks?: readonly string[]
   /**
    * The labels of namespaces cannot be looked up, so the selection by them is left to the webhook
    * that names the policies.
@@ -169,8 +169,8 @@ export interface AppliedPolicy {
   /** The matched images; empty if they could not be extracted. */
   images: readonly string[]
   /**
-   * Those with a verified signature or attestation that the policy requires, even if it fails for
-   * another reason. A block list has none. Set only in a call with `listsSigned`.
+   * Those whose signer the policy has verified and requires, even if it fails for another reason. A
+   * block list has none. Set only in a call with `listsSigned`.
    */
   signed?: readonly string[] | undefined
   checks: readonly AppliedCheck[]

@@ -1,3 +1,5 @@
+import { isSignedFor } from './required.ts'
+import { type Evaluation, evaluateWithEvidence } from './evaluate-with-evidence.ts'
 import { isControllerOwned } from '../admission/owner.ts'
 import { denied } from '../admission/response.ts'
 import { toAdmissionError } from '../errors.ts'
@@ -6,9 +8,7 @@ import { getImages } from '../policy/images.ts'
 import { createView, type RequestView } from '../policy/request-view.ts'
 import { isImageScope, isValidatingKind, type PolicyScope } from '../policy/types.ts'
 import { emptySeal, type IncomingSeal, openIncomingSeal } from '../seal/incoming.ts'
-import { type Applied, applyPolicies } from './apply-policies.ts'
-import { evaluateAll } from './evaluation.ts'
-import { addSigners, isReported } from './evidence-only.ts'
+import { type CachedRun, type Applied, applyPolicies } from './apply-policies.ts'
 import { excuseFailures, isPass } from './excuses.ts'
 import type { Finding } from './finding.ts'
 import { CallCache } from './host-calls/call-cache.ts'
@@ -20,9 +20,7 @@ import {
   failUnevaluated,
 } from './on-missing.ts'
 import { type Selection, selectImagePolicies } from './policies-to-evaluate.ts'
-import { gatherEvidence, requireEvidence } from './required.ts'
-import { hasRequiredSignature } from './required-signature.ts'
-import type { Engine, EngineCall, EngineDecision } from './types.ts'
+import type { Engine, EngineDecision } from './types.ts'
 import { needsNoSeal } from './unsealed-workloads.ts'
 import { toDecision, unvalidated } from './verdict.ts'
 
@@ -33,16 +31,12 @@ async function validateImages(
   others: readonly Finding[],
 ): Promise<EngineDecision> {
   const matched = await matchPolicies(view, run)
-  const own = matched.policies.filter(({ policy }) => isReported(policy, run.call))
-  const refusal = matched.needsSeal && checkOutcomesAnnotation(view.request, own)
+  const refusal = matched.needsSeal && checkOutcomesAnnotation(view.request, matched.policies)
   if (refusal) return denied(refusal)
   const seal = await openSeal(matched, view, run)
   const findings = await evaluateMatched(matched, view, seal, run)
-  const reported = [...findings, ...others].filter(({ prepared }) =>
-    isReported(prepared.policy, run.call),
-  )
-  const decision = toDecision(reported, run.resolver, seal.use, run.call)
-  const warnings = warnOfSkipped(matched, view, run.call)
+  const decision = toDecision([...findings, ...others], run.resolver, seal.use, run.call)
+  const warnings = warnOfSkipped(matched, view)
   return warnings.length === 0
     ? decision
     : { ...decision, warnings: [...decision.warnings, ...warnings] }
@@ -54,9 +48,9 @@ async function validateImages(
  */
 export function createValidate(instance: InstanceState): Engine['validate'] {
   const hasCustom = instance.options.policies.some(({ autogen }) => autogen === 'extract')
-  return async (request, sent) => {
+  return async (request, call) => {
     try {
-      const [view, call] = [createView(request), addSigners(sent)]
+      const view = createView(request)
       const run = { call, instance, resolver: instance.createResolver(call, request) }
       if (!hasCustom) return await validate(view, run, [])
       const { evaluateCustomWorkload } = await loadCustomWorkloads()
@@ -118,17 +112,26 @@ async function evaluateMatched(
   seal: IncomingSeal,
   run: EngineRun,
 ): Promise<readonly Finding[]> {
-  const evaluation = await evaluatePolicies(matched, view, seal, run)
-  if (evaluation.findings.every(isPass)) return evaluation.findings
-  const [{ explain }, { withFinalWording }] = await Promise.all([
-    import('./messages/explain.ts'),
-    import('./messages/by-name.ts'),
+  const callCache = new CallCache(seal.facts, {
+    isSealed: (image) => matched.needsSeal && canBeSealed(image, view),
+  })
+  const evaluation = await evaluatePolicies(matched, view, seal, { callCache, ...run })
+  const found = run.call.listsSigned
+    ? evaluation.findings.map((each) => withSigned(each, evaluation.view, { callCache, ...run }))
+    : evaluation.findings
+  if (found.every(isPass)) return found
+  const [{ explain }, { classifyFailures }] = await Promise.all([
+    import('./failures/explain.ts'),
+    import('./failures/classify.ts'),
   ])
-  const { request } = view
-  const explained = await explain(evaluation.findings, { ...run, ...evaluation, request, seal })
-  // Excuses compare a finding with that of the old object, which is not worded.
-  const findings = await excuseFailures(explained, { ...evaluation, isNew: matched.isNew }, run)
-  return withFinalWording({ ...run, ...evaluation, findings })
+  const known = { ...run, ...evaluation, callCache, request: view.request, seal }
+  const [explained, ofSigners] = [
+    await explain(found, known),
+    await explain(known.ofSigners, known),
+  ]
+  // Excuses compare a finding with that of the old object, which is not classified.
+  const findings = await excuseFailures(explained, { ...known, isNew: matched.isNew }, run)
+  return classifyFailures({ ...known, findings, ofSigners })
 }
 
 interface Matched extends Applied, Selection {
@@ -157,65 +160,38 @@ async function openSeal(
   return isLacking && needsNoSeal(request, run) ? emptySeal({ status: 'unused' }) : seal
 }
 
-interface Evaluation {
-  findings: readonly Finding[]
-  /** The evaluated request, with the digests of tags that mutate left as written. */
-  view: RequestView
-  callCache: CallCache
-  exemptions: Applied['exemptions']
-}
-
 const loadKeptTags = lazy(() => import('./kept-tags.ts'))
 
-async function evaluatePolicies(
-  { policies, exemptions, findings: settled, skipped, keepsTags, needsSeal }: Matched,
+function evaluatePolicies(
+  { policies, exemptions, findings, skipped, keepsTags, needsSeal }: Matched,
   sent: RequestView,
   seal: IncomingSeal,
-  run: EngineRun,
+  run: CachedRun,
 ): Promise<Evaluation> {
-  const { resolver } = run
-  const callCache = new CallCache(seal.facts, {
-    isSealed: (image) => needsSeal && canBeSealed(image, sent),
-  })
-  const evaluate = async (some: Applied) => {
-    if (keepsTags)
-      return (await loadKeptTags()).evaluateAsPinned(some, sent, run, { seal, callCache })
-    const options = { callCache, resolver, exemptions: some.exemptions }
-    return { findings: await evaluateAll(some.policies, sent, options), view: sent }
-  }
   const missing = needsSeal ? failUnevaluated(policies, seal.facts) : []
   const covered = policies.filter((policy) => !missing.some(({ prepared }) => prepared === policy))
-  const { findings, view } = await evaluate({ policies: covered, exemptions, findings: settled })
-  const found = [...settled, ...missing, ...findings]
-  const scope = { view, sent, callCache, signers: run.call.signers }
-  await gatherEvidence(found, skipped, scope, {
-    evaluateIfApplicable: async (some) => evaluate(await applyPolicies(some, sent, run)),
-    evaluateUnconditionally: (some) =>
-      evaluateAll(some, view, { callCache, resolver, exemptions: new Map() }),
-  })
-  const all = requireEvidence(found, scope)
-  const listed = run.call.listsSigned ? all.map((each) => withSigned(each, view, callCache)) : all
-  return { findings: listed, view, callCache, exemptions }
+  const applied = { policies: covered, exemptions, findings: [...findings, ...missing] }
+  const evaluate = async (some: Applied, on: CachedRun) =>
+    (await loadKeptTags()).evaluateAsPinned(some, sent, on, seal)
+  return evaluateWithEvidence(applied, sent, run, keepsTags ? { skipped, evaluate } : { skipped })
 }
 
 /** A finding that is an error lists no images, so they are taken from its verifications too. */
-function withSigned(finding: Finding, view: RequestView, callCache: CallCache): Finding {
+function withSigned(finding: Finding, view: RequestView, { callCache, call }: CachedRun): Finding {
   const { prepared, images, learned = [] } = finding
   const asked = new Set([...images, ...learned.map(({ query }) => query.image)])
-  const signed = [...asked].filter((each) => hasRequiredSignature(prepared, each, view, callCache))
+  const signed = [...asked].filter((each) => isSignedFor(prepared, each, { view, callCache }, call))
   return { ...finding, signed }
 }
 
 /** Warns that the images of a ReplicaSet without replicas were not checked. A policy that only audits never warns. */
-function warnOfSkipped({ skipped, isNew }: Matched, view: RequestView, call: EngineCall): string[] {
+function warnOfSkipped({ skipped, isNew }: Matched, view: RequestView): string[] {
   if (!isNew || isControllerOwned(view.request)) return []
   return skipped.flatMap((prepared) => {
     const { name, validationActions } = prepared.policy
     const images = getImages(prepared, view)
     const hasImages = images.status === 'error' || images.all.length > 0
-    return hasImages &&
-      isReported(prepared.policy, call) &&
-      validationActions.some((action) => action !== 'Audit')
+    return hasImages && validationActions.some((action) => action !== 'Audit')
       ? `Policy ${name} skipped: the ReplicaSet has no replicas; its Pods are checked when it is scaled up`
       : []
   })

@@ -43,6 +43,11 @@ export function namesMaker(
   return !needsSignerAnnotation || signerAttestations?.includes(attestation) === true
 }
 
+/** True for the predicate type of SLSA provenance, which says who built an image. */
+export function isProvenance(type: string): boolean {
+  return type.startsWith('https://slsa.dev/provenance/')
+}
+
 const known = new WeakMap<CompiledPolicy, boolean>()
 
 /**

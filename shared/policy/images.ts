@@ -38,6 +38,12 @@ export function matchesImage(
   return remember(references, view, image, () => match(prepared, view, image))
 }
 
+/** True unless the policy certainly does not match the image. */
+export function mayMatchImage(prepared: PreparedPolicy, view: RequestView, image: string): boolean {
+  const match = matchesImage(prepared, view, image)
+  return match.status === 'error' || match.matched
+}
+
 const MATCHED: ImageMatch = { status: 'ok', matched: true }
 
 /** Memo owners for results that all policies share. */

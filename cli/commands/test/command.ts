@@ -76,7 +76,10 @@ async function test(io: Io, paths: readonly string[], options: TestOptions): Pro
   const warn = (note: string) => notes.add(note)
   for (const file of files) {
     const engine = createEngineFactory(io, options, read, notes)
-    tests.push(await runTest(file, { load, engine, pinning, strict, signal: io.signal, warn }))
+    const how = { load, engine, pinning, strict, signal: io.signal, warn }
+    tests.push(
+      await runTest(file, { ...how, needsSignerAnnotation: cluster?.needsSignerAnnotation }),
+    )
   }
   for (const note of notes) io.err(`countersign test: ${note}\n`)
   io.err(listErrors(read?.trust.notes() ?? []))

@@ -1,3 +1,4 @@
+import { type SignerSetting } from '#shared/policy/default-deny.ts'
 import type { TestOperation } from '#cli/common/test-file.ts'
 import { applyPatch } from '#shared/admission/patch.ts'
 import type { AdmissionRequest } from '#shared/admission/types.ts'
@@ -26,7 +27,7 @@ export type TestEngineOptions = Omit<EngineOptions, 'policies' | 'outcomes'>
 /** The settings of a cluster that say where tags are pinned. */
 export type PinSettings = Pick<EngineCall, 'pin' | 'trialUntilDeny'>
 
-interface EvaluateOptions {
+interface EvaluateOptions extends SignerSetting {
   operation: TestOperation
   /** The kind of the policies. */
   scope: ClusterScope
@@ -45,13 +46,13 @@ interface EvaluateOptions {
 export async function evaluateAll(
   policies: readonly CompiledPolicy[],
   inputs: Inputs,
-  { operation, scope, mutating, options, pinning, signal }: EvaluateOptions,
+  { operation, scope, mutating, options, pinning, signal, needsSignerAnnotation }: EvaluateOptions,
 ): Promise<EvaluatedResource[]> {
   const isValidating = scope === 'vpol'
   const mutations = new TestEngine(mutating, options, signal)
   const forRequests = policies.filter(({ mode }) => mode !== 'JSON')
   const forJson = policies.filter(({ mode }) => mode === 'JSON').map(matchingEverything)
-  const requests = new TestEngine(forRequests, options, signal)
+  const requests = new TestEngine(forRequests, options, signal, { needsSignerAnnotation })
   const payloads = new TestEngine(forJson, options, signal)
   // Kyverno's CLI sends an empty user. Tests of image policies have always had an administrator.
   const userInfo = inputs.userInfo ?? (scope === 'ivpol' ? undefined : {})
@@ -116,11 +117,13 @@ class TestEngine {
   readonly #engine: Engine
   readonly #scopes: readonly EngineCall['scope'][]
   readonly #signal: AbortSignal
+  readonly #setting: SignerSetting
 
   constructor(
     policies: readonly CompiledPolicy[],
     options: TestEngineOptions,
     signal: AbortSignal,
+    setting: SignerSetting = {},
   ) {
     this.#engine = createEngine({
       ...options,
@@ -129,6 +132,7 @@ class TestEngine {
     })
     this.#scopes = [...new Set(policies.map(({ kind }) => POLICY_SCOPES[kind]))].sort()
     this.#signal = signal
+    this.#setting = setting
   }
 
   /** Runs the validate phase; with `pinning`, runs mutate first, as a cluster does. */
@@ -160,6 +164,7 @@ class TestEngine {
       evaluatesEveryUpdate: true,
       triesAgain: true,
       signal,
+      ...this.#setting,
     }))
   }
 }

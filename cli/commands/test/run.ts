@@ -1,3 +1,4 @@
+import { type SignerSetting } from '#shared/policy/default-deny.ts'
 import { joinField } from '#cli/common/output/print.ts'
 import {
   type ExpectedResult,
@@ -40,7 +41,7 @@ export interface TestRun {
   faults?: readonly Diagnostic[]
 }
 
-export interface RunOptions {
+export interface RunOptions extends SignerSetting {
   /** Policy loader options from the config: keys, logins and trusted roots. */
   load: LoadOptions
   engine: (test: TestDocument, inputs: Inputs) => Promise<TestEngineOptions>
@@ -91,7 +92,7 @@ const NOT_OPTED_IN =
 
 async function evaluateTest(
   test: TestDocument,
-  { load, engine, pinning, strict, signal, warn }: RunOptions,
+  { load, engine, pinning, strict, signal, warn, needsSignerAnnotation }: RunOptions,
 ): Promise<Pick<TestRun, 'rows' | 'others' | 'error'>> {
   const inputs = await readInputs(test, warn, load)
   const found = classifyPolicies(inputs, load)
@@ -114,7 +115,7 @@ async function evaluateTest(
     for (const { policies, keys, noun, scope, evaluated: known } of meant) {
       const operation =
         result.operation ?? (scope === 'ivpol' ? undefined : inputs.operation) ?? 'CREATE'
-      const how = { operation, scope, mutating, options, pinning, signal }
+      const how = { operation, scope, mutating, options, pinning, signal, needsSignerAnnotation }
       const evaluated = known.get(operation) ?? (await evaluateAll(policies, inputs, how))
       known.set(operation, evaluated)
       const unscored = found.unscored[scope === 'ivpol' ? 'image' : 'validating']

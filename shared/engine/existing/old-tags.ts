@@ -1,3 +1,4 @@
+import { evaluateWithEvidence } from '../evaluate-with-evidence.ts'
 import { listFieldOwners } from '../../admission/field-manager.ts'
 import { isControllerOwned } from '../../admission/owner.ts'
 import type { JsonPatchOperation } from '../../admission/types.ts'
@@ -11,20 +12,11 @@ import { type PolicyScope, policyKey } from '../../policy/types.ts'
 import { FactSet } from '../../seal/facts.ts'
 import { cancelled, withTimeout } from '../../timeout.ts'
 import { type Applied, applyPolicies } from '../apply-policies.ts'
-import { evaluateAll } from '../evaluation.ts'
 import type { Finding } from '../finding.ts'
 import { CallCache } from '../host-calls/call-cache.ts'
 import type { EngineRun } from '../instance.ts'
 import { checkMirroredTags } from '../mirrored-tags.ts'
-import {
-  type Pin,
-  patchView,
-  planPins,
-  policiesToPin,
-  resolvePins,
-  selectKeepingTags,
-} from '../pinning.ts'
-import { requireEvidence } from '../required.ts'
+import { type Pin, patchView, planPins, policiesToPin, resolvePins } from '../pinning.ts'
 import type { EngineCall } from '../types.ts'
 import { isFromTerraform, listManagers } from '../unsealed-workloads.ts'
 import { changesTemplate, mayUnpin } from './unchanged.ts'
@@ -113,9 +105,8 @@ async function planAsNew(
   run: EngineRun,
 ): Promise<{ applied: Applied; pins: Pin[] }> {
   const applied = await applyPolicies(await policiesToPin(policies, view, run), view, run)
-  const keeping = await selectKeepingTags(applied.policies, view, run)
   const { update: _, ...asCreation } = view
-  return { applied, pins: planPins(applied, asCreation, keeping, run.call) }
+  return { applied, pins: (await planPins(applied, asCreation, run)).pins }
 }
 
 /**
@@ -156,14 +147,13 @@ async function tryPins(view: RequestView, run: EngineRun): Promise<PinOutcome> {
   const pinned = patchView(view, pinPatches(pins, digests))
   // A digest can change which conditions and exceptions apply.
   const again = await applyPolicies(policies, pinned, run)
-  const { exemptions } = again
-  const evaluated = await evaluateAll(again.policies, pinned, { callCache, resolver, exemptions })
+  const call = { ...run.call, scope: 'ivpol', policies: [], stale: undefined } as const
+  const { findings } = await evaluateWithEvidence(again, pinned, { ...run, call, callCache })
   const isPinning = ({ prepared }: Finding) =>
     pins.some(({ policy, isWritten }) => isWritten && policy === prepared.policy)
   const failed =
-    requireEvidence([...again.findings, ...evaluated], { view: pinned, callCache }).find(
-      (each) => isFailure(each) && (denies(each.prepared.policy) || isPinning(each)),
-    ) ?? (await findValidatingDenial(pinned, run))
+    findings.find((each) => isFailure(each) && (denies(each.prepared.policy) || isPinning(each))) ??
+    (await findValidatingDenial(pinned, run))
   return failed === undefined
     ? { digests }
     : { obstacle: `its images do not pass policy ${policyKey(failed.prepared.policy)}` }

@@ -1,3 +1,6 @@
+import { learnNamespace } from '../host-calls/namespace.ts'
+import { evaluateWithEvidence } from '../evaluate-with-evidence.ts'
+import { wasAttempted } from '../required.ts'
 import type { Host } from '../../cel/types.ts'
 import { evaluate } from '../../policy/evaluate.ts'
 import { COUNTS } from '../../policy/image-library.ts'
@@ -8,35 +11,20 @@ import { createView, type RequestView } from '../../policy/request-view.ts'
 import { matchesObject } from '../../policy/selector.ts'
 import { changesVerdict } from '../../policy/update/affected.ts'
 import { addedTo } from '../../policy/update/new-images.ts'
-import { applyConditions } from '../apply-policies.ts'
-import { evaluateAll } from '../evaluation.ts'
+import { type Applied, type CachedRun, mergeApplied, applyConditions } from '../apply-policies.ts'
 import type { Finding } from '../finding.ts'
-import type { CallCache } from '../host-calls/call-cache.ts'
 import { withLookups } from '../host-calls/lookups.ts'
-import type { Resolver } from '../host-calls/resolver.ts'
-import { requireEvidence } from '../required.ts'
-import type { EngineCall } from '../types.ts'
-
-/**
- * The call cache is the request's own, so that the old and the new object are evaluated with the same
- * facts.
- */
-export interface PreexistingOptions extends Pick<EngineCall, 'signers'> {
-  callCache: CallCache
-  resolver: Resolver
-  now: () => number
-  enabled: ReadonlySet<string> | undefined
-}
 
 /**
  * Marks the failures that the object already had before an UPDATE without a new image: scaling it,
  * labelling it or removing a finalizer did not cause them. If an outage prevents evaluating the old
- * object, the update is excused only when no answer could have changed the verdict.
+ * object, the update is excused only when no answer could have changed the verdict. The call cache is
+ * the request's own, so that the old and the new object are evaluated with the same facts.
  */
 export async function markPreexisting(
   findings: readonly Finding[],
   view: RequestView,
-  options: PreexistingOptions,
+  run: CachedRun,
 ): Promise<Finding[]> {
   if (view.update === undefined) return [...findings]
   const { unchanged } = view.update
@@ -46,12 +34,12 @@ export async function markPreexisting(
   const before = await evaluateOldObject(
     bad.map(({ prepared }) => prepared),
     unchanged,
-    options,
+    run,
   )
   return findings.map((finding) => {
     const old = before.get(finding.prepared)
     const isPreexisting =
-      bad.includes(finding) && old !== undefined && failedBefore(old, finding, view, options)
+      bad.includes(finding) && old !== undefined && failedBefore(old, finding, view, run)
     return isPreexisting ? { ...finding, excuse: 'preexisting' } : finding
   })
 }
@@ -60,13 +48,13 @@ function failedBefore(
   old: Finding,
   found: Finding,
   view: RequestView,
-  { resolver: { isInconclusive }, callCache }: PreexistingOptions,
+  { resolver: { isInconclusive }, callCache }: CachedRun,
 ): boolean {
   // A failure that names an image means missing evidence. That is a known breach only if
   // verification was attempted and conclusive.
   const isSure =
     old.image === undefined ||
-    (callCache.evidence(old.prepared.policy, old.image) === 'attempted' && !isInconclusive)
+    (wasAttempted(old.prepared.policy, old.image, callCache) && !isInconclusive)
   if (old.status === 'fail' && isSure) return true
   if (old.status !== found.status || old.message !== found.message) return false
   if (!isInconclusive) return true
@@ -82,29 +70,28 @@ function failedBefore(
 async function evaluateOldObject(
   policies: readonly PreparedPolicy[],
   unchanged: RequestView,
-  { callCache, resolver, now, enabled, signers }: PreexistingOptions,
+  run: CachedRun,
 ): Promise<Map<PreparedPolicy, Finding>> {
   const created = createView(
     { ...unchanged.request, operation: 'CREATE', oldObject: null },
     unchanged,
   )
-  const selected = policies.filter(({ policy }) =>
-    matchesObject(policy.matchConstraints.objectSelector, created.request),
-  )
-  const applied = await withLookups({ resolver, callCache }, (lookups) =>
-    selected.map((each) => {
-      const view = viewForConditions(each, created, unchanged, lookups(each.policy))
-      return applyConditions([each], view, { now, enabled, lookups })
-    }),
-  )
-  const evaluated = await evaluateAll(
-    applied.flatMap((each) => each.policies),
-    unchanged,
-    { callCache, resolver, exemptions: new Map(applied.flatMap((each) => [...each.exemptions])) },
-  )
-  const settled = applied.flatMap((each) => each.findings)
-  const found = requireEvidence([...settled, ...evaluated], { view: unchanged, callCache, signers })
-  return new Map(found.map((finding) => [finding.prepared, finding]))
+  const options = { now: run.instance.options.now, enabled: run.call.exceptions }
+  const apply = async (some: readonly PreparedPolicy[]): Promise<Applied> => {
+    const selected = some.filter(({ policy }) =>
+      matchesObject(policy.matchConstraints.objectSelector, created.request),
+    )
+    await learnNamespace(selected, unchanged, run.resolver, 'match')
+    const applied = await withLookups(run, (lookups) =>
+      selected.map((each) => {
+        const view = viewForConditions(each, created, unchanged, lookups(each.policy))
+        return applyConditions([each], view, { ...options, lookups })
+      }),
+    )
+    return mergeApplied(applied)
+  }
+  const { findings } = await evaluateWithEvidence(await apply(policies), unchanged, run, { apply })
+  return new Map(findings.map((finding) => [finding.prepared, finding]))
 }
 
 /**

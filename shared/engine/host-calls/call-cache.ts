@@ -67,6 +67,7 @@ export class CallCache {
   /** Tenants write namespaced policies, whose evidence must not satisfy a cluster-wide one. */
   readonly #clusterEvidence = new Map<string, Evidence>()
   readonly #namespacedEvidence = new Map<string, Evidence>()
+  readonly #ofOtherWebhooks = new Set<CompiledPolicy>()
   readonly #facts: FactSet
   readonly #options: CallCacheOptions
   #count = 0
@@ -80,6 +81,15 @@ export class CallCache {
   noteEvaluated(prepared: PreparedPolicy): void {
     if (!this.evaluated.some(({ policy }) => policy === prepared.policy))
       this.evaluated.push(prepared)
+  }
+
+  /** Such a policy is evaluated for default deny, and satisfies no other policy's `required`. */
+  noteOtherWebhook(policy: CompiledPolicy): void {
+    this.#ofOtherWebhooks.add(policy)
+  }
+
+  get hasFacts(): boolean {
+    return this.#facts.size > 0
   }
 
   /** Questions asked since the last call of this method. */
@@ -130,7 +140,8 @@ export class CallCache {
   failedAttempts({ namespace }: CompiledPolicy, image: string): AdmissionError[] {
     return this.#settled.aboutImage(image).flatMap(({ query, settled }) => {
       const isSameScope = (query.policy.namespace === undefined) === (namespace === undefined)
-      return isSameScope && settled.status === 'inconclusive' ? settled.error : []
+      const counts = isSameScope && !this.#ofOtherWebhooks.has(query.policy)
+      return counts && settled.status === 'inconclusive' ? settled.error : []
     })
   }
 
@@ -371,7 +382,7 @@ export class CallCache {
    * withdrawn.
    */
   #record(policy: CompiledPolicy, image: string, found: readonly AnswerState[]): void {
-    if (found.length === 0 || this.#isPeeking) return
+    if (found.length === 0 || this.#isPeeking || this.#ofOtherWebhooks.has(policy)) return
     const evidence = this.#evidenceOf(policy)
     if (found.some(isGood)) evidence.set(image, 'verified')
     else if (!evidence.has(image)) evidence.set(image, 'attempted')

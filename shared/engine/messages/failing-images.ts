@@ -26,7 +26,7 @@ export function withFailingImages(findings: readonly Finding[], evaluated: Evalu
     const { status, prepared, failures } = finding
     const isBad = status === 'fail' || status === 'error'
     if (!isBad || !isImagePolicy(prepared.policy) || failures !== undefined) return finding
-    // `explainDefaultDeny` words that, once the signers' policies have their own words.
+    // `describeDefaultDeny` words that, once the signers' policies have their own words.
     if (finding.lacksSigner) return finding
     // An image that a policy extracts from a Secret is one of its values.
     const { group, resource } = evaluated.view.request.resource

@@ -11,7 +11,7 @@ import {
 } from '../../policy/mutation/rewrites.ts'
 import { isAsStored } from '../../policy/mutation/stored.ts'
 import { createView, type RequestView } from '../../policy/request-view.ts'
-import { requiresSignature } from '../../policy/requires-signature.ts'
+import { requiresSignature } from '../../policy/required-signatures.ts'
 import { policyKey } from '../../policy/types.ts'
 import { ofAllWebhooks } from '../existing/unchanged.ts'
 import type { Finding } from '../finding.ts'

@@ -10,7 +10,7 @@ const known = new WeakMap<CompiledPolicy, EvidenceCall[]>()
  * True for a cluster-wide image policy that verifies a signature, or an attestation that names the
  * image's maker, with an attestor which it does not block. This reads only the policy's text.
  * Whether a verification counts for a default-deny policy is decided for each image, in
- * `engine/required-signature.ts`.
+ * `policy/required-signatures.ts`.
  */
 export function namesSigner(policy: CompiledPolicy, setting: SignerSetting = {}): boolean {
   if (policy.kind !== 'ImageValidatingPolicy') return false

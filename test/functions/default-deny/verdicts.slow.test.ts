@@ -170,7 +170,7 @@ describe.each([
       'a signer whose policy has a webhook of its own',
       [signer('shop', 'release', TIMEOUT)],
       api.tagged,
-      'shares no webhook with policy default-deny: run countersign lint',
+      undefined,
     ],
     [
       "a namespace's own signer",
@@ -342,13 +342,13 @@ describe.each([
     const tried = defaultDeny({ ...form, ...AUDIT })
     const IGNORE = { failurePolicy: 'Ignore' }
 
-    test.each<[string, object, object, string[]]>([
-      ['signers that deny', {}, {}, []],
-      ['signers on trial', AUDIT, AUDIT, []],
-      ['one of each', {}, AUDIT, []],
-      ['a signer with a timeout', {}, TIMEOUT, [db.tagged]],
-      ['a signer on trial that will fail open', AUDIT, { ...AUDIT, ...IGNORE }, [db.tagged]],
-    ])('beside %s, warns of exactly what it will deny', async (_, ofShop, ofVendor, apart) => {
+    test.each<[string, object, object]>([
+      ['signers that deny', {}, {}],
+      ['signers on trial', AUDIT, AUDIT],
+      ['one of each', {}, AUDIT],
+      ['a signer with a timeout', {}, TIMEOUT],
+      ['a signer on trial that will fail open', AUDIT, { ...AUDIT, ...IGNORE }],
+    ])('beside %s, warns of exactly what it will deny', async (_, ofShop, ofVendor) => {
       const signers = (last = {}) => [
         signer('shop', 'release', { ...ofShop, ...last }),
         signer('vendor', 'audit', { ...ofVendor, ...last }),
@@ -358,7 +358,7 @@ describe.each([
       const trial = await start(world, [...signers(), tried])
       const final = await start(world, [...signers({ validationActions: ['Deny'] }), deny])
       for (const { tagged } of [api, db, stranger, miner]) {
-        const isDenied = [stranger.tagged, miner.tagged, ...apart].includes(tagged)
+        const isDenied = [stranger.tagged, miner.tagged].includes(tagged)
         for (const object of [podWith([tagged]), deployment(tagged)]) {
           const { denial, warnings } = await trial.admit(object)
           expect([denial, warnings.length], tagged).toEqual([undefined, Number(isDenied)])

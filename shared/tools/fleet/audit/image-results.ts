@@ -1,10 +1,10 @@
+import { requiresSignature } from '../../../policy/required-signatures.ts'
 import type { AppliedPolicy } from '../../../engine/types.ts'
 import { isDefaultDeny, namesMaker, type SignerSetting } from '../../../policy/default-deny.ts'
 import { getImages } from '../../../policy/images.ts'
 import { loadRuntime, type PreparedPolicy, preparePolicy } from '../../../policy/prepare.ts'
 import { createView, type RequestView } from '../../../policy/request-view.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
-import { needsSignature } from '../needs-signature.ts'
 import { type Container, getRunningReference, toCreateRequest } from './pod.ts'
 import type { PlannedPolicy } from './policies.ts'
 import { isEvaluatedAs, listEvaluatedImages } from './replay.ts'
@@ -135,6 +135,6 @@ function createSignatureTest(
     const matched = getImages(prepared, view)
     if (matched.status === 'error') return { needsSignature: false }
     if (!matched.all.includes(image)) return undefined
-    return { needsSignature: needsSignature(prepared, view, image) }
+    return { needsSignature: prepared.policy.required || requiresSignature(prepared, view, image) }
   }
 }

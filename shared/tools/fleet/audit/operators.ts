@@ -1,7 +1,7 @@
 import pLimit from 'p-limit'
 import { applyPolicies } from '../../../engine/apply-policies.ts'
 import type { InstanceState } from '../../../engine/instance.ts'
-import { type Pin, planPins, selectKeepingTags } from '../../../engine/pinning.ts'
+import { type Pin, planPins } from '../../../engine/pinning.ts'
 import type { AppliedPolicy } from '../../../engine/types.ts'
 import { createValidate } from '../../../engine/validate.ts'
 import { toAdmissionError } from '../../../errors.ts'
@@ -123,8 +123,8 @@ async function listPins(
     const call = { ...planned, trialUntilDeny: cluster.trialUntilDeny }
     const run = { call, instance, resolver: instance.createResolver(call, request) }
     const applied = await applyPolicies(await instance.select(request, call), view, run)
-    const keeping = await selectKeepingTags(applied.policies, view, run)
-    pins.push(...planPins(applied, view, keeping, call).filter(({ isWritten }) => isWritten))
+    const planned = await planPins(applied, view, run)
+    pins.push(...planned.pins.filter(({ isWritten }) => isWritten))
   }
   return pins
 }

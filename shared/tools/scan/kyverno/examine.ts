@@ -1,26 +1,25 @@
-import { isReported } from '../../../engine/evidence-only.ts'
+import { type Applied, type CachedRun, mergeApplied } from '../../../engine/apply-policies.ts'
+import {
+  type EvaluationSteps,
+  evaluateWithEvidence,
+} from '../../../engine/evaluate-with-evidence.ts'
 import { excuseFailures } from '../../../engine/excuses.ts'
+import { classifyMissingSigner } from '../../../engine/failures/classify.ts'
 import type { Finding } from '../../../engine/finding.ts'
-import { type DenialContext, explainDefaultDeny } from '../../../engine/messages/default-deny.ts'
+import type { DenialContext } from '../../../engine/messages/default-deny.ts'
 import { withEndedExceptions } from '../../../engine/messages/ended-exceptions.ts'
 import type { Selection } from '../../../engine/policies-to-evaluate.ts'
 import {
   countsFor,
   type EvidenceScope,
-  gatherEvidence,
+  getSettingFor,
   requireEvidence,
 } from '../../../engine/required.ts'
 import { namesSigner } from '../../../policy/analysis/signers.ts'
 import { listRemarks, withRemarks } from '../../../policy/denial-message.ts'
 import { matchesImage } from '../../../policy/images.ts'
 import type { PreparedPolicy } from '../../../policy/prepare.ts'
-import {
-  type Evaluated,
-  type Examination,
-  evaluateChecks,
-  isUnknown,
-  type MatchedPolicy,
-} from './checks.ts'
+import { type Evaluated, type Examination, evaluateChecks, isUnknown } from './checks.ts'
 import { matchPolicy } from './match.ts'
 import { pinKeptTags } from './pinning.ts'
 import type { Outcomes, PolicyCheck, PolicyOutcome } from './types.ts'
@@ -46,27 +45,29 @@ export async function examine(
   sent: Examination,
   { concerned, skipped, isNew, keepsTags, whySkipped, check }: Steps,
 ): Promise<Outcomes> {
-  const { callCache } = sent
-  const open: OpenEvidence = new Map()
-  const judge = (some: readonly PreparedPolicy[]) => judgePolicies(some, keepsTags, open, sent)
-  const { outcomes, findings, evaluated, exam } = await judge(concerned)
-  const scope = { view: exam.view, sent: sent.view, callCache, signers: exam.call.signers }
-  await gatherEvidence(findings, skipped, scope, {
-    evaluateIfApplicable: judge,
-    async evaluateUnconditionally(policies) {
-      for (const prepared of policies) {
-        const result = await evaluateChecks({ prepared, exemption: undefined }, exam)
-        open.set(prepared, result.unknownReasons)
-      }
-    },
-  })
+  const { callCache, call } = sent
+  const { steps, matches, evaluated, open } = createSteps(sent, keepsTags)
+  const applied = await steps.apply(concerned, sent)
+  const evaluation = await evaluateWithEvidence(applied, sent.view, sent, { ...steps, skipped })
+  const { findings: found, view, ofSigners } = evaluation
+  const exam = { ...sent, view }
+  const outcomes: Outcomes = new Map()
+  for (const prepared of concerned) {
+    const outcome = matches.get(prepared)
+    if (outcome) outcomes.set(prepared.policy, outcome)
+  }
+  const own = applied.policies.flatMap((each) => evaluated.get(each) ?? [])
+  const scope = { view, sent: sent.view, callCache, call }
+  const context = {
+    ...exam,
+    findings: [...applied.findings, ...own.map(({ result }) => result.value)],
+    ofSigners,
+  }
   // This runs before the single checks, which verify images that a cluster would never reach.
   const required = await Promise.all(
-    evaluated.map(({ result }) => requiredChecks(result.value, open, scope, { ...exam, findings })),
+    own.map(({ result }) => requiredChecks(result.value, open, scope, context)),
   )
-  const found = requireEvidence(findings, scope)
-  for (const [index, each] of evaluated.entries()) {
-    if (!isReported(each.prepared.policy, exam.call)) continue
+  for (const [index, each] of own.entries()) {
     const checks = await check(each, required[index] ?? [])
     const exempt = checks.length === 0 ? skipExempt(each.result.value) : undefined
     outcomes.set(each.prepared.policy, exempt ?? { checks })
@@ -81,37 +82,55 @@ export async function examine(
   return outcomes
 }
 
-/** Matches and evaluates the policies. Only those that need no evaluation have an outcome yet. */
-async function judgePolicies(
-  policies: readonly PreparedPolicy[],
-  keepsTags: boolean,
-  open: OpenEvidence,
-  sent: Examination,
-) {
-  const outcomes: Outcomes = new Map()
-  const findings: Finding[] = []
-  const matched: MatchedPolicy[] = []
-  for (const prepared of policies) {
-    const match = await matchPolicy(prepared, sent)
+/** The engine's steps for one policy at a time, and what they find out beside the findings. */
+function createSteps(sent: Examination, keepsTags: boolean) {
+  /** The outcomes of the policies that need no evaluation. */
+  const matches = new Map<PreparedPolicy, PolicyOutcome>()
+  const evaluated = new Map<PreparedPolicy, Evaluated>()
+  const open: OpenEvidence = new Map()
+
+  async function applyOne(prepared: PreparedPolicy, { call }: CachedRun): Promise<Applied> {
+    const match = await matchPolicy(prepared, { ...sent, call })
     if ('prepared' in match) {
-      matched.push(match)
-      continue
+      const exemptions = new Map(match.exemption && [[prepared, match.exemption]])
+      return { policies: [prepared], exemptions, findings: [] }
     }
-    outcomes.set(prepared.policy, match)
-    if (match.finding) findings.push(match.finding)
+    matches.set(prepared, match)
     if ('checks' in match) open.set(prepared, match.checks.filter(isUnknown))
+    return { policies: [], exemptions: new Map(), findings: match.finding ? [match.finding] : [] }
   }
-  const kept = keepsTags ? await pinKeptTags(matched, findings, sent) : undefined
-  const pinned = kept ? { ...sent, view: kept.view } : sent
-  const evaluated: Evaluated[] = []
-  for (const match of matched) {
-    const exam = kept?.demanding.includes(match.prepared) ? sent : pinned
-    const result = await evaluateChecks(match, exam)
-    open.set(match.prepared, result.unknownReasons)
-    findings.push(result.value)
-    evaluated.push({ ...match, result, exam })
+
+  const steps: Omit<EvaluationSteps, 'skipped'> = {
+    async apply(policies, run) {
+      const all: Applied[] = []
+      for (const prepared of policies) all.push(await applyOne(prepared, run))
+      return mergeApplied(all)
+    },
+    async evaluate(applied, { call }) {
+      const kept = keepsTags ? await pinKeptTags(applied, { ...sent, call }) : undefined
+      const pinned = kept ? { ...sent, view: kept.view } : sent
+      const findings: Finding[] = []
+      for (const prepared of applied.policies) {
+        const match = { prepared, exemption: applied.exemptions.get(prepared) }
+        const exam = kept?.demanding.includes(prepared) ? sent : pinned
+        const result = await evaluateChecks(match, exam)
+        open.set(prepared, result.unknownReasons)
+        findings.push(result.value)
+        evaluated.set(prepared, { ...match, result, exam })
+      }
+      return { findings, view: pinned.view }
+    },
+    async evaluateWithoutExceptions(policies, view) {
+      const findings: Finding[] = []
+      for (const prepared of policies) {
+        const result = await evaluateChecks({ prepared, exemption: undefined }, { ...sent, view })
+        open.set(prepared, result.unknownReasons)
+        findings.push(result.value)
+      }
+      return findings
+    },
   }
-  return { outcomes, findings, evaluated, exam: pinned }
+  return { steps, matches, evaluated, open }
 }
 
 /** A policy whose images are all exempt has verified nothing, which is no pass. */
@@ -131,16 +150,17 @@ async function requiredChecks(
   const { view, call } = context
   const checks: PolicyCheck[] = []
   for (const image of finding.images) {
-    const [found] = requireEvidence([{ ...finding, images: [image] }], scope)
-    if (found?.status !== 'fail') continue
+    const found = requireEvidence({ ...finding, images: [image] }, scope)
+    if (found.status !== 'fail') continue
     const mayCount = ({ policy }: PreparedPolicy) =>
-      !found.lacksSigner || (namesSigner(policy) && countsFor(found.prepared.policy, policy, call))
+      !found.lacksSigner ||
+      (namesSigner(policy, getSettingFor(policy, call)) && countsFor(found.prepared.policy, policy))
     const [unknownReason] = [...open].flatMap(([prepared, unknownReasons]) => {
       const match = matchesImage(prepared, view, image)
       return match.status === 'ok' && match.matched && mayCount(prepared) ? unknownReasons : []
     })
     const { message } =
-      unknownReason ?? (found.lacksSigner ? await explainDefaultDeny(found, context) : found)
+      unknownReason ?? (found.lacksSigner ? await classifyMissingSigner(found, context) : found)
     const status = unknownReason ? 'unknown' : 'failed'
     checks.push({ check: REQUIRED, status, message, images: [image] })
   }

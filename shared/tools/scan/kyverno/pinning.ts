@@ -1,14 +1,12 @@
 import { isPatchable } from '../../../admission/patchable.ts'
 import type { AdmissionRequest } from '../../../admission/types.ts'
-import { applyPolicies } from '../../../engine/apply-policies.ts'
-import { selectExemptSigners } from '../../../engine/exempt-signers.ts'
+import { type Applied, applyPolicies } from '../../../engine/apply-policies.ts'
 import {
   keepDigests,
   ofAllWebhooks,
   renewTags,
   restoreDigests,
 } from '../../../engine/existing/unchanged.ts'
-import type { Finding } from '../../../engine/finding.ts'
 import { planKeptTags } from '../../../engine/kept-tags.ts'
 import { describeUnpinned } from '../../../engine/messages/outage.ts'
 import { checkMirroredTags } from '../../../engine/mirrored-tags.ts'
@@ -19,7 +17,6 @@ import {
   planPins,
   policiesToPin,
   resolvePins,
-  selectKeepingTags,
   withPatches,
   writePins,
 } from '../../../engine/pinning.ts'
@@ -29,7 +26,7 @@ import { STAND_IN_DIGEST } from '../../../policy/digest-reads.ts'
 import { hasDigest } from '../../../policy/images.ts'
 import { createView, type RequestView } from '../../../policy/request-view.ts'
 import { findTags } from '../../../policy/tags.ts'
-import type { Examination, MatchedPolicy } from './checks.ts'
+import type { Examination } from './checks.ts'
 import type { ScanRun } from './types.ts'
 import { NO_REGISTRY, ScanCallCache } from './unknown.ts'
 
@@ -49,9 +46,7 @@ export async function pinRequest(
     (each) => each.policy.mutateDigest && findTags(each, view).length > 0,
   )
   const applied = await applyPolicies(await policiesToPin(pinning, view, run), view, run)
-  const policies = [...applied.policies, ...(await selectExemptSigners(applied, view, run))]
-  const keeping = await selectKeepingTags(policies, view, run)
-  const pins = planPins({ ...applied, policies }, view, keeping, run.call)
+  const { pins } = await planPins(applied, view, run)
   const { resolved, standIns } = await resolveTags(pins, view, run)
   const callCache = new ScanCallCache(run)
   const digests = await checkMirroredTags(resolved, { ...run, applied, view, pins, callCache })
@@ -65,19 +60,8 @@ export async function pinRequest(
  * Adds digests to the tags that mutate leaves unpinned, for evaluation only. Returns that view, and
  * the policies (`demanding`) that must see the request as it was sent instead.
  */
-export async function pinKeptTags(
-  matched: readonly MatchedPolicy[],
-  findings: readonly Finding[],
-  exam: Examination,
-) {
+export async function pinKeptTags(applied: Applied, exam: Examination) {
   const { view, callCache } = exam
-  const applied = {
-    findings,
-    policies: matched.map(({ prepared }) => prepared),
-    exemptions: new Map(
-      matched.flatMap((each) => (each.exemption ? [[each.prepared, each.exemption]] : [])),
-    ),
-  }
   const { pins, open, demanding } = await planKeptTags(applied, view, exam)
   const { resolved, standIns } = await resolveTags(open, view, exam)
   const patches = pinPatches(pins, new Map([...resolved, ...standIns]))

@@ -1,8 +1,8 @@
+import { getSignerSetting } from '../../../policy/default-deny.ts'
 import { isControllerOwned } from '../../../admission/owner.ts'
 import type { AdmissionRequest } from '../../../admission/types.ts'
 import { toListItem } from '../../../cluster/list.ts'
 import type { ClusterSession, Collection } from '../../../cluster/types.ts'
-import { addSigners, isReported } from '../../../engine/evidence-only.ts'
 import { createInstanceState, type InstanceState } from '../../../engine/instance.ts'
 import { selectImagePolicies } from '../../../engine/policies-to-evaluate.ts'
 import { getPinScope } from '../../../engine/types.ts'
@@ -61,8 +61,7 @@ export async function admitImages(
   for (const { route, resource } of called) {
     const run = start(route)
     const found = await examineCall(startCall(run, resource, judged.object), examineImages)
-    for (const [policy, outcome] of found)
-      if (isReported(policy, run.call)) outcomes.push({ policy, outcome, request: judged })
+    for (const [policy, outcome] of found) outcomes.push({ policy, outcome, request: judged })
   }
   return { outcomes, ...(known !== sent && known.object !== null && { pinned: known.object }) }
 }
@@ -158,10 +157,11 @@ export function getEngine(
     hasPinPods: cluster?.pin === 'pods',
     dropsSuppliedDigests: cluster?.dropsSuppliedDigests,
     trialUntilDeny: cluster?.trialUntilDeny,
+    ...(cluster && getSignerSetting(cluster)),
   }
   const images = { unresolved: new Map<string, string>(), missing: new Map<string, string>() }
   return (route) => {
-    const call = addSigners({ ...common, ...enabled, ...route })
+    const call = { ...common, ...enabled, ...route }
     return { ...images, asked, settings, instance, call, resolver: instance.createResolver(call) }
   }
 }

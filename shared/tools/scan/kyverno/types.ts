@@ -16,6 +16,9 @@ export interface JudgedCluster extends TrialSetting {
   sharedWebhooks?: boolean
   replacements?: { tags?: boolean | undefined } | undefined
   dropsSuppliedDigests?: boolean | undefined
+  needsSignerAnnotation?: boolean | undefined
+  /** Only its presence matters. */
+  api?: unknown
   /** The keys of the policies that apply. All apply if this is absent. */
   policies?: readonly string[]
   exceptions?: readonly string[]

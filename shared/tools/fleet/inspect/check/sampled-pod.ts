@@ -1,3 +1,4 @@
+import { requiresSignature } from '../../../../policy/required-signatures.ts'
 import { fromBase64Url } from '../../../../bytes.ts'
 import { applyConditions } from '../../../../engine/apply-policies.ts'
 import { listEndedExceptions } from '../../../../engine/messages/ended-exceptions.ts'
@@ -15,7 +16,6 @@ import { getAnnotation, OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '../../../..
 import { listImages } from '../../../pod-images.ts'
 import { selectPolicies } from '../../../webhook/cluster-options.ts'
 import { dropDebugContainers, readPod, toPodCreation } from '../../audit/pod.ts'
-import { needsSignature } from '../../needs-signature.ts'
 import type { Namespace } from '../dry-run/namespaces.ts'
 import type { Subject } from '../wanted.ts'
 
@@ -202,7 +202,9 @@ export async function createCoverage(
         sealedImages.length > 0 && (images ?? []).every((each) => sealedImages.includes(each))
       const partial = applied.exemptions.get(prepared)
       const evaluated = isExempt ? [] : (images ?? []).filter((each) => !partial?.namesImage(each))
-      const needSignature = evaluated.filter((each) => needsSignature(prepared, view, each))
+      const needSignature = evaluated.filter(
+        (each) => prepared.policy.required || requiresSignature(prepared, view, each),
+      )
       return [...new Set(images?.map(getRegistry) ?? [''])].map((registry) => ({
         wasVerified,
         policy,

@@ -12,7 +12,7 @@ import {
 } from '../../policy/digest-reads.ts'
 import { describeFailedValidation, evaluate } from '../../policy/evaluate.ts'
 import type { PartialExemption } from '../../policy/exemption.ts'
-import { getImages } from '../../policy/images.ts'
+import { mayMatchImage, getImages } from '../../policy/images.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
 import type { RequestView } from '../../policy/request-view.ts'
 import { findTags } from '../../policy/tags.ts'
@@ -23,9 +23,10 @@ import { IMAGE_CALLS } from '../host-calls/call-parts.ts'
 import { withLookups } from '../host-calls/lookups.ts'
 import type { Resolver } from '../host-calls/resolver.ts'
 import { patchView } from '../pinning.ts'
-import { type DenialContext, explainDefaultDeny, isAbout, selectSigners } from './default-deny.ts'
-import { exemptOthers, MAX_REEVALUATED_IMAGES } from './reevaluate.ts'
-import { withFailures } from './summary.ts'
+import type { DenialContext } from '../messages/default-deny.ts'
+import { selectSigners } from '../signers.ts'
+import { exemptOthers, MAX_REEVALUATED_IMAGES } from '../messages/reevaluate.ts'
+import { withFailures } from '../messages/summary.ts'
 
 type Validation = PreparedPolicy['validations'][number]
 
@@ -34,28 +35,8 @@ export interface NameContext extends DenialContext {
   resolver: Resolver
 }
 
-/**
- * The last step in wording a call's findings. An error becomes a failure if the policy would fail
- * whatever a registry had answered, so that a mistyped name is neither tried again nor taken for an
- * outage. Default-deny policies then say why, from the findings of the signers' policies.
- */
-export async function withFinalWording(context: NameContext): Promise<Finding[]> {
-  const findings = await Promise.all(context.findings.map((each) => rejectByName(each, context)))
-  const worded = await Promise.all(
-    findings.map((each) =>
-      each.lacksSigner ? explainDefaultDeny(each, { ...context, findings }) : each,
-    ),
-  )
-  if (!worded.some(({ status }) => status === 'error')) return worded
-  return worded.map((each) => (failsByName(each) ? { ...each, isByName: true } : each))
-}
-
-function failsByName({ prepared, status, learned = [], isUnpinned, isMissing }: Finding): boolean {
-  const asksNothing = learned.length === 0 && !isUnpinned && !isMissing
-  return status === 'fail' && asksNothing && isImagePolicy(prepared.policy)
-}
-
-async function rejectByName(finding: Finding, context: NameContext): Promise<Finding> {
+/** Turns an error into a failure if the policy would fail whatever a registry had answered. */
+export async function rejectByName(finding: Finding, context: NameContext): Promise<Finding> {
   const { prepared, status, isUnpinned, stage } = finding
   const { view, exemptions, callCache } = context
   const { policy } = prepared
@@ -177,7 +158,7 @@ async function failStrangers(
   images: readonly string[],
   context: NameContext,
 ): Promise<Finding | undefined> {
-  const signers = await selectSigners(context)
+  const signers = await selectSigners(context.view, context)
   const strangers = images.filter(
     (image) => !signers.some((each) => mayMatch(each, image, context.view)),
   )
@@ -189,5 +170,5 @@ function mayMatch(signer: PreparedPolicy, image: string, view: RequestView): boo
   const texts = signer.policy.matchImageReferences.map((each) =>
     'glob' in each ? each.glob : each.expression.source,
   )
-  return listForms(image, texts).some((form) => isAbout(signer, form, view))
+  return listForms(image, texts).some((form) => mayMatchImage(signer, view, form))
 }

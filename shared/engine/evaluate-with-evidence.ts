@@ -1,0 +1,115 @@
+import { lazy } from '../lazy.ts'
+import { isDefaultDeny } from '../policy/default-deny.ts'
+import type { PreparedPolicy } from '../policy/prepare.ts'
+import type { RequestView } from '../policy/request-view.ts'
+import { type Applied, applyPolicies, type CachedRun } from './apply-policies.ts'
+import { evaluateAll } from './evaluation.ts'
+import type { Exemptions } from './exemptions.ts'
+import { acceptTags, type Finding } from './finding.ts'
+import { type EvidenceScope, listUnverified, requireEvidence } from './required.ts'
+
+const loadSigners = lazy(() => import('./signers.ts'))
+
+/** The findings of a call's policies, with `required` enforced. */
+export interface Evaluation {
+  findings: readonly Finding[]
+  /** The evaluated request, with the digests of tags that stay as written. */
+  view: RequestView
+  /** The findings of the signers' policies that were evaluated only for default deny. They are not reported. */
+  ofSigners: readonly Finding[]
+  /** The findings of policies without their exceptions. They are not reported either. */
+  ofExempt: readonly Finding[]
+  exemptions: Exemptions
+}
+
+/** How policies are run. A caller replaces the steps in which it differs from a plain admission. */
+export interface EvaluationSteps {
+  /** Applies match conditions and exceptions. */
+  apply(policies: readonly PreparedPolicy[], run: CachedRun): Promise<Applied>
+  /** Evaluates `applied.policies`, if need be with the digests of their tags. */
+  evaluate(applied: Applied, run: CachedRun): Promise<Pick<Evaluation, 'findings' | 'view'>>
+  evaluateWithoutExceptions(
+    policies: readonly PreparedPolicy[],
+    view: RequestView,
+  ): Promise<Finding[]>
+  /** The policies of the call that match, and are evaluated only if another needs their evidence. */
+  skipped: readonly PreparedPolicy[]
+}
+
+/**
+ * Evaluates image policies, gathers the evidence that their `required` still lacks, and requires
+ * it. Everything that decides about images or foretells a decision calls this function.
+ */
+export async function evaluateWithEvidence(
+  applied: Applied,
+  sent: RequestView,
+  run: CachedRun,
+  own: Partial<EvaluationSteps> = {},
+): Promise<Evaluation> {
+  const { call, callCache } = run
+  const steps = Object.assign(createSteps(sent, run), own)
+  const evaluate = async (some: Applied, on: CachedRun) => {
+    const { findings, view } = await steps.evaluate(some, on)
+    return { findings: [...some.findings, ...findings], scope: { view, sent, callCache, call } }
+  }
+  let { findings, scope } = await evaluate(applied, run)
+  const ofExempt = await gatherFromWebhook(findings, scope, run, steps)
+  let ofSigners: Finding[] = []
+  let { exemptions } = applied
+  if (lacksEvidence(findings, scope, true)) {
+    const { findSigners, selectExceptedSigners } = await loadSigners()
+    const signers = await findSigners({ applied, findings, scope }, run, steps.apply)
+    if (signers !== undefined) {
+      // A tag is evaluated with the digest that its signer's policy would pin, so all run together.
+      const all = await evaluate(signers.applied, signers.run)
+      const isOwn = ({ prepared }: Finding) => !signers.added.includes(prepared)
+      findings = all.findings.filter(isOwn)
+      ofSigners = all.findings.filter((each) => !isOwn(each))
+      scope = all.scope
+      exemptions = signers.applied.exemptions
+    }
+    const exempt = selectExceptedSigners([...findings, ...ofSigners], findings, scope)
+    ofExempt.push(...(await steps.evaluateWithoutExceptions(exempt, scope.view)))
+  }
+  const required = findings.map((each) => requireEvidence(each, scope))
+  return { findings: required, view: scope.view, ofSigners, ofExempt, exemptions }
+}
+
+function createSteps(view: RequestView, { callCache, resolver }: CachedRun): EvaluationSteps {
+  return {
+    apply: (policies, run) => applyPolicies(policies, view, run),
+    evaluate: async ({ policies, exemptions }) => ({
+      findings: await evaluateAll(policies, view, { callCache, resolver, exemptions }),
+      view,
+    }),
+    evaluateWithoutExceptions: (policies, pinned) =>
+      evaluateAll(policies, pinned, { callCache, resolver, exemptions: new Map() }),
+    skipped: [],
+  }
+}
+
+/**
+ * Gathers the evidence for policies other than default deny, which take it from their own webhook.
+ * Its skipped policies are run, and then those that an exception has kept from verifying an image,
+ * since a signed image would otherwise be denied. Returns the findings of the latter.
+ */
+async function gatherFromWebhook(
+  findings: readonly Finding[],
+  scope: EvidenceScope,
+  run: CachedRun,
+  { skipped, apply, evaluate, evaluateWithoutExceptions }: EvaluationSteps,
+): Promise<Finding[]> {
+  if (!lacksEvidence(findings, scope, false)) return []
+  if (skipped.length > 0) await evaluate(await apply(skipped, run), run)
+  const exempting = findings.filter(({ exempt, exempted }) => exempt || exempted?.size)
+  if (exempting.length === 0 || !lacksEvidence(findings, scope, false)) return []
+  return evaluateWithoutExceptions(exempting.map(acceptTags), scope.view)
+}
+
+function lacksEvidence(findings: readonly Finding[], scope: EvidenceScope, ofDefaultDeny: boolean) {
+  return findings.some(
+    (each) =>
+      isDefaultDeny(each.prepared.policy) === ofDefaultDeny &&
+      listUnverified(each, scope).length > 0,
+  )
+}

@@ -1,0 +1,105 @@
+import { type AdmissionError, isOutage } from '../../errors.ts'
+import { TAG_CALL } from '../../policy/image-library.ts'
+import { mayMatchImage } from '../../policy/images.ts'
+import type { PreparedPolicy } from '../../policy/prepare.ts'
+import { isImagePolicy } from '../../policy/types.ts'
+import type { Finding } from '../finding.ts'
+import { createPass } from '../host-calls/call-cache.ts'
+import { type DenialContext, describeDefaultDeny, findOwn } from '../messages/default-deny.ts'
+import { withFailures } from '../messages/summary.ts'
+import { countsFor } from '../required.ts'
+import { selectSigners } from '../signers.ts'
+import { type NameContext, rejectByName } from './by-name.ts'
+
+// A failure and an error both deny. But a failure is answered with 403, and an error that may pass
+// with 503, which makes controllers try again and pages somebody. No finding becomes a pass here.
+
+/**
+ * The last step for a call's findings. An error becomes a failure if the policy would fail whatever
+ * a registry had answered, so that a mistyped name is neither tried again nor taken for an outage.
+ * The failure of a default-deny policy becomes an error if its signers could not decide.
+ */
+export async function classifyFailures(context: NameContext): Promise<Finding[]> {
+  const rejectAll = (some: readonly Finding[]) =>
+    Promise.all(some.map((each) => rejectByName(each, context)))
+  const [findings, ofSigners] = [
+    await rejectAll(context.findings),
+    await rejectAll(context.ofSigners),
+  ]
+  const classified = await Promise.all(
+    findings.map((each) =>
+      each.lacksSigner ? classifyMissingSigner(each, { ...context, findings, ofSigners }) : each,
+    ),
+  )
+  if (!classified.some(({ status }) => status === 'error')) return classified
+  return classified.map((each) => (failsByName(each) ? { ...each, isByName: true } : each))
+}
+
+function failsByName({ prepared, status, learned = [], isUnpinned, isMissing }: Finding): boolean {
+  const asksNothing = learned.length === 0 && !isUnpinned && !isMissing
+  return status === 'fail' && asksNothing && isImagePolicy(prepared.policy)
+}
+
+/**
+ * Keeps the images that a default-deny policy certainly fails. If the signers' policies or its own
+ * exceptions could not decide about any of them, the failure becomes an error.
+ */
+export async function classifyMissingSigner(
+  finding: Finding,
+  context: DenialContext,
+): Promise<Finding> {
+  const signers = await selectSigners(context.view, context)
+  const errors = finding.images.map(
+    (image) =>
+      signers
+        .filter((each) => mayMatchImage(each, context.view, image))
+        .map((each) => inheritError(finding, each, image, context))
+        .find(Boolean) ?? findTagOutage(finding, image, context),
+  )
+  const images = finding.images.filter((_, at) => errors[at] === undefined)
+  const [image] = images
+  if (image === undefined) return errors[0] ?? finding
+  const failed = { ...finding, image, images }
+  return { ...failed, message: await describeDefaultDeny(failed, context) }
+}
+
+/** The finding with the error that kept this signer's policy from deciding about the image, if any did. */
+function inheritError(
+  finding: Finding,
+  signer: PreparedPolicy,
+  image: string,
+  context: DenialContext,
+): Finding | undefined {
+  if (!countsFor(finding.prepared.policy, signer.policy)) return undefined
+  const own = findOwn(signer, context)
+  if (own?.status === 'error' && !own.exempted?.has(image)) {
+    const { message, summary, causes = [], failures, failureCauses } = own
+    return { ...finding, status: 'error', message, summary, causes, failures, failureCauses }
+  }
+  // An exception has kept the policy from having a finding about the image.
+  const errors = context.callCache
+    .learned(signer.policy, image)
+    .flatMap(({ settled }) => (settled.status === 'inconclusive' ? [settled.error] : []))
+  return toError(finding, image, errors)
+}
+
+/** The finding with the outage that left open whether an exception's tag points to the image's digest, if any did. */
+function findTagOutage(
+  finding: Finding,
+  image: string,
+  { exemptions, callCache }: DenialContext,
+): Finding | undefined {
+  const { prepared } = finding
+  if (!exemptions?.get(prepared)?.namesImage(image)) return undefined
+  const call = { name: TAG_CALL, args: [image] }
+  const answer = callCache.peek(prepared.policy, call, createPass('low'))
+  const errors = answer.kind === 'error' ? (answer.causes ?? []) : []
+  return toError(finding, image, errors.filter(isOutage))
+}
+
+function toError(finding: Finding, image: string, errors: AdmissionError[]): Finding | undefined {
+  const [error] = errors
+  if (error === undefined) return undefined
+  const message = `could not verify image ${image}: ${error.message}`
+  return withFailures({ ...finding, status: 'error', message, causes: errors }, [{ image, error }])
+}

@@ -1,0 +1,131 @@
+import { countsFromOtherWebhook, namesSigner } from '../policy/analysis/signers.ts'
+import { isDefaultDeny } from '../policy/default-deny.ts'
+import { evaluate } from '../policy/evaluate.ts'
+import { mayMatchImage } from '../policy/images.ts'
+import type { PreparedPolicy } from '../policy/prepare.ts'
+import type { RequestView } from '../policy/request-view.ts'
+import { type Applied, type CachedRun, mergeApplied } from './apply-policies.ts'
+import { acceptTags, type Finding, isExcepted } from './finding.ts'
+import { createPass } from './host-calls/call-cache.ts'
+import type { EngineRun } from './instance.ts'
+import { selectMatching } from './policies-to-evaluate.ts'
+import {
+  countsFor,
+  type EvidenceScope,
+  getSettingFor,
+  listUnverified,
+  selectsAll,
+  sharesWebhook,
+} from './required.ts'
+import type { EngineCall } from './types.ts'
+
+// Webhooks only save calls: a default-deny policy takes its evidence from every signer's policy that
+// applies to the request, in whichever webhook that is. This is needed only once an image lacks it.
+
+/** A call's policies after their first evaluation. */
+interface Evaluated {
+  applied: Applied
+  findings: readonly Finding[]
+  scope: EvidenceScope
+}
+
+/** The policies of a call, together with the signers' policies that were `added` to them. */
+interface WithSigners {
+  applied: Applied
+  added: readonly PreparedPolicy[]
+  /** Its call selects the added policies too. */
+  run: CachedRun
+}
+
+/**
+ * Finds the signers' policies that apply to the request, have not been evaluated, and match an
+ * image for which a default-deny policy lacks evidence. Undefined if there are none, or if the seal
+ * has that evidence.
+ */
+export async function findSigners(
+  { applied, findings, scope }: Evaluated,
+  run: CachedRun,
+  apply: (policies: readonly PreparedPolicy[], run: CachedRun) => Promise<Applied>,
+): Promise<WithSigners | undefined> {
+  const { call, callCache } = run
+  const { view, sent = view } = scope
+  const evaluated = new Set(findings.map(({ prepared }) => prepared.policy.name))
+  const names = (await selectSigners(view, run))
+    .filter(createNeedTest(findings, scope))
+    .filter(({ policy }) => sharesWebhook(policy, call) || countsFromOtherWebhook(policy, call))
+    .map(({ policy }) => policy.name)
+    .filter((name) => !evaluated.has(name))
+  if (names.length === 0) return undefined
+  const wider = { ...run, call: addPolicies(call, names) }
+  const matching = await selectMatching(sent, wider)
+  const added = matching.filter(({ policy }) => !policy.namespace && names.includes(policy.name))
+  for (const { policy } of added)
+    if (!selectsAll(call) && !call.policies.includes(policy.name))
+      callCache.noteOtherWebhook(policy)
+  const more = await apply(added, wider)
+  const excepted = more.findings.filter(isExcepted).map(({ prepared }) => prepared)
+  readSeal([...more.policies, ...excepted], scope)
+  if (!added.some(createNeedTest(findings, scope))) return undefined
+  return { applied: mergeApplied([applied, more]), added, run: wider }
+}
+
+/**
+ * Selects the signers' policies among `all` that an exception has kept from verifying an image for
+ * which a default-deny policy of `findings` lacks evidence, unless the seal has that evidence. They
+ * are run without the exception, which would otherwise cause a signed image to be denied.
+ */
+export function selectExceptedSigners(
+  all: readonly Finding[],
+  findings: readonly Finding[],
+  scope: EvidenceScope,
+): PreparedPolicy[] {
+  const excepted = all.filter(isExcepted).map(acceptTags).filter(createNeedTest(findings, scope))
+  readSeal(excepted, scope)
+  return excepted.filter(createNeedTest(findings, scope))
+}
+
+/** The cluster's signers' policies whose rules match the request, in any webhook. */
+export async function selectSigners(
+  view: RequestView,
+  { call, instance }: Pick<EngineRun, 'call' | 'instance'>,
+): Promise<PreparedPolicy[]> {
+  const all = await instance.select(view.request, { ...call, policies: [] })
+  return all.filter(({ policy }) => namesSigner(policy, getSettingFor(policy, call)))
+}
+
+/** Returns the test whether a policy could supply evidence that a default-deny policy lacks by now. */
+function createNeedTest(findings: readonly Finding[], scope: EvidenceScope) {
+  const needs = findings
+    .filter(({ prepared }) => isDefaultDeny(prepared.policy))
+    .map((each) => ({ policy: each.prepared.policy, images: listUnverified(each, scope) }))
+  return (signer: PreparedPolicy) =>
+    needs.some(
+      ({ policy, images }) =>
+        countsFor(policy, signer.policy) &&
+        images.some((image) => mayMatchImage(signer, scope.view, image)),
+    ) && namesSigner(signer.policy, getSettingFor(signer.policy, scope.call))
+}
+
+/** The call's webhook has not applied the selectors of other webhooks, so their policies keep them. */
+function addPolicies(call: EngineCall, names: readonly string[]): EngineCall {
+  if (selectsAll(call)) return call
+  const policies = [...call.policies, ...(call.signers ?? [])]
+  return { ...call, policies, ofOtherWebhooks: names.filter((name) => !policies.includes(name)) }
+}
+
+/**
+ * Takes the policies' verifications from the seal, and asks nobody. A seal has only those that
+ * succeeded, so an ordinary evaluation would ask the registry about the other attestors again.
+ */
+function readSeal(policies: readonly PreparedPolicy[], { view, callCache }: EvidenceScope): void {
+  if (!callCache.hasFacts) return
+  for (const prepared of policies) {
+    callCache.noteEvaluated(prepared)
+    const pass = createPass('low')
+    // Each validation runs alone, since a failing one hides those after it.
+    for (const validation of prepared.validations) {
+      const alone = { ...prepared, acceptsTags: true, validations: [validation] }
+      evaluate(alone, view, (call) => callCache.peek(prepared.policy, call, pass))
+    }
+  }
+}
