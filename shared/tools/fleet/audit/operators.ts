@@ -123,8 +123,8 @@ async function listPins(
     const call = { ...planned, trialUntilDeny: cluster.trialUntilDeny }
     const run = { call, instance, resolver: instance.createResolver(call, request) }
     const applied = await applyPolicies(await instance.select(request, call), view, run)
-    const planned = await planPins(applied, view, run)
-    pins.push(...planned.pins.filter(({ isWritten }) => isWritten))
+    const { pins: found } = await planPins(applied, view, run)
+    pins.push(...found.filter(({ isWritten }) => isWritten))
   }
   return pins
 }
