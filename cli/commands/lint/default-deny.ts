@@ -21,7 +21,7 @@ import { mergeSelectors, selectsNothing } from '#shared/tools/webhook/selectors.
 import { groupPolicySources } from '#shared/tools/webhook/sources.ts'
 import type { WebhookOptions } from '#shared/tools/webhook/types.ts'
 import { seesEveryImage } from '#shared/tools/webhook/verified-list/filter/plan.ts'
-import { getScopeKey } from '#shared/tools/webhook/verified-list/lists.ts'
+import { getScopeKey } from '#shared/tools/webhook/verified-list/signers.ts'
 import { listWebhookSetups, type Subject, TARGET, type WebhookSetup } from './setups.ts'
 
 /** Policies without a config are taken to be for a new project. */

@@ -41,13 +41,16 @@ interface Sample {
 /**
  * Returns the webhook calls for the sample Pod that causes the most. Counting all webhooks would
  * overstate the cost, because those for different namespaces are never called for the same Pod.
+ * The webhooks that the verified list needs beside default deny are left out, since no edit saves them.
  */
 export async function listPodCalls(
   policies: readonly CompiledPolicy[],
   options: WebhookOptions,
 ): Promise<Call[]> {
   const all = await listEntries(policies, options)
-  const entries = all.filter(({ rules }) => matchesWorkload(rules, PODS, ['CREATE']))
+  const entries = all.filter(
+    ({ rules, isApartForList }) => !isApartForList && matchesWorkload(rules, PODS, ['CREATE']),
+  )
   const webhooks = entries.map((entry) => ({
     entry,
     tests: entry.conditions.map(({ expression }) => compileConditionTest(expression)),

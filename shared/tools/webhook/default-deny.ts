@@ -1,17 +1,19 @@
-import { namesSigner } from '../../policy/analysis/signers.ts'
+import { mayShareImages } from '../../policy/analysis/own-evidence.ts'
+import { countsFromOtherWebhook, namesSigner } from '../../policy/analysis/signers.ts'
 import { denies } from '../../policy/decide.ts'
 import { isDefaultDeny } from '../../policy/default-deny.ts'
 import { selectorKey } from '../../policy/selector.ts'
 import { isOnTrial } from '../../policy/trial.ts'
 import { groupsOf } from '../grouped.ts'
-import type { Entry, Prepared } from './entries.ts'
-import { needsOwnWebhook } from './sharing.ts'
+import { type Entry, groupIntoEntries, type Prepared } from './entries.ts'
+import { maySelectBoth } from './selectors.ts'
+import { needsOwnWebhook, sharesEvidence } from './sharing.ts'
 import type { PolicySource } from './sources.ts'
 import type { WebhookOptions } from './types.ts'
 
 /**
  * Gives each default-deny policy with match conditions the traits of the signers' policies, so that
- * it joins their webhook. If those are in several webhooks, it joins the one with the most. A policy
+ * it joins their webhook and saves a call. If those are in several webhooks, it joins the one with the most. A policy
  * without match conditions shares a webhook whatever its traits are.
  */
 export function joinSigners(policies: readonly Prepared[], options: WebhookOptions): Prepared[] {
@@ -23,7 +25,7 @@ export function joinSigners(policies: readonly Prepared[], options: WebhookOptio
     )
     // Its own traits come first, so that they win a tie.
     const [best] = groupsOf([own, ...peers], ({ traits }) => JSON.stringify(traits))
-      .map((group) => ({ traits: group[0].traits, signers: countSigners(group) }))
+      .map((group) => ({ traits: group[0].traits, signers: countSigners(group, options) }))
       .sort((a, b) => b.signers - a.signers)
     return { ...own, traits: best?.traits }
   })
@@ -45,13 +47,105 @@ function getKey(
   ])
 }
 
-function countSigners(group: readonly Prepared[]): number {
+function countSigners(group: readonly Prepared[], options: WebhookOptions): number {
   const sources = group.map(({ source }) => source)
-  return sources.filter((each) => namesSigner(each.base) && !needsOwnWebhook(each, sources)).length
+  return sources.filter(
+    (each) => namesSigner(each.base, options) && !needsOwnWebhook(each, sources),
+  ).length
 }
 
 /** The policies in the webhook of a cluster-wide image policy, which is among them. */
 export function listSharing({ key }: PolicySource, entries: readonly Entry[]): PolicySource[] {
   const isOwn = (each: PolicySource) => each.route === 'ivpol' && each.key === key
   return entries.find(({ sources }) => sources.some(isOwn))?.sources ?? []
+}
+
+/** True if a request may need the verifications of `signer` for this default-deny policy. */
+export function mayVouchFor(signer: Prepared, { source: { base }, selectors }: Prepared): boolean {
+  const policy = signer.source.base
+  return (
+    policy.admission !== false &&
+    (denies(policy) || !denies(base)) &&
+    mayShareImages(base, policy) &&
+    maySelectBoth(selectors, signer.selectors)
+  )
+}
+
+/**
+ * Tells each default-deny policy the timeouts of the signers' policies that its call may evaluate. A
+ * signer that counts only in a shared webhook has no timeout of its own.
+ */
+export function addSignerTimeouts(
+  policies: readonly Prepared[],
+  options: WebhookOptions,
+): Prepared[] {
+  return policies.map((own) => {
+    if (!isDefaultDeny(own.source.base)) return own
+    const timeouts = policies
+      .filter((each) => countsFromOtherWebhook(each.source.base, options) && mayVouchFor(each, own))
+      .map(({ source }) => source.base.timeoutSeconds)
+    return { ...own, signerTimeouts: [...new Set(timeouts)] }
+  })
+}
+
+/**
+ * Names the signers for each default-deny policy that does not deny, so that it warns of exactly what
+ * it will deny later.
+ *
+ * @param denying the webhooks once all policies deny
+ */
+export async function addTrialSigners(
+  policies: readonly Prepared[],
+  denying: readonly Entry[],
+  options: WebhookOptions,
+): Promise<Prepared[]> {
+  const entries = await groupIntoEntries(policies)
+  // The URLs of an older config name every signer, as they always have.
+  const isNamed = ({ base }: PolicySource) =>
+    namesSigner(base, options) &&
+    !(options.needsSignerAnnotation && countsFromOtherWebhook(base, options))
+  return policies.map((own) => {
+    if (!isTrialOfDefaultDeny(own.source)) return own
+    const keys = listSharing(own.source, denying).map(({ key }) => key)
+    const later = policies
+      .map(({ source }) => source)
+      .filter((each) => isNamed(each) && keys.includes(each.key))
+    const now = listSharing(own.source, entries).filter(isNamed)
+    const isSame = now.length === later.length && now.every((each) => later.includes(each))
+    return isSame || (options.needsSignerAnnotation && later.length === 0)
+      ? own
+      : { ...own, signers: later }
+  })
+}
+
+export function isTrialOfDefaultDeny({ base }: PolicySource): boolean {
+  return isDefaultDeny(base) && !denies(base)
+}
+
+/**
+ * With the verified list, takes the policies that are no signer's out of the webhook of a default-deny
+ * policy. An image that one of them covers is part of the entry, which has to pass every policy of
+ * the webhook without exceptions. So no image that default deny exempts could be listed.
+ *
+ * A policy that wants an attestation needs exceptions of its own, so it is parted from block lists
+ * too. Webhooks that fail open stay together, because a Pod waits for each of them in an outage.
+ */
+export async function partFromDefaultDeny(
+  policies: readonly Prepared[],
+  options: WebhookOptions,
+): Promise<readonly Prepared[]> {
+  const isEnforced = ({ base }: PolicySource) => isDefaultDeny(base) && denies(base)
+  if (!options.replacements || !policies.some(({ source }) => isEnforced(source))) return policies
+  const parted = new Map<PolicySource, Prepared['apart']>()
+  for (const { sources, identity } of await groupIntoEntries(policies)) {
+    const from = sources.find(isEnforced)
+    if (from === undefined || identity.failure === 'ignore') continue
+    const others = sources.filter(({ base }) => !isDefaultDeny(base))
+    for (const source of others) {
+      if (namesSigner(source.base, options) || sharesEvidence(source, others)) continue
+      const wantsAttestation = namesSigner(source.base, { needsSignerAnnotation: false })
+      parted.set(source, { from, kind: wantsAttestation ? 'attestations' : 'blocks' })
+    }
+  }
+  return policies.map((each) => ({ ...each, apart: parted.get(each.source) }))
 }

@@ -1,10 +1,10 @@
 import { sha256, toHex, utf8 } from '../../bytes.ts'
-import { namesSigner } from '../../policy/analysis/signers.ts'
 import { type CompiledPolicy, compareTexts } from '../../policy/types.ts'
+import { groupsOf } from '../grouped.ts'
 import type { EntryIdentity } from './names.ts'
 import { toWebhookRules } from './rules.ts'
 import type { Selectors } from './selectors.ts'
-import { needsOwnWebhook } from './sharing.ts'
+import { needsOwnWebhook, type Traits } from './sharing.ts'
 import { getForms, type PolicySource } from './sources.ts'
 import type { WebhookCondition, WebhookRule } from './types.ts'
 import { isShadowed, mayConvert } from './versions.ts'
@@ -15,11 +15,10 @@ export interface Entry {
   /** The policy names that go into its path. */
   policies: string[]
   sources: PolicySource[]
-  /**
-   * The signers' policies that count for its default-deny policy on trial, unless they are exactly
-   * those among `sources`. Its call evaluates the others for evidence only.
-   */
+  /** The signers' policies that its URL names for a default-deny policy on trial. */
   signers?: readonly PolicySource[]
+  /** The timeouts of the signers' policies that its default-deny policy may evaluate. */
+  signerTimeouts?: Prepared['signerTimeouts']
   rules: WebhookRule[]
   selectors: Selectors
   matchPolicy: 'Exact' | 'Equivalent'
@@ -28,6 +27,8 @@ export interface Entry {
   timeoutSeconds?: number
   /** Its policy would share a webhook if no other signer could then satisfy its `required`. */
   isApartForEvidence?: boolean
+  /** Its policies have left the webhook of a default-deny policy, so that exempt images come back. */
+  isApartForList?: true
 }
 
 /** A policy and what its webhook needs to know. */
@@ -39,15 +40,22 @@ export interface Prepared {
    * If present, it shares its webhook with the policies that have the same match conditions,
    * selectors and traits.
    */
-  traits: readonly unknown[] | undefined
+  traits: Partial<Traits> | undefined
   conditions: WebhookCondition[]
   selectors: Selectors
   /** SHA-256 hex of the selectors. */
   hash: string
   /** It admits bare tags, and would cost the policies that it shared a webhook with their twin. */
   costsTwin?: true
-  /** For a default-deny policy that does not deny: the signers' policies in its webhook once all do. */
+  /**
+   * For a default-deny policy that does not deny: the signers' policies that will count by sharing its
+   * webhook once all deny. Absent if its own webhook has exactly those.
+   */
   signers?: readonly PolicySource[]
+  /** For a default-deny policy: the timeouts of its signers. Undefined stands for the cluster's. */
+  signerTimeouts?: readonly (number | undefined)[]
+  /** It leaves the webhook of this default-deny policy, together with the policies of its kind. */
+  apart?: { from: PolicySource; kind: 'attestations' | 'blocks' } | undefined
 }
 
 export function isExact({ matchConstraints }: CompiledPolicy): boolean {
@@ -77,18 +85,39 @@ export async function groupIntoEntries(policies: readonly Prepared[]): Promise<E
         ...(await groupByRules(apart)),
       ]
     })
-  return (await Promise.all(entries)).flat().map((entry) => withSigners(entry, policies))
+  const parts = (await Promise.all(entries)).flat().map((entry) => splitOffApart(entry, policies))
+  return (await Promise.all(parts)).flat().map((entry) => withSigners(entry, policies))
+}
+
+/** Gives the policies with `apart` their own webhooks. The others keep the name of the shared one. */
+async function splitOffApart(entry: Entry, policies: readonly Prepared[]): Promise<Entry[]> {
+  const { identity, conditions, sources } = entry
+  const own = policies.filter(({ source }) => sources.includes(source))
+  if (!own.some(({ apart }) => apart)) return [entry]
+  if ('policy' in identity.of) return [{ ...entry, isApartForList: true }]
+  const shared = identity.of
+  const parts = groupsOf(own, ({ apart }) => apart?.kind).map(async (group) => {
+    const [{ apart }] = group
+    const of = apart
+      ? { selectors: await hashJson([shared.selectors, apart.kind]), isOnly: false }
+      : shared
+    const mark = apart && ({ isApartForList: true } as const)
+    return sharedEntries(group, of).map((each) => ({ ...each, conditions, ...mark }))
+  })
+  return (await Promise.all(parts)).flat()
 }
 
 function withSigners(entry: Entry, policies: readonly Prepared[]): Entry {
-  const onTrial = policies.filter(
-    ({ source, signers }) => signers && entry.sources.includes(source),
-  )
-  if (onTrial.length === 0) return entry
-  const signers = [...new Set(onTrial.flatMap((each) => each.signers ?? []))]
-  const own = entry.sources.filter(({ base }) => namesSigner(base))
-  const isSame = own.length === signers.length && own.every((each) => signers.includes(each))
-  return isSame ? entry : { ...entry, signers }
+  const own = policies
+    .filter(({ signers, signerTimeouts }) => signers ?? signerTimeouts)
+    .filter(({ source }) => entry.sources.includes(source))
+  if (own.length === 0) return entry
+  const named = [...new Set(own.flatMap(({ signers = [] }) => signers))]
+  return {
+    ...entry,
+    ...(own.some(({ signers }) => signers) && { signers: named }),
+    signerTimeouts: own.flatMap(({ signerTimeouts = [] }) => signerTimeouts),
+  }
 }
 
 /** True if the policy is shadowed by another that would share its webhook. */
@@ -144,9 +173,10 @@ async function groupByRules(policies: readonly Prepared[]): Promise<Entry[]> {
  * policy that shares with no other keeps a webhook under its own name.
  */
 async function groupByConditions(policies: readonly Prepared[]): Promise<Entry[]> {
-  const groups = await groupByHash(policies, ({ hash, conditions, source, traits = [] }) => {
+  const groups = await groupByHash(policies, ({ hash, conditions, source, traits = {} }) => {
     const forms = getForms(source)
-    return [hash, conditions, mayConvert(forms) ? toWebhookRules(forms) : [], ...traits]
+    const rules = mayConvert(forms) ? toWebhookRules(forms) : []
+    return [hash, conditions, rules, ...Object.values(traits)]
   })
   return [...groups].flatMap(([hash, group]): Entry[] => {
     const sources = group.map(({ source }) => source)
@@ -170,10 +200,14 @@ async function groupByHash(
 ): Promise<Map<string, Prepared[]>> {
   const byHash = new Map<string, Prepared[]>()
   for (const policy of policies) {
-    const hash = toHex(await sha256(utf8(JSON.stringify(getKey(policy)))))
+    const hash = await hashJson(getKey(policy))
     byHash.set(hash, [...(byHash.get(hash) ?? []), policy])
   }
   return byHash
+}
+
+async function hashJson(value: unknown): Promise<string> {
+  return toHex(await sha256(utf8(JSON.stringify(value))))
 }
 
 /** One entry per failure policy in use. */

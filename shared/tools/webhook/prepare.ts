@@ -1,19 +1,22 @@
 import type { Environment } from '../../cel/compile/environment.ts'
-import { namesSigner } from '../../policy/analysis/signers.ts'
-import { denies } from '../../policy/decide.ts'
-import { isDefaultDeny } from '../../policy/default-deny.ts'
 import { isOnTrial } from '../../policy/trial.ts'
 import { type CompiledPolicy, isValidatingKind } from '../../policy/types.ts'
 import { NOT_MARKED, NOT_PASSING } from '../apiserver/verified-list.ts'
 import { bootstrapCondition } from './bootstrap.ts'
 import { selectConditions } from './conditions.ts'
-import { joinSigners, listSharing } from './default-deny.ts'
+import {
+  addSignerTimeouts,
+  addTrialSigners,
+  isTrialOfDefaultDeny,
+  joinSigners,
+  partFromDefaultDeny,
+} from './default-deny.ts'
 import { groupIntoEntries, isExact, type Prepared } from './entries.ts'
 import { describeOwnRequests, namesIpAddresses, ownRequestsCondition } from './own-requests.ts'
 import { ownedCondition } from './owned.ts'
 import { mutatingRules, toWebhookRules } from './rules.ts'
 import { resolveSelectors, selectorHash, selectsNothing } from './selectors.ts'
-import { costsTwin, listTraits } from './sharing.ts'
+import { costsTwin, getTraits } from './sharing.ts'
 import { checksImages, describePolicy, getForms, mutates, type PolicySource } from './sources.ts'
 import type { WebhookNote, WebhookOptions } from './types.ts'
 import { NOT_LISTED, notTheListCondition } from './verified-list/conditions.ts'
@@ -26,19 +29,11 @@ export async function preparePolicies(
   options: WebhookOptions,
   diagnostics: { notes: WebhookNote[]; errors: WebhookNote[] },
 ): Promise<Prepared[]> {
-  const prepared = joinSigners(
-    await prepareEach(sources, environment, options, diagnostics),
-    options,
-  )
-  const isTried = ({ base }: PolicySource) => isDefaultDeny(base) && !denies(base)
-  if (!sources.some(isTried)) return prepared
-  const entries = await groupIntoEntries(await prepareAsDenying(sources, environment, options))
-  return prepared.map((each) => {
-    if (!isTried(each.source)) return each
-    const keys = listSharing(each.source, entries).map(({ key }) => key)
-    const signers = sources.filter(({ key, base }) => namesSigner(base) && keys.includes(key))
-    return { ...each, signers }
-  })
+  const joined = joinSigners(await prepareEach(sources, environment, options, diagnostics), options)
+  const prepared = addSignerTimeouts(await partFromDefaultDeny(joined, options), options)
+  if (!sources.some(isTrialOfDefaultDeny)) return prepared
+  const denying = await groupIntoEntries(await prepareAsDenying(sources, environment, options))
+  return addTrialSigners(prepared, denying, options)
 }
 
 /** Prepares copies of the cluster-wide image policies, as they will be once all of them deny. */
@@ -116,12 +111,12 @@ async function prepareEach(
         offloaded.isFineGrained &&
         !isAlone &&
         (options.sharedWebhooks ? !mutates(source) : maySkip && matchesOwnedWorkloads(rules))
-      const getTraits = () => (options.sharedWebhooks ? [isOpen, ...listTraits(base, options)] : [])
+      const findTraits = () => (options.sharedWebhooks ? getTraits(base, isOpen, options) : {})
       return {
         source,
         failure: isOpen ? 'ignore' : 'fail',
         isFineGrained: offloaded.isFineGrained || isAlone,
-        traits: mayShare ? getTraits() : undefined,
+        traits: mayShare ? findTraits() : undefined,
         conditions: offloaded.conditions,
         selectors,
         hash: await selectorHash(selectors),

@@ -116,6 +116,15 @@ export function selectsNothing({
   return objects === undefined ? undefined : `objectSelector: ${objects}`
 }
 
+/** False only if no object matches the selectors of both webhooks. */
+export function maySelectBoth(one: Selectors, other: Selectors): boolean {
+  const both = {
+    namespaceSelector: mergeSelectors(one.namespaceSelector, other.namespaceSelector),
+    objectSelector: mergeSelectors(one.objectSelector, other.objectSelector),
+  }
+  return selectsNothing(both) === undefined
+}
+
 /**
  * The key that groups policies by selectors: SHA-256 hex of both as JSON, with fields in the order
  * of the Go structs that Kyverno hashes.

@@ -13,35 +13,50 @@ import { seesEveryImage } from './verified-list/filter/plan.ts'
 // Sharing a webhook saves calls, and must change no verdict. These functions say what keeps
 // policies apart although their webhooks would have the same selectors and match conditions.
 
-/** The traits that policies must have in common to share a webhook with match conditions. */
-export function listTraits(policy: CompiledPolicy, options: WebhookOptions): unknown[] {
-  return [
-    // An overloaded function admits a request only if the whole webhook is on trial.
-    isOnTrial(policy, options),
-    // The functions rely on a webhook's selector only if all of its policies have written the same.
-    selectorKey(policy.matchConstraints.namespaceSelector),
-    ...(options.replacements && isImagePolicy(policy) ? listOutageTraits(policy) : []),
-    // A policy that admits bare tags would take the twin for marked Pods away from the others.
-    ...(options.replacements?.hasDigestMap && isImagePolicy(policy) ? [policy.verifyDigest] : []),
-  ]
+/**
+ * What policies must have in common to share a webhook with match conditions. A webhook's name has a
+ * hash of the values in the order in which `getTraits` sets them, so a new member must come last, and
+ * be absent for existing projects.
+ */
+export interface Traits {
+  failsOpen: boolean
+  /** An overloaded function admits a request only if the whole webhook is on trial. */
+  isOnTrial: boolean
+  /** The functions rely on a webhook's selector only if all of its policies have written the same. */
+  namespaceSelector: string
+  // An entry of the verified list has to pass every policy of its webhook. So a policy that only
+  // audits, cannot use the list, or keeps every image in an entry would take that away from the others.
+  denies?: boolean
+  matchConditions?: readonly string[]
+  needsFunctions?: boolean
+  seesEveryImage?: boolean
+  /** A policy that admits bare tags would take the twin for marked Pods away from the others. */
+  verifyDigest?: boolean
 }
 
-/**
- * An entry of the verified list has to pass every policy of its webhook. So a policy that only
- * audits, cannot use the list, or keeps every image in an entry would take that away from the others.
- */
-function listOutageTraits(policy: CompiledPolicy): unknown[] {
-  return [
-    denies(policy),
-    policy.matchConditions.map(({ expression }) => expression.source),
-    listNeeds(policy).length > 0,
-    seesEveryImage(policy),
-  ]
+export function getTraits(
+  policy: CompiledPolicy,
+  failsOpen: boolean,
+  options: WebhookOptions,
+): Traits {
+  const list = isImagePolicy(policy) ? options.replacements : undefined
+  return {
+    failsOpen,
+    isOnTrial: isOnTrial(policy, options),
+    namespaceSelector: selectorKey(policy.matchConstraints.namespaceSelector),
+    ...(list && {
+      denies: denies(policy),
+      matchConditions: policy.matchConditions.map(({ expression }) => expression.source),
+      needsFunctions: listNeeds(policy).length > 0,
+      seesEveryImage: seesEveryImage(policy),
+    }),
+    ...(list?.hasDigestMap && { verifyDigest: policy.verifyDigest }),
+  }
 }
 
 /**
  * True if the policy has to leave `group`, so that no other signer counts for it. A default-deny
- * policy needs the other signers, and verifies nothing that could count for them.
+ * policy may stay, since it verifies nothing that could count for the others.
  */
 export function needsOwnWebhook(source: PolicySource, group: readonly PolicySource[]): boolean {
   const verifying = group.filter(({ base }) => !isDefaultDeny(base))
@@ -62,6 +77,11 @@ function mayTrustOthers(source: PolicySource, group: readonly PolicySource[]): b
   )
 }
 
+/** True if parting the policy from `group` could change whether a `required` is satisfied. */
+export function sharesEvidence(source: PolicySource, group: readonly PolicySource[]): boolean {
+  return mayTrustOthers(source, group) || group.some((other) => mayTrustOthers(other, [source]))
+}
+
 /**
  * True if this policy admits bare tags in a webhook that pins, and so would keep the others of
  * `group` from getting a twin for the digest map. It stays with them if one relies on another's
@@ -79,7 +99,6 @@ export function costsTwin(
     pinning.includes(source) &&
     !deniesBareTags(source.base) &&
     pinning.some(({ base }) => deniesBareTags(base)) &&
-    !mayTrustOthers(source, group) &&
-    !group.some((other) => mayTrustOthers(other, [source]))
+    !sharesEvidence(source, group)
   )
 }

@@ -12,11 +12,14 @@ export interface Shortened {
   limits: TrialLimits
   /** The policies of the webhooks that a Pod can meet together with such a twin. */
   sources: ReadonlySet<PolicySource>
+  /** Those that it can meet together with any twin. They do not get the timeout of a slower signer. */
+  besideTwins: ReadonlySet<PolicySource>
 }
 
 /** With the digest map, no trial gets more in mutate, where a Pod can wait for it twice. */
 export const TRIAL_MUTATE_SECONDS = 5
 
+/** A default-deny policy may evaluate its signers' policies, so it gets as long as the slowest. */
 export function getTimeout(
   entry: Entry,
   phase: WebhookPhase,
@@ -24,7 +27,11 @@ export function getTimeout(
   shortened?: Shortened,
 ): number {
   const usual = options.timeouts?.[`${phase}Seconds`] ?? DEFAULT_TIMEOUT_SECONDS
-  const seconds = Math.min(MAX_TIMEOUT_SECONDS, Math.max(1, entry.timeoutSeconds ?? usual))
+  const isBesideTwin =
+    enforcesNothing(entry) && entry.sources.some((each) => shortened?.besideTwins.has(each))
+  const wanted = [entry.timeoutSeconds, ...(isBesideTwin ? [] : (entry.signerTimeouts ?? []))]
+  const longest = Math.max(1, ...wanted.map((each) => each ?? usual))
+  const seconds = Math.min(MAX_TIMEOUT_SECONDS, longest)
   if (!options.replacements?.hasDigestMap || !enforcesNothing(entry)) return seconds
   if (shortened && entry.sources.some((each) => shortened.sources.has(each)))
     return Math.min(seconds, shortened.limits[phase])

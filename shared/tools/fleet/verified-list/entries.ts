@@ -49,14 +49,16 @@ export function createEntryVerifier(
   }
 }
 
-/** A list and its copies under older hashes have the same policies, so they share a verifier. */
+/** A list and its copies under older hashes share a verifier, if they have the same signers. */
 async function createVerifiers(lists: readonly ImageList[], ports: ListingPorts) {
-  const shared = new Map<ImageList['policies'], NameVerifier>()
   const verifiers = new Map<ImageList, NameVerifier>()
   for (const list of lists) {
-    const verify = shared.get(list.policies) ?? (await createNameVerifier(list, ports))
-    shared.set(list.policies, verify)
-    verifiers.set(list, verify)
+    const [, shared] =
+      [...verifiers].find(
+        ([{ policies, signers }]) =>
+          policies === list.policies && signers.length === list.signers.length,
+      ) ?? []
+    verifiers.set(list, shared ?? (await createNameVerifier(list, ports)))
   }
   return verifiers
 }

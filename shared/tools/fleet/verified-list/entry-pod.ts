@@ -1,6 +1,8 @@
 import { apiHost, isReference, parseReference } from '../../../image/reference.ts'
+import { onlyName } from '../../../policy/selector.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
 import { toEntryName } from '../../webhook/verified-list/names.ts'
+import type { CountedSigner } from '../../webhook/verified-list/signers.ts'
 import { type RunningPod, readPod } from '../audit/pod.ts'
 
 /** A Pod that is built from an entry's name alone, so that its verdict depends on nothing else. */
@@ -56,6 +58,13 @@ const EVERY_POD = {
  */
 export function applyToEveryPod(policy: CompiledPolicy): CompiledPolicy {
   return { ...policy, matchConstraints: EVERY_POD, matchConditions: [], exceptions: [] }
+}
+
+/** A signer's policy keeps what an entry's name decides, since default deny may apply where it does not. */
+export function applyByName({ policy, conditions }: CountedSigner): CompiledPolicy {
+  const namespaceSelector = onlyName(policy.matchConstraints.namespaceSelector ?? {})
+  const matchConstraints = { ...EVERY_POD, namespaceSelector }
+  return { ...applyToEveryPod(policy), matchConstraints, matchConditions: conditions }
 }
 
 /** The registries of an entry's images. */

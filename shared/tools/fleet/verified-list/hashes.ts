@@ -3,7 +3,7 @@ import { groupsOf } from '../../grouped.ts'
 import type { VerifiedLists } from '../../webhook/verified-list/cluster.ts'
 import { listNames } from '../../webhook/verified-list/filter/apply.ts'
 import { narrowFilter } from '../../webhook/verified-list/filter/plan.ts'
-import { haveSamePolicies, isWithin } from '../../webhook/verified-list/list-hash.ts'
+import { hasSignersOf, haveSamePolicies, isWithin } from '../../webhook/verified-list/list-hash.ts'
 import type { ImageList, VerifiedList } from '../../webhook/verified-list/lists.ts'
 import { readEntryPod } from './entry-pod.ts'
 import { type Entry, getEntryKey } from './role.ts'
@@ -31,9 +31,13 @@ export function isUsable(hash: string, { lists, passing }: Lists): boolean {
 
 /**
  * True if a webhook that looks up this hash skips no request that the list's own webhook would not
- * skip.
+ * skip. It may be a webhook of an earlier release, which had further policies.
  */
 export function isHashCompatible(hash: string, list: VerifiedList & Partial<ImageList>): boolean {
+  return [list, ...(list.formerLists ?? [])].some((each) => isHashOf(hash, each))
+}
+
+function isHashOf(hash: string, list: VerifiedList & Partial<ImageList>): boolean {
   return isWithin(hash, list.widestHash ?? list.hash) || hash === list.formerHash
 }
 
@@ -44,17 +48,27 @@ export function isHashCompatible(hash: string, list: VerifiedList & Partial<Imag
 export async function addOlderLists(files: Lists, stored: readonly string[]): Promise<Lists> {
   // A longer hash has more exceptions, and so is the newer one.
   const newestFirst = stored.toSorted((a, b) => b.length - a.length)
-  const findOlder = <List extends VerifiedList>(list: List) =>
+  const own = listHashes(files)
+  const findOlder = (list: VerifiedList) =>
     newestFirst
-      .filter((hash) => hash !== list.hash && isHashCompatible(hash, list))
+      .filter((hash) => !own.includes(hash) && isHashOf(hash, list))
       .slice(0, MAX_OLDER_HASHES)
-      .map((hash) => ({ ...list, hash }))
-  const older = files.lists
-    .flatMap(findOlder)
-    .map(async (list) => ({ ...list, filter: await narrowFilter(list.filter, list.hash) }))
+  const all = [...files.lists, ...files.lists.flatMap(({ formerLists }) => formerLists)]
+  const older = groupsOf(all, ({ hash }) => hash).flatMap(([list]) =>
+    findOlder(list).map(async (hash) => ({
+      ...list,
+      hash,
+      filter: await narrowFilter(list.filter, hash),
+      // Its entries would outlive a signer that its hash does not cover.
+      signers: hasSignersOf(hash, list.hash) ? list.signers : [],
+    })),
+  )
+  const passing = files.passing.flatMap((list) =>
+    findOlder(list).map((hash) => ({ ...list, hash })),
+  )
   return {
     lists: [...files.lists, ...(await Promise.all(older))],
-    passing: [...files.passing, ...files.passing.flatMap(findOlder)],
+    passing: [...files.passing, ...passing],
   }
 }
 
@@ -62,6 +76,7 @@ export async function addOlderLists(files: Lists, stored: readonly string[]): Pr
  * Copies the stored entries of the same policies to each list's current hash, without extending
  * their validity. An entry's images have passed without exceptions, so they need not be verified
  * again. This keeps the verified list working when an exception is deployed during an outage.
+ * An entry that may rest on a signer which was since deleted or changed is not copied.
  */
 export function carryOver(
   stored: readonly Entry[],
@@ -70,8 +85,12 @@ export function carryOver(
 ): Entry[] {
   const copies = lists.flatMap((list) =>
     stored
-      .filter(({ hash }) => hash !== list.hash)
-      .filter(({ hash }) => haveSamePolicies(hash, list.hash) || hash === list.formerHash)
+      .filter(({ hash }) => hash !== list.hash && hasSignersOf(list.hash, hash))
+      .filter(({ hash }) =>
+        [list, ...list.formerLists].some(
+          (each) => haveSamePolicies(hash, each.hash) || hash === each.formerHash,
+        ),
+      )
       .flatMap((entry) => {
         const pod = readEntryPod(entry.name)
         if (pod === undefined) return []

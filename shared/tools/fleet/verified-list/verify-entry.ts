@@ -4,14 +4,15 @@ import { AdmissionError, isOutage, toAdmissionError } from '../../../errors.ts'
 import { isPinned } from '../../../image/pin.ts'
 import { isReference } from '../../../image/reference.ts'
 import type { JsonObject } from '../../../json.ts'
-import { isDefaultDeny } from '../../../policy/default-deny.ts'
+import { isDefaultDeny, type SignerSetting } from '../../../policy/default-deny.ts'
 import { getImages } from '../../../policy/images.ts'
 import { loadRuntime, type PreparedPolicy, preparePolicy } from '../../../policy/prepare.ts'
 import { createView } from '../../../policy/request-view.ts'
 import { type CompiledPolicy, POLICY_SCOPES, policyKey } from '../../../policy/types.ts'
 import { withOwnListeners } from '../../../timeout.ts'
 import { groupsOf } from '../../grouped.ts'
-import { getScopeKey, type ImageList } from '../../webhook/verified-list/lists.ts'
+import type { ImageList } from '../../webhook/verified-list/lists.ts'
+import { getScopeKey } from '../../webhook/verified-list/signers.ts'
 import { CONCURRENT_PODS, createAuditValidate, POD_TIMEOUT_MS } from '../audit/evaluate-pod.ts'
 import type { ListingPorts } from '../audit/listing.ts'
 import { withWorkTimeout } from '../audit/pauses.ts'
@@ -19,7 +20,7 @@ import { toCreateRequest } from '../audit/pod.ts'
 import type { AuditPlan } from '../audit/policies.ts'
 import { createPodKey } from '../audit/reads.ts'
 import { Replay } from '../audit/replay.ts'
-import { applyToEveryPod, type EntryPod, readEntryPod } from './entry-pod.ts'
+import { applyByName, applyToEveryPod, type EntryPod, readEntryPod } from './entry-pod.ts'
 import { assumeVerified, failsRegardlessOfOutage, lacksAccess, lacksLogin } from './outage.ts'
 import { createRewriteCheck } from './skipped-rewrites.ts'
 import type { EntryVerdict } from './verdicts.ts'
@@ -33,8 +34,16 @@ type EntryPorts = Omit<ListingPorts, 'context'>
 export type NameVerifier = (name: string, examples?: readonly JsonObject[]) => Promise<EntryVerdict>
 
 /** Policies that are evaluated in one request, and so can satisfy each other's `required`. */
-interface Group {
+interface Members {
   policies: readonly CompiledPolicy[]
+  /** Further signers' policies in the webhook of a default-deny policy. Their results do not count. */
+  sharing: readonly CompiledPolicy[]
+  /** The signers' policies of other webhooks, which the engine evaluates if it needs them. */
+  outside: readonly CompiledPolicy[]
+  setting: SignerSetting
+}
+
+interface Group extends Members {
   plan: AuditPlan
   validate: Engine['validate']
 }
@@ -50,14 +59,15 @@ export async function createNameVerifier(
   const ports = { ...given, signal: withOwnListeners(given.signal) }
   const written = list.policies
   const findRewrite = await createRewriteCheck(list, ports)
-  const groups = groupsOf(written, getScopeKey)
-    .flatMap(listVariants)
-    .map((some) => createGroup(some, ports))
+  const groups = groupsOf(written, getScopeKey).flatMap((same) => {
+    const signers = selectSigners(list, same)
+    return listVariants(same).map((policies) => createGroup({ policies, ...signers }, ports))
+  })
   const policies = written.map(applyToEveryPod)
   const prepared = await Promise.all(
     policies.map(async (policy) => preparePolicy(policy, await loadRuntime(policy))),
   )
-  const getKey = await createPodKey(policies)
+  const getKey = await createPodKey([...policies, ...list.signers.map(applyByName)])
   const limit = pLimit(CONCURRENT_PODS)
   const verdicts = new Map<string, Promise<EntryVerdict>>()
   const verify = async (pod: EntryPod): Promise<EntryVerdict> => {
@@ -111,17 +121,35 @@ function listVariants(written: readonly CompiledPolicy[]): CompiledPolicy[][] {
   return [written.map(applyToEveryPod), ...(hasValues ? [withValues] : [])]
 }
 
-function createGroup(policies: readonly CompiledPolicy[], ports: EntryPorts): Group {
+function selectSigners(
+  { signers, signerSetting }: ImageList,
+  policies: readonly CompiledPolicy[],
+): Omit<Members, 'policies'> {
+  const own = groupsOf(
+    signers.filter(({ of }) => policies.includes(of)),
+    ({ policy }) => policy,
+  ).map(([first]) => first)
+  return {
+    sharing: own.filter(({ sharesWebhook }) => sharesWebhook).map(applyByName),
+    outside: own.filter(({ sharesWebhook }) => !sharesWebhook).map(applyByName),
+    setting: signerSetting,
+  }
+}
+
+function createGroup(members: Members, ports: EntryPorts): Group {
+  const { policies, sharing, outside, setting } = members
+  const called = [...policies, ...sharing]
   const routes = policies.slice(0, 1).map(({ kind, namespace }) => ({
     scope: POLICY_SCOPES[kind],
     namespace,
+    policies: called.map(({ name }) => name),
   }))
   return {
-    policies,
-    plan: { policies: new Map(), routes, exceptions: undefined, signerSetting: {} },
+    ...members,
+    plan: { policies: new Map(), routes, exceptions: undefined, signerSetting: setting },
     // There is no cluster or HTTP client, so a policy that tries to use one fails and gets no
     // entry.
-    validate: createAuditValidate(policies, { ...ports, context: {} }),
+    validate: createAuditValidate([...called, ...outside], { ...ports, context: {} }),
   }
 }
 
@@ -163,13 +191,13 @@ async function verifyGroup(
   group: Group,
   ports: EntryPorts,
 ): Promise<EntryVerdict[]> {
-  const results = await evaluate(pod, group, ports.signal)
-  const { policies } = group
+  const { results, all } = await evaluate(pod, group, ports.signal)
+  const { policies, sharing } = group
   const live = results.every(({ status }) => status === 'pass')
     ? undefined
-    : assumeVerified(ports.live, results, policies)
+    : assumeVerified(ports.live, all, [...policies, ...sharing])
   const assumed = live
-    ? await evaluate(pod, createGroup(policies, { ...ports, live }), ports.signal)
+    ? (await evaluate(pod, createGroup(group, { ...ports, live }), ports.signal)).results
     : results
   return results.map((result, at): EntryVerdict => {
     const { status, policy, message } = result
@@ -192,20 +220,21 @@ async function verifyGroup(
 }
 
 /**
- * The results in the order of the policies. Throws if one has none, because a skipped policy has
+ * `results` are in the order of the policies. Throws if one has none, because a skipped policy has
  * not passed.
  */
 async function evaluate(
   pod: EntryPod,
   { policies, plan, validate }: Group,
   signal: AbortSignal,
-): Promise<AppliedPolicy[]> {
-  const results = await new Replay(pod, plan, validate, signal).run(listContainerImages(pod))
-  return policies.map(policyKey).map((key) => {
-    const result = results.get(key)
+): Promise<Record<'results' | 'all', AppliedPolicy[]>> {
+  const found = await new Replay(pod, plan, validate, signal).run(listContainerImages(pod))
+  const results = policies.map(policyKey).map((key) => {
+    const result = found.get(key)
     if (result) return result
     throw new AdmissionError('INTERNAL', `policy ${key} is not about namespace ${pod.namespace}`)
   })
+  return { results, all: [...found.values()] }
 }
 
 function listContainerImages({ containers }: EntryPod): string[] {

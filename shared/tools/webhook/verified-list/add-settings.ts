@@ -28,14 +28,18 @@ export async function addSettings<Plan extends { lists: PlannedList[]; passing: 
 
 async function addToImageList(
   list: PlannedList,
-  { settings, formerSettings }: Replacements,
+  replacements: Replacements,
   policySet: string,
 ): Promise<PlannedList> {
+  const { settings, formerSettings } = replacements
   const policies = list.sources.map(({ base }) => base)
   return {
     ...list,
-    hash: await rehashList(list.hash, policies, settings),
-    widestHash: await rehashList(list.widestHash, policies, settings),
+    hash: await rehashList(list.hash, policies, settings, list.parted),
+    widestHash: await rehashList(list.widestHash, policies, settings, list.parted),
     formerHash: await hashFormerList(policies, `${formerSettings} ${policySet}`),
+    formerLists: await Promise.all(
+      list.formerLists.map((each) => addToImageList(each, replacements, policySet)),
+    ),
   }
 }

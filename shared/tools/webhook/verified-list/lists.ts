@@ -3,7 +3,9 @@ import {
   listNeeds,
   readsFinalizers,
 } from '../../../policy/analysis/list-needs.ts'
+import { namesSigner } from '../../../policy/analysis/signers.ts'
 import { denies } from '../../../policy/decide.ts'
+import { isDefaultDeny, type SignerSetting } from '../../../policy/default-deny.ts'
 import { type CompiledPolicy, compareTexts } from '../../../policy/types.ts'
 import { distinct } from '../../grouped.ts'
 import { autogenForms } from '../condition-forms.ts'
@@ -20,6 +22,7 @@ import { mayWriteImages } from './filter/image-writes.ts'
 import { describeTerm, type FilterOptions, planFilter } from './filter/plan.ts'
 import { hashFormerList, hashList } from './list-hash.ts'
 import {
+  type Advised,
   type Cause,
   describeCondition,
   describeDeletion,
@@ -29,6 +32,7 @@ import {
   type Obstacle,
 } from './obstacles.ts'
 import { evaluateForDeletion } from './passing/deletions.ts'
+import { findListSigners, type ListSigners } from './signers.ts'
 
 /**
  * The part of the verified list that one webhook looks up. A webhook of image policies skips listed
@@ -47,11 +51,15 @@ export interface VerifiedList extends Pick<ListTerms, 'hash'> {
 export interface ImageList
   extends VerifiedList,
     FilterOptions,
+    ListSigners,
     Pick<ListTerms, 'filter' | 'exemptTags'> {
   /** The hash that a webhook from before 0.6 looks up. Its entries name all images, unfiltered. */
   formerHash: string
   /** The hash with every term of the filter, also those that do not fit into the condition. */
   widestHash: string
+  /** The lists that its policies had before 0.9, when block lists and scans shared with default deny. */
+  formerLists: readonly ImageList[]
+  signerSetting: SignerSetting
   /** The MutatingPolicies of new Pods, in the order in which they run. `rewriting` is among them. */
   mutating: readonly CompiledPolicy[]
   /** Present if the digest map may supply the digests of listed Pods. */
@@ -68,6 +76,9 @@ export interface MappedWebhook {
 /** A list, and what the condition of its webhooks needs to know. */
 export interface PlannedList extends ImageList, ListTerms {
   sources: readonly PolicySource[]
+  /** The policies that have left its webhook, which its hash covers too. */
+  parted: readonly CompiledPolicy[]
+  formerLists: readonly PlannedList[]
 }
 
 /**
@@ -80,60 +91,29 @@ export interface PlannedList extends ImageList, ListTerms {
 export async function planLists(
   policies: readonly Prepared[],
   pinning: readonly Prepared[],
-  { replacements, policySet = '' }: WebhookOptions,
+  options: WebhookOptions,
   uncopied: ReadonlyMap<PolicySource, Cause>,
 ): Promise<{ lists: PlannedList[]; obstacles: Obstacle[] }> {
+  const { replacements } = options
   if (replacements === undefined) return { lists: [], obstacles: [] }
-  const { settings, formerSettings, exceptions } = replacements
-  const mutations = policies
-    .filter(({ source }) => mutates(source) && matchesPods(source, 'CREATE'))
-    .map(({ source: { base }, failure }) => ({ base, failure }))
-    .sort((a, b) => compareTexts(`${a.base.kind} ${a.base.name}`, `${b.base.kind} ${b.base.name}`))
-  const mutating = mutations.map(({ base }) => base)
-  const rewriting = mutations
-    .filter(({ base, failure }) => failure === 'ignore' && mayWriteImages(base))
-    .map(({ base }) => base)
+  const hasDefaultDeny = policies.some(({ source }) => isDefaultDeny(source.base))
   const analyzed = await Promise.all(
-    policies.filter(({ source }) => matchesPods(source, 'CREATE')).map(analyzePolicy),
+    policies
+      .filter(({ source }) => matchesPods(source, 'CREATE'))
+      .map((each) =>
+        analyzePolicy(each, { isSigner: hasDefaultDeny && namesSigner(each.source.base, options) }),
+      ),
   )
-  const lists: PlannedList[] = []
-  for (const phase of [policies, pinning]) {
-    const entries = await groupIntoEntries(phase.filter(({ source }) => checksImages(source)))
-    for (const { sources, selectors, signers, identity } of entries) {
-      // No entry could pass a default-deny policy without its signers, and a trial stops no Pod.
-      if (signers !== undefined && identity.failure === 'ignore') continue
-      const own = analyzed.filter(({ source }) => sources.includes(source))
-      const qualifies = own.length > 0 && own.every(({ causes }) => causes.length === 0)
-      if (sources.some((source) => uncopied.has(source))) continue
-      if (!qualifies || findList(lists, sources)) continue
-      // A pinning webhook gets a list only if validate has one for each of its policies. Otherwise
-      // the Pod would need the functions anyway.
-      if (phase !== policies && !own.every(({ source }) => findList(lists, [source]))) continue
-      const all = sources.map(({ base }) => base)
-      const forPods = own.map(({ source }) => source.base)
-      const filter = planFilter(forPods, { rewriting, exceptions })
-      lists.push({
-        hash: await hashList(all, settings, filter.terms.map(describeTerm)),
-        widestHash: await hashList(
-          all,
-          settings,
-          [...filter.terms, ...filter.unfit].map(describeTerm),
-        ),
-        formerHash: await hashFormerList(all, `${formerSettings} ${policySet}`),
-        policies: forPods,
-        filter,
-        mutating,
-        rewriting,
-        exceptions,
-        selectors,
-        sources,
-        fallible: distinct(own.flatMap(({ fallible }) => fallible)),
-        skipsFinalizers: sources
-          .filter((source) => matchesPods(source, 'UPDATE'))
-          .every((source) => matchesPods(source, 'CREATE') && !readsFinalizers(source.base)),
-      })
-    }
-  }
+  const planning = { analyzed, uncopied, options: { ...options, replacements } }
+  const rejoin = (some: readonly Prepared[]) => some.map((each) => ({ ...each, apart: undefined }))
+  const parted = policies.filter(({ apart }) => apart).map(({ source }) => source)
+  const joined =
+    parted.length > 0 ? await createLists(rejoin(policies), rejoin(pinning), planning) : []
+  const former = joined.filter(({ sources }) => sources.some((each) => parted.includes(each)))
+  const lists = (await createLists(policies, pinning, planning)).map((list) => ({
+    ...list,
+    formerLists: former.filter((each) => findList([each], list.sources)),
+  }))
   const obstacles = policies.flatMap((prepared) => {
     const { source, failure, selectors } = prepared
     // Even behind a webhook that fails open, such a policy denies while a registry is down.
@@ -150,18 +130,75 @@ export async function planLists(
   return { lists, obstacles }
 }
 
-/**
- * Returns the same key for policies that match the same Pods. In an entry of the list, only those may
- * satisfy each other's `required`, because any other policy may not run for a given Pod.
- */
-export function getScopeKey({
-  kind,
-  namespace,
-  matchConstraints,
-  matchConditions,
-}: CompiledPolicy) {
-  const conditions = matchConditions.map(({ expression }) => expression.source)
-  return JSON.stringify([kind, namespace, matchConstraints, conditions])
+interface Planning {
+  analyzed: readonly AnalyzedPolicy[]
+  uncopied: ReadonlyMap<PolicySource, Cause>
+  options: WebhookOptions & Required<Pick<WebhookOptions, 'replacements'>>
+}
+
+async function createLists(
+  policies: readonly Prepared[],
+  pinning: readonly Prepared[],
+  { analyzed, uncopied, options }: Planning,
+): Promise<PlannedList[]> {
+  const { replacements, policySet = '', needsSignerAnnotation, lacksApiLogin } = options
+  const { settings, formerSettings, exceptions } = replacements
+  const ofPods = policies.filter(({ source }) => matchesPods(source, 'CREATE'))
+  const mutations = ofPods
+    .filter(({ source }) => mutates(source))
+    .map(({ source: { base }, failure }) => ({ base, failure }))
+    .sort((a, b) => compareTexts(`${a.base.kind} ${a.base.name}`, `${b.base.kind} ${b.base.name}`))
+  const mutating = mutations.map(({ base }) => base)
+  const rewriting = mutations
+    .filter(({ base, failure }) => failure === 'ignore' && mayWriteImages(base))
+    .map(({ base }) => base)
+  const group = (some: readonly Prepared[]) =>
+    groupIntoEntries(some.filter(({ source }) => checksImages(source)))
+  const entries = await group(policies)
+  const setting = { needsSignerAnnotation, lacksApiLogin }
+  const lists: PlannedList[] = []
+  for (const entry of [...entries, ...(await group(pinning))]) {
+    const { sources, selectors, identity } = entry
+    // No entry could pass without the signers that a trial's URL names, and a trial stops no Pod.
+    if (entry.signers !== undefined && identity.failure === 'ignore') continue
+    const own = analyzed.filter(({ source }) => sources.includes(source))
+    const qualifies = own.length > 0 && own.every(({ causes }) => causes.length === 0)
+    if (sources.some((source) => uncopied.has(source))) continue
+    if (!qualifies || findList(lists, sources)) continue
+    // A pinning webhook gets a list only if validate has one for each of its policies. Otherwise
+    // the Pod would need the functions anyway.
+    if (!entries.includes(entry) && !own.every(({ source }) => findList(lists, [source]))) continue
+    const all = sources.map(({ base }) => base)
+    const forPods = own.map(({ source }) => source.base)
+    const filter = planFilter(forPods, { rewriting, exceptions })
+    const found = await findListSigners(forPods, filter, { policies: ofPods, entries, setting })
+    const parted = policies
+      .filter(({ apart }) => apart && sources.includes(apart.from))
+      .map(({ source }) => source.base)
+    const hashWith = (terms: typeof filter.terms) =>
+      hashList(all, settings, terms.map(describeTerm), { parted, signers: found.signers })
+    lists.push({
+      hash: await hashWith(filter.terms),
+      widestHash: await hashWith([...filter.terms, ...filter.unfit]),
+      formerHash: await hashFormerList(all, `${formerSettings} ${policySet}`),
+      formerLists: [],
+      policies: forPods,
+      ...found,
+      signerSetting: setting,
+      parted,
+      filter,
+      mutating,
+      rewriting,
+      exceptions,
+      selectors,
+      sources,
+      fallible: distinct(own.flatMap(({ fallible }) => fallible)),
+      skipsFinalizers: sources
+        .filter((source) => matchesPods(source, 'UPDATE'))
+        .every((source) => matchesPods(source, 'CREATE') && !readsFinalizers(source.base)),
+    })
+  }
+  return lists
 }
 
 /** The list whose entries have passed all of these policies. */
@@ -179,19 +216,22 @@ interface AnalyzedPolicy {
   fallible: WebhookCondition[]
 }
 
-async function analyzePolicy({ source, conditions }: Prepared): Promise<AnalyzedPolicy> {
+async function analyzePolicy(
+  { source, conditions }: Prepared,
+  advised: Advised,
+): Promise<AnalyzedPolicy> {
   const { base } = source
   if (mutates(source)) return { source, causes: [describeMutating(base)], fallible: [] }
   if (!checksImages(source)) return { source, causes: [], fallible: [] }
   const mayFail = deniesErrors(base) ? await listFallibleConditions(base) : []
-  const causes = listNeeds(base).map(describeNeed)
+  const causes = listNeeds(base).map((need) => describeNeed(need, advised))
   const fallible: WebhookCondition[] = []
   for (const [index, { name, expression }] of base.matchConditions.entries()) {
     if (!mayFail.includes(name) || neverFails(expression.ast)) continue
     const [forPods] = autogenForms(source, index)
     const offloaded = conditions.find((each) => each.expression === forPods?.expression)
     if (offloaded) fallible.push(offloaded)
-    else causes.push(describeCondition(name))
+    else causes.push(describeCondition(name, advised))
   }
   return { source, causes, fallible }
 }

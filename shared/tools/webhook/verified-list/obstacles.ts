@@ -42,7 +42,13 @@ const MAKE_NATIVE = 'move that check to a ValidatingAdmissionPolicy'
 export const MAKE_AUDITED =
   'move that check to a policy with evaluation.admission.enabled: false, which only an audit evaluates'
 
-export function describeNeed({ kind, path, what }: ListNeed): Cause {
+/** What advice has to know of the policy that it is about. */
+export interface Advised {
+  /** A default-deny policy relies on it, and would deny its images in any Pod that it leaves out. */
+  isSigner: boolean
+}
+
+export function describeNeed({ kind, path, what }: ListNeed, { isSigner }: Advised): Cause {
   if (kind === 'extractor') {
     return {
       reason: kind,
@@ -57,13 +63,14 @@ export function describeNeed({ kind, path, what }: ListNeed): Cause {
       fix: 'write the expression as all() over the images, or replace the exception with one that skips the whole policy in one namespace, where any image then runs',
     }
   }
+  const usual =
+    kind === 'field'
+      ? `${MAKE_NATIVE}, or select the Pods in matchConditions`
+      : adviseOnLookup(what)
   return {
     reason: kind,
     message: `reads ${what} in ${path}, and the verified list has only a Pod's images and the name of its namespace`,
-    fix:
-      kind === 'field'
-        ? `${MAKE_NATIVE}, or select the Pods in matchConditions`
-        : adviseOnLookup(what),
+    fix: isSigner && (kind === 'field' || what === 'namespaceObject') ? MAKE_NATIVE : usual,
   }
 }
 
@@ -78,11 +85,13 @@ export function adviseOnLookup(need: string): string {
     : MAKE_AUDITED
 }
 
-export function describeCondition(name: string): Cause {
+export function describeCondition(name: string, { isSigner }: Advised): Cause {
   return {
     reason: 'match-condition',
     message: `denies a Pod if its match condition ${name} fails, which only the functions evaluate`,
-    fix: "replace the condition with a namespaceSelector, or remove it. An objectSelector works too, but lets a Pod's author opt out",
+    fix: isSigner
+      ? 'remove the condition, so that the policy verifies its images in every Pod'
+      : "replace the condition with a namespaceSelector, or remove it. An objectSelector works too, but lets a Pod's author opt out",
   }
 }
 

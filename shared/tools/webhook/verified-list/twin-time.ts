@@ -1,7 +1,7 @@
 import { WRITE_TIMEOUT_MS } from '../../../limits/api-server.ts'
 import type { Entry } from '../entries.ts'
 import { isReinvoked } from '../mutating.ts'
-import { mergeSelectors, selectsNothing } from '../selectors.ts'
+import { maySelectBoth } from '../selectors.ts'
 import {
   enforcesNothing,
   getTimeout,
@@ -64,18 +64,23 @@ export function shortenTrials(
   twinned: readonly Entry[],
   waits: Waits,
 ): Shortened {
-  const trials = [...waits.open.pinning, ...waits.open.validating]
-    .filter(enforcesNothing)
-    .filter((trial) => mapped.some((entry) => maySharePod(entry, trial)))
-  const sources = new Set(trials.flatMap((trial) => trial.sources))
+  const trials = [...waits.open.pinning, ...waits.open.validating].filter(enforcesNothing)
+  const selectBeside = (entries: readonly Entry[]) =>
+    new Set(
+      trials
+        .filter((trial) => entries.some((entry) => maySharePod(entry, trial)))
+        .flatMap((trial) => trial.sources),
+    )
+  const [sources, besideTwins] = [selectBeside(mapped), selectBeside(twinned)]
   const getSeconds = (entry: Entry, limits: TrialLimits) =>
-    fitTimeout(entry, twinned, { ...waits, shortened: { limits, sources } }) ?? 0
+    fitTimeout(entry, twinned, { ...waits, shortened: { limits, sources, besideTwins } }) ?? 0
   const isEnough = (limits: TrialLimits) =>
     twinned.every((entry) => {
       const reserved = Math.max(MIN_TWIN_SECONDS, limits.mutate)
       return getSeconds(entry, limits) >= Math.min(reserved, getSeconds(entry, SHORTEST))
     })
-  return { limits: (sources.size > 0 && TRIAL_LIMITS.find(isEnough)) || SHORTEST, sources }
+  const limits = (sources.size > 0 && TRIAL_LIMITS.find(isEnough)) || SHORTEST
+  return { limits, sources, besideTwins }
 }
 
 /**
@@ -104,12 +109,5 @@ export function fitTimeout(
 
 /** False only if the other webhook gets no new Pod that this one gets. */
 export function maySharePod({ selectors }: Entry, other: Entry): boolean {
-  const both = {
-    namespaceSelector: mergeSelectors(
-      selectors.namespaceSelector,
-      other.selectors.namespaceSelector,
-    ),
-    objectSelector: mergeSelectors(selectors.objectSelector, other.selectors.objectSelector),
-  }
-  return selectsNothing(both) === undefined && matchesWorkload(other.rules, PODS, ['CREATE'])
+  return maySelectBoth(selectors, other.selectors) && matchesWorkload(other.rules, PODS, ['CREATE'])
 }

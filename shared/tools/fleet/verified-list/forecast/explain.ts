@@ -1,3 +1,6 @@
+import { namesSigner } from '../../../../policy/analysis/signers.ts'
+import { denies } from '../../../../policy/decide.ts'
+import { getSignerSetting, isDefaultDeny } from '../../../../policy/default-deny.ts'
 import { type CompiledPolicy, policyKey } from '../../../../policy/types.ts'
 import { creatorsOf } from '../../../../policy/workload-pod.ts'
 import { groupsOf } from '../../../grouped.ts'
@@ -31,7 +34,7 @@ interface Options extends Subject {
   clock: ListClock
 }
 
-interface Run extends ExplainRun, Predictor {
+interface Run extends ExplainRun, Omit<Predictor, 'lists'> {
   explainers: readonly ListExplainer[]
 }
 
@@ -44,6 +47,8 @@ export async function createExplainer(
   const isNewEnough = listing.native.servesMutating || minor >= DIGEST_MAP_MINOR
   const shared: ExplainRun = {
     cluster,
+    lists: predictor.lists,
+    defaultDeny: predictor.policies.find((each) => isDefaultDeny(each) && denies(each)),
     findPresence: createPresenceFinder(predictor.applied),
     mayAddMap: isNewEnough && !cluster.replacements?.tags,
     now: clock.now,
@@ -126,15 +131,14 @@ function selectExplainers({ policies }: Call, { explainers }: Run): ListExplaine
 }
 
 async function explainCall(call: Call, about: Creation, run: Run): Promise<Block[]> {
-  const cluster = run.cluster.name
   const own = selectExplainers(call, run)
   const stopping = listStopping(call, run)
   if (own.length === 0) {
     const known = findObstacles(stopping, run, ({ reason }) => reason !== 'deletion')
     // If one policy keeps a shared webhook from using the verified list, only that policy is named.
-    return known.length > 0 ? known : nameEach('shared-webhook', stopping, cluster)
+    return known.length > 0 ? known : nameEach('shared-webhook', stopping, run)
   }
-  if (call.error !== undefined) return nameEach('match-condition', stopping, cluster, call.error)
+  if (call.error !== undefined) return nameEach('match-condition', stopping, run, call.error)
   return (await Promise.all(own.map((each) => each.explain(about, call)))).flat()
 }
 
@@ -150,7 +154,7 @@ async function explainStep(step: Step, { workload }: Prediction, run: Run): Prom
     )
     if (known.length > 0 || name === 'deletion' || name === 'binding')
       return known.length > 0 ? known : findObstacles(stopping, run, () => true)
-    return nameEach(name, stopping, run.cluster.name)
+    return nameEach(name, stopping, run)
   })
   return (await Promise.all(found)).flat()
 }
@@ -177,10 +181,14 @@ function findObstacles(
 function nameEach(
   reason: Parameters<typeof toBlock>[0],
   policies: readonly CompiledPolicy[],
-  cluster: string,
+  { cluster, defaultDeny }: Run,
   detail?: string,
 ): Block[] {
-  return policies.map((each) => toBlock(reason, cluster, { policy: policyKey(each), detail }))
+  return policies.map((each) => {
+    const isTied = isDefaultDeny(each) || namesSigner(each, getSignerSetting(cluster))
+    const about = { policy: policyKey(each), detail, ...(isTied && { defaultDeny }) }
+    return toBlock(reason, cluster.name, about)
+  })
 }
 
 async function findRisks({ workload, attempts, steps }: Prediction, run: Run): Promise<Risk[]> {

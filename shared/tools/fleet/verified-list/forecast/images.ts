@@ -1,9 +1,10 @@
 import { withoutDigest } from '../../../../image/pin.ts'
 import { objectAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
+import { namesSigner } from '../../../../policy/analysis/signers.ts'
 import { deniesBareTags } from '../../../../policy/bare-tags.ts'
 import { isDefaultDeny } from '../../../../policy/default-deny.ts'
-import { policyId, policyKey } from '../../../../policy/types.ts'
+import { type CompiledPolicy, policyId, policyKey } from '../../../../policy/types.ts'
 import { getImage, listImageItems, listImages } from '../../../pod-images.ts'
 import { listNames, toListedName } from '../../../webhook/verified-list/filter/apply.ts'
 import { explainKept } from '../../../webhook/verified-list/filter/explain.ts'
@@ -12,7 +13,7 @@ import type { ImageList } from '../../../webhook/verified-list/lists.ts'
 import { formatEntryName, listEntryImages } from '../../../webhook/verified-list/names.ts'
 import { HAS_NO_TWIN } from '../../../webhook/verified-list/obstacles.ts'
 import type { ListingPorts } from '../../audit/listing.ts'
-import { readEntryPod } from '../entry-pod.ts'
+import { listEntryReferences, readEntryPod } from '../entry-pod.ts'
 import type { EntryVerdict } from '../verdicts.ts'
 import { createNameVerifier, type NameVerifier } from '../verify-entry.ts'
 import {
@@ -36,11 +37,13 @@ import {
   listExemptTags,
   pinTags,
 } from './shared.ts'
+import { createSignerFinder, explainUncounted, type SignerFinder } from './signers.ts'
 
 interface Subject extends ExplainRun, Creation {
   list: ImageList
   verify: NameVerifier
   findExceptions: ExceptionFinder
+  findSigners: SignerFinder
 }
 
 type Rejection = Exclude<EntryVerdict, { status: 'pass' }> & {
@@ -55,7 +58,7 @@ export async function createImageExplainer(
 ): Promise<ListExplainer> {
   const verify = await createNameVerifier(list, ports)
   const findExceptions = await createExceptionFinder(list.policies, run)
-  const known = { ...run, list, verify, findExceptions }
+  const known = { ...run, list, verify, findExceptions, findSigners: createSignerFinder(list) }
   return {
     policies: list.policies,
     isOfImages: true,
@@ -108,18 +111,41 @@ async function explainRejection(name: string, verdict: Rejection, each: Subject)
   if (verdict.isRewritten) return [toBlock('rewritten', cluster.name, { policy, detail: message })]
   const [exempt] = tag === undefined ? await findFailingExempt(name, each) : []
   const image = tag ?? exempt?.image
-  if (image === undefined) return [toRejected(policy, message, each)]
+  if (image === undefined) {
+    const uncounted = await findUncounted(name, verdict, each)
+    return uncounted.length > 0 ? uncounted : [toRejected(policy, message, each)]
+  }
   const block = exempt?.block ?? (await explainTag(image, verdict, each))
   const pinned = workload.running.flatMap(listImages).find((one) => one.startsWith(`${image}@`))
-  const repaired = replaceImage(name, image, block.reason === 'exception' ? undefined : pinned)
+  const repaired = replaceImage(name, image, block?.reason === 'exception' ? undefined : pinned)
   const rest = await verify(repaired)
   const hasMore = isRejection(rest) && !rest.isRewritten
-  return [block, ...(hasMore ? await explainRejection(repaired, rest, each) : [])]
+  return [
+    ...(block ? [block] : []),
+    ...(hasMore ? await explainRejection(repaired, rest, each) : []),
+  ]
 }
 
-function toRejected(policy: string | undefined, detail: string, { cluster, list }: Subject): Block {
+function toRejected(policy: string | undefined, detail: string, each: Subject): Block {
+  const { cluster, list, defaultDeny } = each
   const mayExempt = list.rewriting.length === 0 && !list.policies.some(seesEveryImage)
-  return toBlock('rejected', cluster.name, { policy, detail, mayExempt })
+  const failing = list.policies.find((one) => policyKey(one) === policy)
+  const verifies = (setting: ImageList['signerSetting']) => failing && namesSigner(failing, setting)
+  const otherwise = verifies({ needsSignerAnnotation: false }) ? 'attestation' : 'other'
+  const wants = verifies(list.signerSetting) ? 'signature' : otherwise
+  return toBlock('rejected', cluster.name, { policy, detail, mayExempt, defaultDeny, wants })
+}
+
+/** Names the signers that the verified list does not count, for the images that default deny fails. */
+async function findUncounted(name: string, { policy }: Rejection, each: Subject): Promise<Block[]> {
+  const found = listEntryReferences(name).map(async (image) => {
+    const { uncounted } = await each.findSigners(each.workload.namespace, image)
+    const signer = uncounted.find(({ of }) => policyKey(of) === policy)
+    return signer && (await failsWithoutException(image, each))
+      ? explainUncounted(signer, image)
+      : []
+  })
+  return (await Promise.all(found)).flat()
 }
 
 /**
@@ -165,16 +191,20 @@ function explainException(image: string, each: Subject): Block | undefined {
  * Explains what to do about an image without a digest. For an image that an exception exempts,
  * adding a digest is advised only if a running Pod has a digest that passes without the exception.
  */
-async function explainTag(tag: string, { policy }: Rejection, each: Subject): Promise<Block> {
-  const { cluster, list, workload, mayAddMap } = each
+async function explainTag(
+  tag: string,
+  { policy }: Rejection,
+  each: Subject,
+): Promise<Block | undefined> {
+  const { cluster, list, workload, mayAddMap, defaultDeny } = each
   const ofException = explainException(tag, each)
   const pinned = workload.running.flatMap(listImages).find((image) => image.startsWith(`${tag}@`))
   if (ofException && (pinned === undefined || (await failsWithoutException(pinned, each))))
     return ofException
   const covering = list.policies.find((one) => policyKey(one) === policy)
-  // A verdict names this policy only if no signer's policy covers the tag, so a digest would not help.
+  // A verdict names this policy only if no other policy of its webhook covers the tag.
   if (covering && isDefaultDeny(covering))
-    return ofException ?? toRejected(policy, `no policy names a signer for image ${tag}`, each)
+    return ofException ?? explainUnsignedTag(tag, policy, each)
   // In audit mode mutate pins nothing, so there is no map.
   if (covering === undefined || cluster.mode === 'audit') return adviseOnDigest(tag, policy, each)
   const obstacle = findMapObstacle(covering, tag)
@@ -185,11 +215,29 @@ async function explainTag(tag: string, { policy }: Rejection, each: Subject): Pr
       // Policies that rely on each other's signers share a webhook, even if that costs its twin.
       const sharing = list.policies.find((one) => !deniesBareTags(one) && !isDefaultDeny(one))
       const shared = sharing && findMapObstacle(sharing, tag)
-      return shared ?? toBlock('map-timeouts', cluster.name, { policy, detail: tag })
+      return shared ?? toBlock('map-timeouts', cluster.name, { policy, detail: tag, defaultDeny })
     }
   }
   const block = adviseOnDigest(tag, policy, each)
   return mayAddMap && !obstacle && !ofException ? proposeMap(block, cluster.name) : block
+}
+
+/** Undefined if the webhook of the tag's signer gets the Pod too, and says what to do. */
+async function explainUnsignedTag(tag: string, policy: string | undefined, each: Subject) {
+  const { findSigners, workload, lists, now } = each
+  const { signers, uncounted } = await findSigners(workload.namespace, tag)
+  if (signers.length === 0)
+    return uncounted[0]
+      ? explainUncounted(uncounted[0], tag)
+      : toRejected(policy, `no policy names a signer for image ${tag}`, each)
+  const isExemptFrom = (signer: CompiledPolicy) => {
+    const own = lists.find(({ policies }) => policies.includes(signer))
+    const name = own && toListedName(own, workload.namespace, { containers: [{ image: tag }] }, now)
+    return name !== undefined && listEntryReferences(name).length === 0
+  }
+  return signers.every(({ policy }) => isExemptFrom(policy))
+    ? adviseOnTag({ policy, detail: tag }, workload, false)
+    : undefined
 }
 
 function adviseOnDigest(tag: string, policy: string | undefined, each: Subject): Block {

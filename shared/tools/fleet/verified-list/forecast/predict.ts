@@ -105,7 +105,7 @@ export async function createPredictor(files: Subject, listing: Listing, options:
   }
 
   const isAssumed = Object.keys(applied.unread).length + listing.native.unread.length > 0
-  return { ...planned, applied, server, deniesWhileUp, isAssumed, predict }
+  return { ...planned, policies, applied, server, deniesWhileUp, isAssumed, predict }
 }
 
 async function loadMap(map: AppliedMap | undefined, minor = 0) {

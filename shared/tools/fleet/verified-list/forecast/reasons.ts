@@ -23,6 +23,10 @@ interface ReasonDetails {
    * that the exception names.
    */
   mayExempt?: boolean
+  /** The cluster's default-deny policy, if the advice has to keep it working. */
+  defaultDeny?: CompiledPolicy | undefined
+  /** What the policy wants of an image, beside that default-deny policy. */
+  wants?: 'signature' | 'attestation' | 'other'
   maxItems?: number | undefined
   /** True if mutate gets the Pod even once it is listed, so that any digest may be mutate's. */
   isMutated?: boolean
@@ -40,6 +44,26 @@ const SHORT_TIMEOUT = 'webhookConfiguration.timeoutSeconds: 5'
 /** The manifest is the place, since its next apply may remove a digest that was set by hand. */
 const WRITE_DIGEST = "write the digest into the workload's manifest, as IMAGE:TAG@sha256:…"
 
+/** Default deny would otherwise deny a signer's images in the requests that the signer no longer gets. */
+function repeatIn(defaultDeny: CompiledPolicy | undefined, policy: string): string {
+  return defaultDeny && defaultDeny.name !== policy
+    ? `, and do the same in policy ${defaultDeny.name}`
+    : ''
+}
+
+function adviseOnRejection(policy: string, { defaultDeny, wants }: ReasonDetails): string {
+  const exception = `spec.images matches them and whose match condition is request.namespace in ['NAME'], ${DEPLOY_AND_SYNC}`
+  if (defaultDeny === undefined) return `sign the images, or add an exception whose ${exception}`
+  const exempt = (names: string) =>
+    `add an exception whose policyRefs name ${names}, whose ${exception}`
+  if (policy === defaultDeny.name)
+    return `sign the images, and if no policy names their signer, add one with \`countersign verify --print-policy\`. Or ${exempt(`policy ${policy} and each other policy that fails them`)}`
+  if (wants === 'signature')
+    return `sign the images, or ${exempt(`the policies ${policy} and ${defaultDeny.name}`)}`
+  const replace = 'use images that pass the policy'
+  return wants === 'attestation' ? `${replace}, or ${exempt(`policy ${policy}`)}` : replace
+}
+
 const TEXTS: Record<
   Exclude<
     BlockReason,
@@ -47,21 +71,21 @@ const TEXTS: Record<
   >,
   Texts
 > = {
-  'shared-webhook': ({ policy }) => [
+  'shared-webhook': ({ policy, defaultDeny }) => [
     `policy ${policy} shares its webhook with a policy that cannot use the verified list`,
-    'set webhookConfiguration.timeoutSeconds in this policy, which gives it a webhook of its own',
+    `set webhookConfiguration.timeoutSeconds in ${defaultDeny ? 'each policy of that webhook that only audits' : 'this policy'}, which gives it a webhook of its own`,
   ],
   'match-condition': ({ policy }) => [
     `a match condition of policy ${policy} ends in an error for the Pod, so the API server denies the Pod even if it is on the verified list`,
     "let the condition handle a missing field, as in object.metadata.?labels.?tier.orValue('')",
   ],
-  job: ({ policy }) => [
+  job: ({ policy, defaultDeny }) => [
     `policy ${policy} is evaluated for each new Job, and the API server cannot do that by itself`,
-    'remove jobs from its resourceRules, or under autogen from podControllers. Only the Pods of a Job are then checked, and only if the policy matches Pods',
+    `remove jobs from its resourceRules, or under autogen from podControllers${repeatIn(defaultDeny, policy)}. Only the Pods of a Job are then checked, and only if the policy matches Pods`,
   ],
-  scaling: ({ policy }) => [
+  scaling: ({ policy, defaultDeny }) => [
     `policy ${policy} is evaluated when the Deployment's ReplicaSet is scaled up from zero, and the API server cannot do that by itself`,
-    'remove replicasets from its resourceRules, or under autogen from podControllers',
+    `remove replicasets from its resourceRules, or under autogen from podControllers${repeatIn(defaultDeny, policy)}`,
   ],
   'unknown-injector': () => [
     'another webhook may add an image to its Pods, and it has no Pod that shows which',
@@ -83,12 +107,12 @@ const TEXTS: Record<
       : `the Pod has more than ${maxItems} containers, volumes and other items, which is more than the API server evaluates`,
     maxItems === undefined ? 'correct the image, or split the Pod' : 'split the Pod',
   ],
-  rejected: ({ policy, mayExempt }) => [
+  rejected: ({ policy, mayExempt, ...about }) => [
     policy === ''
       ? 'the images do not pass'
       : `the images do not pass policy ${policy}, so they cannot be put on the verified list`,
     mayExempt
-      ? `sign the images, or add an exception whose spec.images matches them and whose match condition is request.namespace in ['NAME'], ${DEPLOY_AND_SYNC}`
+      ? adviseOnRejection(policy, about)
       : 'use images that pass the policy. With these policies, an exception does not help during an outage',
   ],
   rewritten: ({ policy }) => [
@@ -152,9 +176,12 @@ const TEXTS: Record<
     `run \`countersign status --cluster ${cluster}\`, which says whether the policy was changed. If it was not, shorten the annotations`,
   ],
   'map-full': () => ['the Pod names a tag, and the digest map is full', WRITE_DIGEST],
-  'map-timeouts': ({ policy }) => [
+  'map-timeouts': ({ policy, defaultDeny }) => [
     `the timeouts of the webhooks that fail open leave no time for a twin of the webhook of policy ${policy}, so the digest map cannot supply the Pod's tag`,
-    `set ${SHORT_TIMEOUT}, or less if there are several, in each policy that fails open, which then admits what takes longer, ${DEPLOY_AND_SYNC}`,
+    // Its timeout follows its signers', and a timeout of its own can part it from one of them.
+    defaultDeny?.failurePolicy === 'Ignore'
+      ? `set failurePolicy: Fail in policy ${defaultDeny.name} and in the policies of its signers, ${DEPLOY_AND_SYNC}`
+      : `set ${SHORT_TIMEOUT}, or less if there are several, in each policy that fails open, which then admits what takes longer, ${DEPLOY_AND_SYNC}`,
   ],
   'map-mark': ({ policy }) => [
     `policy ${policy} denies the annotation ${MARK_ANNOTATION}, which the digest map adds to the Pod`,

@@ -23,6 +23,9 @@ import type { Call } from './server.ts'
 
 export interface ExplainRun {
   cluster: ClusterConfig
+  lists: readonly ImageList[]
+  /** The cluster's default-deny policy, if it has one that denies. */
+  defaultDeny: CompiledPolicy | undefined
   findPresence: ReturnType<typeof createPresenceFinder>
   /** The cluster has no digest map, and is new enough for one. */
   mayAddMap: boolean

@@ -1,4 +1,6 @@
 import { withoutDigest } from '../../../../image/pin.ts'
+import { countsFromOtherWebhook, namesSigner } from '../../../../policy/analysis/signers.ts'
+import { isDefaultDeny } from '../../../../policy/default-deny.ts'
 import { textsOf } from '../../../../policy/exception-spellings.ts'
 import { isExpired } from '../../../../policy/exemption.ts'
 import { compileGlob } from '../../../../policy/glob.ts'
@@ -52,7 +54,7 @@ export function explainKept(
   if (best === undefined || other === undefined) return undefined
   const { name } = best.exception
   const [cause, fix] = spares(best.policy)
-    ? explainSharing(best.policy, other)
+    ? explainSharing(list, best.policy, other)
     : explainCause(list, best.policy, best.exception, created)
   const message = `the API server cannot apply exception ${name} by itself, because ${cause}`
   return { exception: name, message, fix }
@@ -70,11 +72,37 @@ function mayExempt(exception: CompiledException, { namespace, image, time }: Cre
 }
 
 /** If one policy keeps an image in the entry, the image must pass all policies of the webhook. */
-function explainSharing(exempting: CompiledPolicy, other: CompiledPolicy): [string, string] {
+function explainSharing(
+  list: ImageList,
+  exempting: CompiledPolicy,
+  other: CompiledPolicy,
+): [cause: string, fix: string] {
+  const name = policyKey(other)
+  const cause = `its policy shares a webhook with policy ${name}, which does not exempt the image`
+  const exempt = `if policy ${name} is to exempt the image too, add it to the exception's policyRefs`
+  // In any webhook, default deny wants the image verified.
+  if (isDefaultDeny(other))
+    return [
+      cause,
+      `if the image is signed, write its digest into the workload's manifest; ${exempt}`,
+    ]
+  // A policy that leaves default deny takes no other policy's exceptions with it.
+  const candidates = list.policies.some(isDefaultDeny) ? [other, exempting] : [exempting]
+  const leaving = candidates.find((policy) => mayLeave(policy, list))
+  if (leaving === undefined) return [cause, exempt]
   return [
-    `its policy shares a webhook with policy ${policyKey(other)}, which does not exempt the image`,
-    `set webhookConfiguration.timeoutSeconds in policy ${policyKey(exempting)}, which gives it a webhook of its own; if policy ${policyKey(other)} is to exempt the image too, add it to the exception's policyRefs instead`,
+    cause,
+    `set webhookConfiguration.timeoutSeconds in policy ${policyKey(leaving)}, which gives it a webhook of its own; ${exempt} instead`,
   ]
+}
+
+/** False if default deny would lose a signer that counts only while they share a webhook. */
+function mayLeave(policy: CompiledPolicy, { policies, signerSetting }: ImageList): boolean {
+  const isBound = (each: CompiledPolicy) =>
+    namesSigner(each, signerSetting) && !countsFromOtherWebhook(each, signerSetting)
+  return (
+    !policies.some(isDefaultDeny) || !(isDefaultDeny(policy) ? policies : [policy]).some(isBound)
+  )
 }
 
 function explainCause(

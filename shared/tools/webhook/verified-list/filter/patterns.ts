@@ -51,16 +51,45 @@ const FULL_DIGEST = /^[^@]*@sha256:[0-9a-f]{64}$/
  * spelling of that image. It may match other images too. Undefined if it would match every image.
  */
 export function toCoveringPattern(glob: string): string | undefined {
+  const patterns = listCovering(glob, true)
+  return patterns && [...new Set(patterns)].join('|')
+}
+
+/**
+ * The pattern of releases before 0.9, which also matches the repositories whose names only begin
+ * like the glob's. A cluster's webhooks may still have it.
+ */
+export function toFormerCoveringPattern(glob: string): string | undefined {
+  return listCovering(glob, false)?.join('|')
+}
+
+function listCovering(glob: string, marksEnds: boolean): string[] | undefined {
   const patterns = listSimpleGlobs(glob)?.map((each) =>
-    each
-      .split(WILDCARD)
-      .flatMap((text) => text.split(/[:@]/))
-      .map(dropLead)
-      .filter((text) => !'latest'.includes(text))
-      .map(escapeText)
+    listPieces(each)
+      .map(({ text, next }) => ({ text: dropLead(text), next: marksEnds ? next : undefined }))
+      .filter(({ text }) => !'latest'.includes(text))
+      .map(({ text, next }, at, all) => {
+        const end = next && (at === all.length - 1 ? `(${next}|$)` : next)
+        return escapeText(text) + (end ?? '')
+      })
       .join('.*'),
   )
-  return patterns === undefined || patterns.includes('') ? undefined : patterns.join('|')
+  return patterns?.includes('') ? undefined : patterns
+}
+
+/**
+ * Splits a glob at its wildcards, and at the colons and `@` around which spellings differ. `next` is
+ * the set of characters that can follow a piece in the full name, if that is known. Before the first
+ * slash, a colon may begin the port 443, which the full name lacks.
+ */
+function listPieces(glob: string): { text: string; next: string | undefined }[] {
+  const plain = glob.split(WILDCARD).join('*')
+  const slash = plain.indexOf('/')
+  return [...plain.matchAll(/[^*:@]+/g)].map(({ 0: text, index }) => {
+    const end = index + text.length
+    if (plain[end] === '*' || end <= slash) return { text, next: undefined }
+    return { text, next: slash < 0 ? '[:@/]' : '[:@]' }
+  })
 }
 
 /** Returns the part of a glob's text that every spelling of a matched image has. */

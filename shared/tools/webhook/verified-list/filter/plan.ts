@@ -4,7 +4,13 @@ import { readBy } from '../../../../policy/update/affected.ts'
 import { distinct } from '../../../grouped.ts'
 import { hashAssumption, listAssumptions } from '../list-hash.ts'
 import { listNamespaces } from './namespaces.ts'
-import { isLiteral, toCoveringPattern, toExemptingPattern, toFullName } from './patterns.ts'
+import {
+  isLiteral,
+  toCoveringPattern,
+  toExemptingPattern,
+  toFormerCoveringPattern,
+  toFullName,
+} from './patterns.ts'
 
 /** A set of images for which one policy certainly requires no signature. */
 export interface FilterTerm {
@@ -33,7 +39,7 @@ export interface FilterTerm {
 export interface ImageFilter {
   policies: readonly string[]
   terms: readonly FilterTerm[]
-  /** Valid terms that do not fit into the condition. An older webhook may still use them. */
+  /** Valid terms that do not fit, or that an earlier release wrote. An older webhook may use them. */
   unfit: readonly FilterTerm[]
 }
 
@@ -81,11 +87,18 @@ export function planFilter(
   const lastingFirst = exempt.toSorted((a, b) => getEnd(b) - getEnd(a))
   const all = distinct([...policies.flatMap(findUncovered), ...lastingFirst])
   const terms = fitTerms(all)
-  return { policies: ids, terms, unfit: all.filter((term) => !terms.includes(term)) }
+  const valid = distinct([...all, ...policies.flatMap(findFormerlyUncovered)])
+  return { policies: ids, terms, unfit: valid.filter((term) => !terms.includes(term)) }
 }
 
 /** True if an image that the policy does not cover, or exempts, may still change its verdict. */
 export function seesEveryImage(policy: CompiledPolicy): boolean {
+  // An expression in `matchImageReferences` can fail for any image.
+  return readsSpec(policy) || policy.matchImageReferences.some((each) => 'expression' in each)
+}
+
+/** True if the policy may read images from the object, and not only from the variable `images`. */
+export function readsSpec(policy: CompiledPolicy): boolean {
   const reads = readBy([
     ...policy.images.filter(({ expression }) => !listsImageVolumes(expression)),
     ...policy.variables,
@@ -93,17 +106,24 @@ export function seesEveryImage(policy: CompiledPolicy): boolean {
     ...policy.auditAnnotations.map(({ valueExpression }) => ({ expression: valueExpression })),
     ...policy.attestors.flatMap((each) => (each.kind === 'unresolved' ? each.expressions : [])),
   ])
-  // An expression in `matchImageReferences` can fail for any image.
-  return (
-    reads.some(([field = 'spec']) => field === 'spec') ||
-    policy.matchImageReferences.some((each) => 'expression' in each)
-  )
+  return reads.some(([field = 'spec']) => field === 'spec')
 }
 
 function findUncovered(policy: CompiledPolicy): FilterTerm[] {
-  const patterns = policy.matchImageReferences.map((each) =>
-    'glob' in each ? toCoveringPattern(each.glob) : undefined,
+  return toUncovered(policy, [...new Set(translateGlobs(policy, toCoveringPattern))])
+}
+
+function findFormerlyUncovered(policy: CompiledPolicy): FilterTerm[] {
+  return toUncovered(policy, translateGlobs(policy, toFormerCoveringPattern))
+}
+
+function translateGlobs(policy: CompiledPolicy, translate: typeof toCoveringPattern) {
+  return policy.matchImageReferences.map((each) =>
+    'glob' in each ? translate(each.glob) : undefined,
   )
+}
+
+function toUncovered(policy: CompiledPolicy, patterns: (string | undefined)[]): FilterTerm[] {
   if (patterns.length === 0 || patterns.includes(undefined)) return []
   return [{ policy: policyId(policy), kind: 'uncovered', pattern: patterns.join('|') }]
 }
