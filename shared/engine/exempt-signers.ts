@@ -1,3 +1,4 @@
+import { denies } from '../policy/decide.ts'
 import { hasCustomController } from '../admission/owner.ts'
 import { isPod } from '../admission/workloads.ts'
 import { isPinned } from '../image/pin.ts'
@@ -32,7 +33,7 @@ export async function selectExemptSigners(
     .map(({ prepared }) => prepared)
     .filter((each) => findTags(each, view).length > 0)
   if (skipped.length === 0 || !isPod(request) || hasCustomController(request.object)) return []
-  const needed = await listNeededImages(view, run)
+  const needed = await listNeededImages(await selectDefaultDeny(view, run), view, run)
   return skipped.filter((each) => findTags(each, view).some(({ image }) => needed.includes(image)))
 }
 
@@ -44,8 +45,10 @@ export async function selectSignersToSeal(
 ): Promise<PreparedPolicy[]> {
   const excepted = findings.filter(isExcepted)
   if (excepted.length === 0) return []
+  // A trial must not make this webhook wait for a registry that an exception spares it.
+  const denying = (await selectDefaultDeny(view, run)).filter(({ policy }) => denies(policy))
   // A tag may move, so it gets no facts.
-  const needed = (await listNeededImages(view, run)).filter(isPinned)
+  const needed = (await listNeededImages(denying, view, run)).filter(isPinned)
   if (needed.length === 0) return []
   const { namesSigner } = await import('../policy/analysis/signers.ts')
   return excepted
@@ -54,10 +57,19 @@ export async function selectSignersToSeal(
     .map(acceptTags)
 }
 
-/** The images that a default-deny policy of any webhook matches, and does not exempt. */
-async function listNeededImages(view: RequestView, run: EngineRun): Promise<string[]> {
-  const all = await ofAllWebhooks(view.request, run)
-  const defaultDeny = all.filter(({ policy }) => isDefaultDeny(policy))
+async function selectDefaultDeny(
+  { request }: RequestView,
+  run: EngineRun,
+): Promise<PreparedPolicy[]> {
+  return (await ofAllWebhooks(request, run)).filter(({ policy }) => isDefaultDeny(policy))
+}
+
+/** The images that these default-deny policies match, and do not exempt. */
+async function listNeededImages(
+  defaultDeny: readonly PreparedPolicy[],
+  view: RequestView,
+  run: EngineRun,
+): Promise<string[]> {
   const { policies, exemptions, findings } = await applyPolicies(defaultDeny, view, run)
   // The labels of the namespace may be unknown here. An image too many is the safe side then.
   const undecided = findings
