@@ -28,6 +28,7 @@ export function appliedPolicies(findings: readonly Finding[], resolver: Resolver
       breaksPin: finding.breaksPin,
       unverified: finding.unverified,
       isExempt: finding.exempt,
+      isExcused: finding.excuse && true,
       images: finding.images,
       signed: finding.signed,
       checks: (finding.learned ?? []).map((learned) => toCheck(learned, resolver)),

@@ -166,6 +166,8 @@ export interface AppliedPolicy {
   unverified?: string | undefined
   /** An exception covers the whole policy, so it was not evaluated. */
   isExempt?: true | undefined
+  /** The failure denies nothing, as in an update of an object that failed before. */
+  isExcused?: true | undefined
   /** The matched images; empty if they could not be extracted. */
   images: readonly string[]
   /**

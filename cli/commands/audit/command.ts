@@ -184,13 +184,13 @@ function* renderYaml({
 
 const HELP = `
 Each Pod is evaluated as if it were created now, with the digest in its spec or else the one that it
-runs. The next Pod of each workload is evaluated too, even if the workload has no Pods now.
+runs. Each workload is evaluated too, and so is its next Pod, even if it has no Pods now.
 ValidatingPolicies are also evaluated on the other stored objects that they match.
 A cluster is reached by the kubeconfig context in clusters[].context, or else by its name.
 
 Findings are listed by top owner, such as a Deployment or a CronJob:
   fail            it fails a policy, even one that only audits
-  cannot-restart  a new Pod would fail: its tag or template has changed, or its digest is deleted
+  cannot-restart  a new Pod or a restart would fail, for a moved tag, a deleted digest or its template
   not-covered     the webhooks exclude it
   unknown         the result could not be determined
   skip            it is admitted only because of an exception

@@ -6,11 +6,22 @@ import { joinFirst } from '#shared/tools/listing.ts'
 /** The workloads that one comment names. */
 const MAX_NAMED_WORKLOADS = 10
 
-/** The exception for the workloads of one namespace. */
+/** This leaves every kind of workload, and so also the ReplicaSets and Jobs that controllers create. */
+const NOT_A_POD = { name: 'not-a-pod', expression: 'request.kind.kind != "Pod"' }
+
+const FOR_TEMPLATES =
+  '# Only the templates of workloads need these names. This exception lets no Pod run under one of them.'
+
+/** This holds under every `defaults`: an empty list either does not load, or exempts every image. */
+const DELETE_WITH_LAST = '  # With the last image, delete the whole exception.'
+
+/** An exception for the workloads of one namespace. */
 export interface DraftException {
   metadata: { name: string; namespace: string }
   /** Where it applies. It is a valid name, and so safe in a CEL string. */
   namespace: string
+  /** It does not match Pods, because only templates have its images. */
+  isForTemplates: boolean
   policies: Set<string>
   /** Each entry of `spec.images`, with the workloads that need it. */
   images: Map<string, Set<string>>
@@ -22,12 +33,13 @@ export function renderExceptions(drafts: readonly DraftException[], expiresAt: s
 }
 
 function renderException(
-  { metadata, namespace, policies, images }: DraftException,
+  { metadata, namespace, isForTemplates, policies, images }: DraftException,
   expiresAt: string,
 ): string {
   const policyRefs = [...policies].sort().map((name) => ({ kind: 'ImageValidatingPolicy', name }))
   const matchConditions = [
     { name: 'in-namespace', expression: `request.namespace == "${namespace}"` },
+    ...(isForTemplates ? [NOT_A_POD] : []),
   ]
   const head = oneLineYaml({
     apiVersion: 'policies.kyverno.io/v1',
@@ -41,5 +53,13 @@ function renderException(
       `    # ${printable(joinFirst([...workloads].sort(), MAX_NAMED_WORKLOADS))}`,
       `    - ${JSON.stringify(image)}`,
     ])
-  return [head.trimEnd(), '  images:', ...entries, `  expiresAt: "${expiresAt}"`, ''].join('\n')
+  const lines = [
+    head.trimEnd(),
+    DELETE_WITH_LAST,
+    '  images:',
+    ...entries,
+    `  expiresAt: "${expiresAt}"`,
+    '',
+  ]
+  return [...(isForTemplates ? [FOR_TEMPLATES] : []), ...lines].join('\n')
 }

@@ -15,18 +15,19 @@ import { describeUnlisted } from '#shared/tools/fleet/audit/blind-spots.ts'
 import type { AuditTarget } from '#shared/tools/fleet/audit/fleet.ts'
 import { isCustomManifest } from '#shared/tools/fleet/audit/manifests.ts'
 import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
-import { takeName } from '#shared/tools/fleet/signers/names.ts'
 import { type InputOptions, loadInputs } from '../inputs.ts'
 import { checkPrintFlags, type PrintFlags } from '../print-flags.ts'
+import { Drafts } from './drafts.ts'
 import { parseExpiry } from './flags.ts'
 import { type DraftException, renderExceptions } from './render.ts'
-import { chooseEntry, createSelector, type Stranger, type Withheld } from './select.ts'
+import { createSelector, type Stranger, type Withheld } from './select.ts'
 
 /**
  * How often the clusters are audited at most. One finding can hide another, and a moved tag shows
- * only once the tag itself is exempt. The last audit adds nothing, and shows what is left.
+ * only once the tag itself is exempt. The names of templates come after those of Pods. The last
+ * audit adds nothing, and shows what is left.
  */
-const MAX_AUDITS = 5
+const MAX_AUDITS = 6
 
 interface ExceptionFlags extends InputOptions, PrintFlags {
   expires?: string
@@ -42,8 +43,9 @@ export async function printExceptions(io: Io, options: ExceptionFlags): Promise<
   const say = (line: string) => io.err(escapePlain(`countersign audit: ${printable(line)}\n`))
   for (const note of notes) say(note)
   const select = await createSelector([...deployment.policies, ...(deployment.background ?? [])])
-  const listGranted = (name: string) =>
-    targets.find(({ cluster }) => cluster.name === name)?.cluster.policies
+  const configs = targets.map(({ cluster }) => cluster)
+  // A restart may be excused, but an upgrade is evaluated with all images, as a creation is.
+  const auditOptions = { ...ports, recreatesWorkloads: true }
   const drafts = new Drafts(deployment)
   for (let audits = 1; ; audits++) {
     io.status?.(
@@ -51,11 +53,11 @@ export async function printExceptions(io: Io, options: ExceptionFlags): Promise<
     )
     const policies = await withExceptions(deployment.policies, drafts.all, expiresAt)
     const enabled = targets.map((each) => enable(each, drafts.all))
-    const report = await auditClusters({ ...deployment, policies }, enabled, ports).finally(() =>
-      io.status?.(''),
+    const report = await auditClusters({ ...deployment, policies }, enabled, auditOptions).finally(
+      () => io.status?.(''),
     )
     refuseInterrupted(io.signal)
-    const { strangers, withheld } = select(report, listGranted)
+    const { strangers, withheld } = select(report, configs)
     if (audits < MAX_AUDITS && drafts.add(strangers)) continue
     const left = [...withheld, ...strangers.map(toStillFailing)]
     const exitCode = targets.some(hasCustomManifest) ? 2 : getExitCode(report, left)
@@ -77,50 +79,6 @@ function refuseWithoutDefaultDeny({ policies }: Deployment, targets: readonly Au
   throw badInput(
     'no audited cluster has a default-deny policy to make exceptions to: add one with `countersign audit --print-policies --default-deny`',
   )
-}
-
-/** The exceptions so far, one for each namespace. */
-class Drafts {
-  readonly #byNamespace = new Map<string, DraftException>()
-  readonly #takenNames: Set<string>
-  readonly #allowed: readonly string[] | undefined
-
-  constructor({ config, policies }: Deployment) {
-    const keys = policies.flatMap(({ exceptions }) => exceptions.map(({ name }) => name))
-    this.#takenNames = new Set(keys.map((key) => key.slice(key.indexOf('/') + 1)))
-    this.#allowed = config.exceptions?.namespaces
-  }
-
-  get all(): DraftException[] {
-    return [...this.#byNamespace.keys()].sort().flatMap((each) => this.#byNamespace.get(each) ?? [])
-  }
-
-  /** Returns false if there was nothing to add. */
-  add(strangers: readonly Stranger[]): boolean {
-    const chosen = strangers.flatMap((stranger) => {
-      const draft = this.#byNamespace.get(stranger.namespace)
-      const taken = new Set(draft?.policies.has(stranger.policy) ? draft.images.keys() : [])
-      const entry = chooseEntry(stranger, taken)
-      return entry === undefined ? [] : [{ ...stranger, entry }]
-    })
-    for (const { namespace, policy, entry, workload } of chosen) {
-      const draft = this.#byNamespace.get(namespace) ?? this.#start(namespace, policy)
-      draft.policies.add(policy)
-      draft.images.set(entry, (draft.images.get(entry) ?? new Set()).add(workload))
-    }
-    return chosen.length > 0
-  }
-
-  #start(namespace: string, policy: string): DraftException {
-    // Its match condition says where an exception applies, so any namespace may hold it.
-    const allowed = this.#allowed ?? ['*']
-    const isAllowed = allowed.includes('*') || allowed.includes(namespace)
-    const name = takeName(`${policy}-${namespace}`, '-', this.#takenNames)
-    const metadata = { name, namespace: isAllowed ? namespace : (allowed[0] ?? namespace) }
-    const draft: DraftException = { metadata, namespace, policies: new Set(), images: new Map() }
-    this.#byNamespace.set(namespace, draft)
-    return draft
-  }
 }
 
 const getKey = ({ metadata }: DraftException) => `${metadata.namespace}/${metadata.name}`
@@ -188,7 +146,7 @@ function describeResult(
   targets: readonly AuditTarget[],
 ): string[] {
   const listing = drafts.length > 0 ? targets.filter(({ cluster }) => cluster.exceptions) : []
-  const holders = drafts.map(({ metadata }) => metadata.namespace).join(', ')
+  const holders = [...new Set(drafts.map(({ metadata }) => metadata.namespace))].join(', ')
   const withheld = left.map(
     ({ namespace, workload, images, reason }) =>
       `no exception for ${images.join(', ')} of ${workload} in namespace ${namespace}: ${reason}`,

@@ -1,7 +1,8 @@
+import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { isPinned } from '#shared/image/pin.ts'
 import { isReference } from '#shared/image/reference.ts'
 import { namesSigner } from '#shared/policy/analysis/signers.ts'
-import { isDefaultDeny } from '#shared/policy/default-deny.ts'
+import { getSignerSetting, isDefaultDeny } from '#shared/policy/default-deny.ts'
 import { isNamespace } from '#shared/policy/document/names.ts'
 import type { PreparedPolicy } from '#shared/policy/prepare.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
@@ -22,6 +23,8 @@ export interface Stranger {
   /** The same with the digest that runs, if that is known. */
   running: string
   policy: string
+  /** Only the workload has this name, and its Pods pass without an exception for it. */
+  isOfWorkload: boolean
   /** `Deployment/web`, after the cluster's name if there are several. */
   workload: string
 }
@@ -45,7 +48,11 @@ export async function createSelector(policies: readonly CompiledPolicy[]) {
   const mayMatch = (policy: PreparedPolicy, image: RunningImage) =>
     [image.image, getRunningReference(image)].some((text) => matchesName(policy, text) !== false)
 
-  function select(own: AuditedWorkload, workload: string, granted: readonly PreparedPolicy[]) {
+  function select(own: AuditedWorkload, workload: string, cluster: Partial<ClusterConfig>) {
+    const granted = prepared.filter(
+      ({ policy }) => cluster.policies?.includes(policyKey(policy)) ?? true,
+    )
+    const isSigner = ({ policy }: PreparedPolicy) => namesSigner(policy, getSignerSetting(cluster))
     const { namespace } = own
     const findings = own.findings.filter(isAboutImages)
     const others = findings.filter(({ policy = '' }) => !defaultDeny.has(policy))
@@ -65,6 +72,7 @@ export async function createSelector(policies: readonly CompiledPolicy[]) {
       withhold(each, [...new Set(each.images.map(({ image }) => image))]),
     )
     for (const finding of findings.filter((each) => !others.includes(each))) {
+      const { policy = '', isOfWorkload = false } = finding
       for (const each of finding.images) {
         const { image } = each
         const running = getRunningReference(each)
@@ -72,24 +80,19 @@ export async function createSelector(policies: readonly CompiledPolicy[]) {
         const refusal = explainUnprintable(namespace, [image, running])
         if (refusal !== undefined)
           withheld.push({ namespace, workload, images: [image], reason: refusal, isUnknown: false })
-        else if (granted.some((signer) => namesSigner(signer.policy) && mayMatch(signer, each)))
+        else if (granted.some((signer) => isSigner(signer) && mayMatch(signer, each)))
           withheld.push(withhold(finding, [image]))
-        else strangers.push({ namespace, image, running, policy: finding.policy ?? '', workload })
+        else strangers.push({ namespace, image, running, policy, isOfWorkload, workload })
       }
     }
     return { strangers, withheld }
   }
 
-  return (
-    { clusters }: AuditReport,
-    listGranted: (cluster: string) => readonly string[] | undefined,
-  ) => {
+  return ({ clusters }: AuditReport, configs: readonly ClusterConfig[]) => {
     const all = clusters.flatMap(({ name, workloads }) => {
-      const granted = prepared.filter(
-        ({ policy }) => listGranted(name)?.includes(policyKey(policy)) ?? true,
-      )
+      const config = configs.find((each) => each.name === name) ?? {}
       const prefix = clusters.length > 1 ? `${name}: ` : ''
-      return workloads.map((each) => select(each, `${prefix}${each.kind}/${each.name}`, granted))
+      return workloads.map((each) => select(each, `${prefix}${each.kind}/${each.name}`, config))
     })
     return {
       strangers: all.flatMap(({ strangers }) => strangers),
@@ -108,7 +111,7 @@ function explainUnprintable(namespace: string, images: readonly string[]): strin
   if (!isNamespace(namespace)) return 'its namespace has no valid name'
   if (!images.every(isReference)) return 'it is not a valid image reference'
   return images.some((image) => GLOB_CHARACTERS.test(image))
-    ? 'an exception would read its name as a glob, so write that exception by hand'
+    ? 'an exception would read its name as a glob, so write that exception by hand, with a backslash before each bracket'
     : undefined
 }
 

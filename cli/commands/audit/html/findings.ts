@@ -29,7 +29,7 @@ export const KINDS: Readonly<Record<AuditFindingType, FindingKind>> = {
     name: 'cannot restart',
     tone: 'warned',
     label: 'Cannot restart',
-    note: 'A new Pod would fail',
+    note: 'A new Pod or a restart would fail',
   },
   'not-covered': {
     name: 'not covered',

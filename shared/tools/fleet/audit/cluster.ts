@@ -12,6 +12,8 @@ import { type AuditPlan, whySkipped } from './policies.ts'
 import { listUnusedPolicies } from './policy-coverage.ts'
 import type { ClusterAudit } from './report.ts'
 import { type AuditRun, type ClusterOptions, startRun } from './run.ts'
+import { evaluateWorkloads } from './templates/itself.ts'
+import { addWorkloadFindings } from './templates/itself-findings.ts'
 import { UNKNOWN_REVISION } from './templates/revisions.ts'
 import { addTemplates } from './templates/workloads.ts'
 import { evaluateObjects, evaluatePods, evaluateTemplates, isEvaluatedAnyway } from './verdicts.ts'
@@ -30,6 +32,7 @@ export async function auditCluster(
   const objects = contents.objects && (await evaluateObjects(contents.objects, run))
   const next = await evaluateTemplates(contents.templates, run)
   const templates = next.filter(({ isShown }) => !isShown)
+  const themselves = await evaluateWorkloads(next, run)
   const warnings = await (run.isWhatIf ? warnOfOperators : warnOfMappedPods)(listing, run.ports)
   if (run.ports.signal.aborted)
     throw new AdmissionError('DEADLINE_EXCEEDED', 'the audit did not finish in time')
@@ -38,7 +41,7 @@ export async function auditCluster(
   )
   const running = groupByOwner(pods)
   const stored = objects ? addObjects(running, validated, objects) : running
-  const workloads = addWarnings(addTemplates(stored, templates), [
+  const workloads = addWarnings(addWorkloadFindings(addTemplates(stored, templates), themselves), [
     ...warnings,
     ...warnOfUnknownRevisions(contents, run),
   ])
@@ -47,7 +50,9 @@ export async function auditCluster(
   const ofTemplates = templates.flatMap((each) => [each, ...each.validated])
   const unusedPolicies = listUnusedPolicies(
     [shared.plan, shared.objects.plan].flatMap(listPolicies),
-    [...pods, ...validated, ...(objects ?? []), ...ofTemplates].map(({ verdict }) => verdict),
+    [...pods, ...validated, ...(objects ?? []), ...ofTemplates, ...themselves].map(
+      ({ verdict }) => verdict,
+    ),
     unlisted,
   )
   return {

@@ -29,6 +29,7 @@ import {
   isEvaluatedAs,
   listEvaluatedImages,
   Replay,
+  type Results,
   selectContainers,
   toRunningImages,
 } from './replay.ts'
@@ -163,7 +164,9 @@ async function evaluatePod(
   replacement: Replacement,
 ): Promise<PodVerdict> {
   const { pod, replay } = run
-  if (pod.isTemplate) return evaluateTemplate(plan, run)
+  // A Pod that does not exist yet has no running digests, so only its creation is evaluated.
+  if (pod.isTemplate)
+    return toTemplateVerdict(plan, await replay.run(pod.containers.map(({ image }) => image)), run)
   const asRunning = await replay.run(pod.containers.map(getRunningReference))
   const images = listRestartImages(pod, replacement)
   const asRestarted = await replay.run(images)
@@ -239,18 +242,23 @@ function dropReported(finding: PodFinding, reported: readonly PodFinding[]): Pod
   return [{ ...finding, images, reasons: finding.reasons.filter(isNew) }]
 }
 
-/** Evaluates only the creation, because a Pod that does not exist yet has no running digests. */
-async function evaluateTemplate(plan: AuditPlan, run: PodRun): Promise<PodVerdict> {
-  const { pod, replay } = run
+/** Reads the results for the Pod of a template, or for the workload that `subject` names. */
+export async function toTemplateVerdict(
+  plan: AuditPlan,
+  results: Results,
+  run: Omit<PodRun, 'replay'>,
+  subject?: string,
+): Promise<PodVerdict> {
+  const { pod } = run
   const passed: string[] = []
   const findings: PodFinding[] = []
   const evidence: Evidence[] = []
   const uses: PolicyUse[] = []
-  for (const [key, result] of await replay.run(pod.containers.map(({ image }) => image))) {
+  for (const [key, result] of results) {
     const planned = plan.policies.get(key)
     if (planned === undefined || whySkipped(planned.policy) !== undefined) continue
     const created = withResolvedDigests(result, run)
-    const own = await toTemplateFindings(result, planned.policy, run)
+    const own = await toTemplateFindings(result, planned.policy, run, subject)
     const found = [
       ...markUserDependent(markEnded(own, result), planned, created),
       ...listSkips(result, pod.containers),

@@ -20,13 +20,17 @@ export function listSkips(
     {
       type: 'skip',
       policy,
-      message: `skipped due to policy exception: ${exceptions.join(', ')}`,
+      message: describeSkip(exceptions),
       images: toRunningImages(exempt),
       reasons: [],
       exceptions,
       ...(isExempt && status === 'pass' && { reportResult: 'pass' }),
     },
   ]
+}
+
+export function describeSkip(exceptions: readonly string[]): string {
+  return `skipped due to policy exception: ${exceptions.join(', ')}`
 }
 
 /** Adds to each finding the expired exceptions that would otherwise have applied. */

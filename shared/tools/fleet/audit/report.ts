@@ -182,8 +182,8 @@ export interface RunningImage {
 }
 
 /**
- * `fail`: what runs fails a policy. `cannot-restart`: it passes, but a new Pod would not.
- * `not-covered`: the webhooks exclude the namespace. `unknown`: the result
+ * `fail`: what runs fails a policy. `cannot-restart`: it passes, but a new Pod or a restart
+ * would not. `not-covered`: the webhooks exclude the namespace. `unknown`: the result
  * could not be determined. `skip`: it is admitted only because of an exception.
  */
 export type AuditFindingType = 'fail' | 'cannot-restart' | 'not-covered' | 'unknown' | 'skip'
@@ -204,6 +204,8 @@ export interface AuditFinding {
   pods: readonly string[]
   /** Set if the finding is about a Pod that this workload would create, and not a running one. */
   template?: { kind: string; name: string } | undefined
+  /** The finding is about the workload that `template` names, and not about its Pods. */
+  isOfWorkload?: true | undefined
   /**
    * In a what-if, it is true if the current policies do not have this finding, or do not deny for
    * it.

@@ -65,12 +65,12 @@ export function noteNewPodPasses(
 
 /** Explains why a policy that passes the running Pod would not pass the Pod's replacement. */
 export async function explainRestart(
-  restart: { result: AppliedPolicy; images: readonly string[] },
+  restart: { result: AppliedPolicy; images: readonly string[]; subject?: string | undefined },
   running: RunningResult | undefined,
   policy: CompiledPolicy,
-  { pod, tags }: PodRun,
+  { pod, tags }: Omit<PodRun, 'replay'>,
 ): Promise<PodFinding> {
-  const { result } = restart
+  const { result, subject = 'a new Pod' } = restart
   const containers = running?.containers ?? pod.containers
   const evaluated = running ? selectContainers(containers, listEvaluatedImages(running.result)) : []
   const failing = result.reasons.map(({ image }) => withoutDigest(image))
@@ -113,7 +113,7 @@ export async function explainRestart(
     return report(
       'unknown',
       [
-        `could not tell whether a new Pod would pass: ${result.message}`,
+        `could not tell whether ${subject} would pass: ${result.message}`,
         ...adviseOnRefusal(result.causes),
       ].join('; '),
       [...tagged, ...selectUnverified(result, pod.containers)],

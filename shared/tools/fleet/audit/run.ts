@@ -16,6 +16,8 @@ import { markNew } from './what-if.ts'
 
 export interface ClusterOptions extends DigestPorts, ListingOptions {
   tally: AttestorTally
+  /** A stored workload has to pass its creation too, which excuses no earlier failure. */
+  recreatesWorkloads?: boolean
 }
 
 /** What the evaluations of Pods, templates and other objects share. */

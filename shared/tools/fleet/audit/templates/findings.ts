@@ -14,7 +14,10 @@ import { explainRestart } from '../restart.ts'
 import type { PodRun, RunningResult } from '../same-content.ts'
 
 /** The result for a Pod that does not exist yet, with the digests that its tags would get. */
-export function withResolvedDigests(result: AppliedPolicy, { pod }: PodRun): RunningResult {
+export function withResolvedDigests(
+  result: AppliedPolicy,
+  { pod }: Pick<PodRun, 'pod'>,
+): RunningResult {
   const evaluated = [...listEvaluatedImages(result), ...(result.exempted?.keys() ?? [])]
   const containers = pod.containers.map((each) => {
     const reference = evaluated.find((image) => isEvaluatedAs(each, image))
@@ -27,7 +30,8 @@ export function withResolvedDigests(result: AppliedPolicy, { pod }: PodRun): Run
 export async function toTemplateFindings(
   result: AppliedPolicy,
   policy: CompiledPolicy,
-  run: PodRun,
+  run: Omit<PodRun, 'replay'>,
+  subject?: string,
 ): Promise<PodFinding[]> {
   if (result.status === 'pass' || result.status === 'skip') return []
   if (result.status !== 'fail') {
@@ -36,7 +40,7 @@ export async function toTemplateFindings(
     // A result has no images if one of the tags could not be resolved, so all images are assumed.
     const about = listEvaluatedImages(result).length > 0 ? result : { ...result, images }
     const created = { ...withResolvedDigests(about, run), containers }
-    return [await explainRestart({ result, images }, created, policy, run)]
+    return [await explainRestart({ result, images, subject }, created, policy, run)]
   }
   const { containers } = withResolvedDigests(result, run)
   const images = listFailing(result).map(

@@ -2,12 +2,13 @@ import { findController } from '../../../../admission/owner.ts'
 import { isForbidden, type KubeClient, type ListOptions } from '../../../../cluster/kube-client.ts'
 import { objectAt, objectsAt, stringAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
+import { getRepository, readContainerImages } from '../../../pod-images.ts'
 import { mayHaveAddedDigests } from '../added-digests.ts'
 import { getOwnerKey } from '../owners.ts'
 import type { PodFinding, RunningImage } from '../report.ts'
 
 // A CronJob has no running Pod between its runs, so these functions read its finished Pods to learn
-// which containers other webhooks inject.
+// which containers other webhooks inject, and which images they replace.
 
 const LISTS = ['containers', 'initContainers'] as const
 
@@ -31,6 +32,14 @@ export interface FinishedPod {
 /** A finished Pod, and the names of its containers that its Job's template does not have. */
 export interface InjectedPod extends FinishedPod {
   injected: readonly string[]
+  replaced: readonly ReplacedImage[]
+}
+
+/** An image of a Job's template, and the one that its Pod got in that container. */
+export interface ReplacedImage {
+  container: string
+  written: string
+  image: string
 }
 
 /** The newest finished Pod of each Job, by the key of that Job. */
@@ -67,7 +76,12 @@ export async function listFinished(kept: FinishedPods, client: KubeClient): Prom
 
 export function findInjected(pod: FinishedPod, template: JsonObject): InjectedPod {
   const own = listNames(template)
-  return { ...pod, injected: listNames(pod.object).filter((name) => !own.includes(name)) }
+  const images = readContainerImages(pod.object)
+  const replaced = [...readContainerImages(template)].flatMap(([container, written]) => {
+    const image = images.get(container) ?? written
+    return getRepository(image) === getRepository(written) ? [] : { container, written, image }
+  })
+  return { ...pod, injected: listNames(pod.object).filter((name) => !own.includes(name)), replaced }
 }
 
 export function listNames(pod: JsonObject): string[] {

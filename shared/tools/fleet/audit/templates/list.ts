@@ -15,7 +15,13 @@ import type { ListedPod } from '../pod-groups.ts'
 import type { UnlistedResource } from '../report.ts'
 import { formatResource, WORKLOAD_RESOURCES } from '../resources.ts'
 import type { SharedSource } from '../shared-source.ts'
-import { type FinishedPods, findInjected, type InjectedPod, listFinished } from './finished.ts'
+import {
+  type FinishedPods,
+  findInjected,
+  type InjectedPod,
+  listFinished,
+  type ReplacedImage,
+} from './finished.ts'
 import { findCurrentRevision, mayBeScaledByOperator } from './revisions.ts'
 
 /** The labels that a controller adds to the template that it copies from its owner. */
@@ -50,6 +56,8 @@ export interface Template extends Workload {
   finished?: InjectedPod
   /** There is no sample, but a finished Pod to which other webhooks added no container. */
   hasRun?: boolean
+  /** If there is no sample, these are the images that were replaced in the newest finished Pod. */
+  replaced?: readonly ReplacedImage[]
   /** The workloads of the top owner that have this template, such as a Deployment and its ReplicaSet. */
   makers: readonly Maker[]
 }
@@ -117,7 +125,8 @@ export function reserveTemplates(
     const templates = chooseTemplates(byOwner, pods).map((template) => {
       const finished = newest.size > 0 && !template.sample && newest.get(getInjectionKey(template))
       if (!finished) return template
-      return { ...template, ...(finished.injected.length > 0 ? { finished } : { hasRun: true }) }
+      const { injected, replaced } = finished
+      return { ...template, replaced, ...(injected.length > 0 ? { finished } : { hasRun: true }) }
     })
     return { ...listed, templates, unknownRevisions }
   }

@@ -1,15 +1,8 @@
 import pLimit from 'p-limit'
-import { applyPatch } from '../../../../admission/patch.ts'
 import type { UserInfo } from '../../../../admission/types.ts'
-import { createInstanceState } from '../../../../engine/instance.ts'
-import { applyMutatingPolicies } from '../../../../engine/mutating/request.ts'
-import type { AppliedPolicy } from '../../../../engine/types.ts'
-import { AdmissionError, toAdmissionError } from '../../../../errors.ts'
+import { toAdmissionError } from '../../../../errors.ts'
 import type { JsonObject } from '../../../../json.ts'
-import { SEAL_TTL_MS } from '../../../../limits/seal.ts'
 import { getSignerSetting } from '../../../../policy/default-deny.ts'
-import { outsideNeeds } from '../../../../policy/outside.ts'
-import { everyExpression } from '../../../../policy/prepare.ts'
 import {
   type CompiledPolicy,
   isMutatingKind,
@@ -19,15 +12,14 @@ import {
 import { creatorsOf } from '../../../../policy/workload-pod.ts'
 import { withTimeout } from '../../../../timeout.ts'
 import type { NativeAdmission } from '../../native/admission.ts'
-import type { EvaluationPorts, PodVerdict } from '../evaluate-pod.ts'
-import { listSkips } from '../exceptions.ts'
+import type { PodVerdict } from '../evaluate-pod.ts'
 import { OBJECT_TIMEOUT_MS } from '../objects/evaluate.ts'
 import type { VariantPlan } from '../objects/plan.ts'
 import { type Api, JOBS, PODS, readObject } from '../objects/stored.ts'
 import { type AuditedCluster, type AuditPlan, whySkipped } from '../policies.ts'
 import type { PodFinding } from '../report.ts'
-import { AUDIT_SCOPE } from '../tags.ts'
 import { markNew } from '../what-if.ts'
+import { createRequestMutator, type MutationPorts } from './mutate-request.ts'
 import { CRON_JOB_CONTROLLER, createNextPod } from './next-pod.ts'
 
 /** How many Pods of one cluster are mutated at once, to hide the latency of policies' lookups. */
@@ -77,9 +69,7 @@ interface Plans<Plan> {
   current: Plan | undefined
 }
 
-interface MutatorPorts extends Omit<EvaluationPorts, 'live'> {
-  /** Without it, a policy that reads from a registry ends in an error. */
-  live?: EvaluationPorts['live']
+interface MutatorPorts extends MutationPorts {
   /** The cluster's MutatingAdmissionPolicies, which run before and after the MutatingPolicies. */
   native?: NativeAdmission | undefined
 }
@@ -109,26 +99,12 @@ export function createPodMutator(
 function createRunner(
   plan: VariantPlan,
   images: AuditPlan,
-  { live, context, now, native, signal: outer }: MutatorPorts,
+  ports: MutatorPorts,
   isCurrent = false,
 ) {
-  const { variants, exceptions, signerSetting } = plan
-  const scopes = (['mpol', 'nmpol'] as const).filter((scope) =>
-    variants.some(({ kind }) => POLICY_SCOPES[kind] === scope),
-  )
-  const instance = createInstanceState({
-    policies: [
-      ...variants,
-      ...[...images.policies.values()].flatMap(({ policy }) =>
-        policy.admission === false ? [] : policy,
-      ),
-    ],
-    live: async () =>
-      live ?? Promise.reject(new AdmissionError('REGISTRY_UNREACHABLE', 'no registry is called')),
-    context: async () => context,
-    outcomes: { onMissing: 'verify', lifetimeMs: SEAL_TTL_MS },
-    now,
-  })
+  const { native, signal: outer } = ports
+  const verifying = [...images.policies.values()].map(({ policy }) => policy)
+  const mutateRequest = createRequestMutator(plan, verifying, ports, isCurrent)
   return async (sent: Made, kind: string) => {
     const made = { ...sent }
     const findings: PodFinding[] = []
@@ -139,32 +115,10 @@ function createRunner(
       signal: AbortSignal,
     ) => {
       const natively = native?.mutate(object, kind)
-      let mutated = natively?.object ?? object
-      for (const scope of scopes) {
-        const request = { ...readObject(mutated, api).request, userInfo }
-        const call = {
-          cluster: AUDIT_SCOPE,
-          scope,
-          policies: [],
-          signal,
-          ...signerSetting,
-          ...(exceptions && { exceptions }),
-        }
-        const { applied, status, warnings, patch } = await applyMutatingPolicies(
-          request,
-          call,
-          instance,
-        )
-        if (applied === undefined)
-          throw new AdmissionError('INTERNAL', status?.message ?? warnings.join('; '))
-        findings.push(...applied().flatMap((each) => toFindings(each, plan, isCurrent)))
-        if (patch.length > 0)
-          mutated = applyPatch(
-            mutated,
-            patch.map((each) => ({ ...each })),
-          )
-      }
-      return natively?.finish(mutated).object ?? mutated
+      const toRequest = (each: JsonObject) => ({ ...readObject(each, api).request, userInfo })
+      const mutated = await mutateRequest(natively?.object ?? object, toRequest, signal)
+      findings.push(...mutated.findings)
+      return natively?.finish(mutated.object).object ?? mutated.object
     }
     try {
       await withTimeout(outer, OBJECT_TIMEOUT_MS, 'the mutations', async (signal) => {
@@ -178,28 +132,4 @@ function createRunner(
     }
     return { plan, made, verdict: { passed: [], findings, evidence: [] } }
   }
-}
-
-function toFindings(
-  result: AppliedPolicy,
-  { policies }: AuditPlan,
-  isCurrent: boolean,
-): PodFinding[] {
-  const { policy, kind: policyKind, status, message, unverified } = result
-  if (unverified) return [{ type: 'unknown', message: unverified, images: [], reasons: [] }]
-  // A MutatingPolicy fails if its rewrite lets an image escape verification. Such a failure is left
-  // out for the current policies, because older functions may only warn of it.
-  if (status === 'fail')
-    return isCurrent ? [] : [{ type: 'fail', policy, policyKind, message, images: [], reasons: [] }]
-  const compiled = policies.get(policy)?.policy
-  if (status !== 'error' || compiled === undefined)
-    return listSkips(result, []).map((skip) => ({ ...skip, policyKind }))
-  if (compiled.failurePolicy === 'Ignore') return []
-  // A lookup that fails here may work for the functions.
-  const mayDiffer =
-    outsideNeeds(compiled).length > 0 ||
-    everyExpression(compiled).some(({ needs }) => needs.some((need) => need !== 'regex'))
-  return [
-    { type: mayDiffer ? 'unknown' : 'fail', policy, policyKind, message, images: [], reasons: [] },
-  ]
 }

@@ -61,13 +61,13 @@ export function createPodMaker({ getKey, objects }: SharedPlan) {
   const hasPodPolicy = needs.some(needsPods)
   const groups = new Map<string, PodGroup>()
   return async (template: Template, mutate: PodMutator | undefined): Promise<NextPod> => {
-    const { object, sample, finished, self } = template
+    const { object, finished, self } = template
     const { pod: sent, owned } = createNextPod(object)
     const made = { pod: sent, job: owned?.kind === 'Job' ? owned : undefined }
     const mutated = await mutate?.(made, self.kind)
     const [{ pod, job }, { pod: now, job: jobNow }] = [mutated ?? made, mutated?.current ?? made]
     const other = now === pod || isJsonEqual(now, pod) ? undefined : now
-    const shown = sample?.group.first.containers.filter(({ name }) =>
+    const shown = listShownImages(template)?.filter(({ name }) =>
       [pod, now].every(
         (each) => readContainerImages(each).get(name) === readContainerImages(sent).get(name),
       ),
@@ -96,6 +96,21 @@ export function createPodMaker({ getKey, objects }: SharedPlan) {
   }
 }
 
+type ShownImage = Pick<Container, 'name' | 'image'>
+
+/** The images that the template's containers have in a running Pod, or else had in a finished one. */
+function listShownImages({
+  object,
+  sample,
+  replaced,
+}: Template): readonly ShownImage[] | undefined {
+  if (sample || !replaced?.length) return sample?.group.first.containers
+  const own = readContainerImages(getTemplate(object))
+  return replaced.flatMap(({ container: name, written, image }) =>
+    own.get(name) === written ? { name, image } : [],
+  )
+}
+
 /**
  * Reads a new ReplicaSet or Job without its controller. An audit ignores autogen results for stored
  * objects that have a controller, but they count for an object that has yet to be admitted.
@@ -104,7 +119,7 @@ function readOwned(owned: JsonObject): StoredObject {
   return { ...readObject(owned, owned.kind === 'Job' ? JOBS : REPLICA_SETS), controller: undefined }
 }
 
-function readNewPod(pod: JsonObject, shown: readonly Container[] | undefined): RunningPod {
+function readNewPod(pod: JsonObject, shown: readonly ShownImage[] | undefined): RunningPod {
   const read = readPod(shown ? withReplacedImages(pod, shown) : pod)
   if (read === undefined) throw new TypeError('a new Pod cannot have finished')
   return { ...read, isTemplate: true }
@@ -158,7 +173,7 @@ export function isShownBySample({ object, sample }: Template): boolean {
 }
 
 /** Another webhook may point an image to a mirror, or fill in a placeholder such as Istio's `auto`. */
-function withReplacedImages(pod: JsonObject, shown: readonly Container[]): JsonObject {
+function withReplacedImages(pod: JsonObject, shown: readonly ShownImage[]): JsonObject {
   return withContainerImages(pod, (own, container) => {
     const { image = own } = shown.find(({ name }) => name === container) ?? {}
     return getRepository(image) === getRepository(own) ? own : image
