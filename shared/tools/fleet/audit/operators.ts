@@ -80,17 +80,17 @@ export async function warnOfOperators(
 async function examinePod(pod: RunningPod, run: Run): Promise<AuditWarning[]> {
   const examine = async (signal: AbortSignal) => {
     const images = pod.containers.map(({ image }) => image)
-    const pins = await listPins(pod, images, { ...run, signal })
+    const { pins, exempt } = await listPins(pod, images, { ...run, signal })
     if (pins.length === 0) return []
     const replay = new Replay(pod, run.shared.plan, createValidate(run.instance), signal)
     const results = await replay.run(images)
     return [...grouped(pins, ({ image }) => image)].flatMap(([tag, same]) => {
-      const own = same.flatMap((pin) => {
-        const result = results.get(policyKey(pin.policy))
-        return result ? { pin, result } : []
-      })
-      const isDenied = own.some(({ result }) => result.status !== 'pass' && denies(result))
-      return isDenied || own.length === 0 ? [] : toWarning(tag, own, pod)
+      const own = same.flatMap(({ policy }) => results.get(policyKey(policy)) ?? [])
+      const isDenied = own.some((result) => result.status !== 'pass' && denies(result))
+      const exempting = exempt.flatMap(({ image, policy }) =>
+        image === tag ? (results.get(policyKey(policy)) ?? []) : [],
+      )
+      return isDenied || own.length === 0 ? [] : toWarning(tag, { pinning: own, exempting }, pod)
     })
   }
   try {
@@ -110,32 +110,39 @@ async function examinePod(pod: RunningPod, run: Run): Promise<AuditWarning[]> {
   }
 }
 
-/** Runs the steps of the mutate phase to find the tags to which it would add a digest. */
+/**
+ * Runs the steps of the mutate phase to find the tags to which it would add a digest. `exempt` has
+ * the tags whose digest an exception covers only while the tag points to it. That includes the
+ * exceptions of policies that pin nothing, such as default deny.
+ */
 async function listPins(
   pod: RunningPod,
   images: readonly string[],
   { cluster, shared: { plan }, instance, signal }: Run,
-): Promise<Pin[]> {
+): Promise<{ pins: Pin[]; exempt: Pin[] }> {
   const request = toCreateRequest(pod, images)
   const view = createView(request)
   const pins: Pin[] = []
+  const exempt: Pin[] = []
   for (const planned of listCalls(plan, request.namespace, signal)) {
     const call = { ...planned, trialUntilDeny: cluster.trialUntilDeny }
     const run = { call, instance, resolver: instance.createResolver(call, request) }
     const applied = await applyPolicies(await instance.select(request, call), view, run)
     const { pins: found } = await planPins(applied, view, run)
     pins.push(...found.filter(({ isWritten }) => isWritten))
+    const { pins: all } = await planPins(applied, view, run, applied.policies)
+    exempt.push(...all.filter(({ isExemptByTag }) => isExemptByTag))
   }
-  return pins
+  return { pins, exempt }
 }
 
 function toWarning(
   tag: string,
-  pinning: readonly { pin: Pin; result: AppliedPolicy }[],
+  { pinning, exempting }: Record<'pinning' | 'exempting', readonly AppliedPolicy[]>,
   pod: RunningPod,
 ): AuditWarning {
   const isOfTag = (reference: string) => isEvaluatedAs({ image: tag }, reference)
-  const references = pinning.flatMap(({ result }) => [
+  const references = pinning.flatMap((result) => [
     ...listEvaluatedImages(result),
     ...(result.exempted?.keys() ?? []),
   ])
@@ -148,9 +155,8 @@ function toWarning(
       ? ''
       : `; this may be an upgrade, because the tag points to that digest now and the Pod runs ${running}`
   const exceptions = new Set(
-    pinning
-      .filter(({ pin }) => pin.isExemptByTag)
-      .flatMap(({ result }) => [...(result.exempted ?? [])])
+    exempting
+      .flatMap(({ exempted = [] }) => [...exempted])
       .flatMap(([image, exception]) => (isOfTag(image) ? exception : [])),
   )
   const names = [...exceptions].sort()
@@ -163,7 +169,7 @@ function toWarning(
   ]
   return {
     type: 'operator-tag',
-    policy: pinning[0]?.result.policy,
+    policy: pinning[0]?.policy,
     message: `the operator asks for ${tag}, and admission would add a digest to that tag in new Pods. If the operator compares images, it will replace those Pods endlessly`,
     images: [{ image: tag, digest }],
     fix: steps.join(', and ') + upgrade,
