@@ -1,9 +1,10 @@
-import { requiresSignature } from '../../../policy/required-signatures.ts'
 import type { AppliedPolicy } from '../../../engine/types.ts'
+import { namesSigner } from '../../../policy/analysis/signers.ts'
 import { isDefaultDeny, namesMaker, type SignerSetting } from '../../../policy/default-deny.ts'
 import { getImages } from '../../../policy/images.ts'
 import { loadRuntime, type PreparedPolicy, preparePolicy } from '../../../policy/prepare.ts'
 import { createView, type RequestView } from '../../../policy/request-view.ts'
+import { requiresSignature } from '../../../policy/required-signatures.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
 import { type Container, getRunningReference, toCreateRequest } from './pod.ts'
 import type { PlannedPolicy } from './policies.ts'
@@ -107,12 +108,19 @@ async function readResult(
   const own = checks.filter(({ image }) => isOwn(image))
   const isMakers = ({ status, attestation }: (typeof own)[number]) =>
     status === 'verified' && (attestation === undefined || namesMaker(policy, attestation, setting))
-  // Only default deny refuses the evidence of a scanner.
-  const takesSigners = isDefaultDeny(policy) || !setting.needsSignerAnnotation
-  const isRequired = policy.required && (own.length === 0 ? takesSigners : own.some(isMakers))
+  const isRequired =
+    policy.required && (own.length === 0 ? takesOnlySigners(policy, setting) : own.some(isMakers))
   if (isRequired || signed.some(isOwn)) return { status: 'verified', isCovered: true }
   // Only the policy's expressions know what the values that an exception allows have exempted.
   return exceptions.length > 0 ? asExempt() : undefined
+}
+
+/**
+ * True if only a signer's verification satisfies the policy's `required`. A scan satisfies that of
+ * any policy but default deny, unless the config counts every attestation as a signer's.
+ */
+function takesOnlySigners(policy: CompiledPolicy, { needsSignerAnnotation }: SignerSetting) {
+  return isDefaultDeny(policy) || !needsSignerAnnotation
 }
 
 /** Tells without verifying what a policy asks of an image. Undefined if it does not match it. */
@@ -123,8 +131,10 @@ const preparedPolicies = new WeakMap<CompiledPolicy, PreparedPolicy>()
 function createSignatureTest(
   policy: CompiledPolicy,
   { containers }: RunningResult,
-  { pod }: PodRun,
+  { pod, replay: { signerSetting } }: PodRun,
 ): SignatureTest {
+  const isAboutSigners =
+    takesOnlySigners(policy, signerSetting) || namesSigner(policy, signerSetting)
   let view: RequestView | undefined
   return async (container) => {
     const prepared =
@@ -135,6 +145,9 @@ function createSignatureTest(
     const matched = getImages(prepared, view)
     if (matched.status === 'error') return { needsSignature: false }
     if (!matched.all.includes(image)) return undefined
-    return { needsSignature: prepared.policy.required || requiresSignature(prepared, view, image) }
+    return {
+      needsSignature:
+        isAboutSigners && (policy.required || requiresSignature(prepared, view, image)),
+    }
   }
 }

@@ -160,12 +160,6 @@ test.each<[string, object[], Setup, (string | number)[]]>([
   ['so is that of a manifest', [toManifest('Deployment', [origin.tagged])], {}, ['web fail', 1]],
   ['a running Job is never applied again', rewritten('Job'), {}, [0]],
   [
-    'the manifest of a Job is',
-    [toManifest('Job', [ours.tagged])],
-    { policies: [signer('shop', 'release', ON_PODS), defaultDeny()] },
-    ['web fail', 1],
-  ],
-  [
     'a template whose registry does not answer is unknown',
     toStored('Deployment', ['127.0.0.1:1/shop/api:1'], [ours]),
     { policies: [signer('shop', 'release', { matchImageReferences: [{ glob: '*' }] })] },
@@ -180,6 +174,12 @@ test.each<[string, object[], Setup, (string | number)[]]>([
   ['and not if it is denied today', rewritten(), { proposed: POLICIES }, ['web cannot-restart', 0]],
 ])('%s', async (_, objects, setup, expected) => {
   expect((await audit(objects, { ...toSetup(), ...setup })).found).toEqual(expected)
+})
+
+test("the finding about a manifest whose Pod passes says that it is the workload's", async () => {
+  const policies = [signer('shop', 'release', ON_PODS), defaultDeny()]
+  const { workloads } = await audit([toManifest('Job', [ours.tagged])], toSetup({ policies }))
+  expect(workloads[0]?.findings).toMatchObject([{ type: 'fail', isOfWorkload: true }])
 })
 
 test('a finding names only the image that the Pods do not have, in every format', async () => {
