@@ -18,6 +18,7 @@ test.each([
   ['a config without the line has none of the keys', {}, {}],
   ['"0.7" sets three keys, and not pin', { defaults: '0.7' }, NEW],
   ['"0.8" sets the same keys', { defaults: '0.8' }, NEW],
+  ['"0.9" sets the same keys', { defaults: '0.9' }, NEW],
   ['a key that the config names wins', { defaults: '0.7', ...OLD }, { ...OLD, trialUntilDeny: undefined }],
   ['the other keys are still set', { defaults: '0.7', deployCheck: 'warn' }, { ...NEW, deployCheck: 'warn' }],
 ])('%s', (_, keys, expected) => {
@@ -27,14 +28,13 @@ test.each([
 })
 
 test.each([
-  ['0.9', '"0.9" is newer than this program, which knows the defaults up to "0.8": upgrade'],
-  ['0.10', '"0.10" is newer than this program'],
+  ['0.10', '"0.10" is newer than this program, which knows the defaults up to "0.9": upgrade'],
   ['1.0', '"1.0" is newer than this program'],
-  [0.7, 'expected a version in quotes, such as "0.8"'],
-  ['0.6', 'expected "0.7" or "0.8"'],
-  ['0.7.0', 'expected "0.7" or "0.8"'],
-  ['latest', 'expected "0.7" or "0.8"'],
-  [null, 'expected "0.7" or "0.8"'],
+  [0.7, 'expected a version in quotes, such as "0.9"'],
+  ['0.6', 'expected "0.7" or "0.8" or "0.9"'],
+  ['0.7.0', 'expected "0.7" or "0.8" or "0.9"'],
+  ['latest', 'expected "0.7" or "0.8" or "0.9"'],
+  [null, 'expected "0.7" or "0.8" or "0.9"'],
 ])('the value %j is refused', (defaults, message) => {
   expect(() => parseConfig({ ...minimal, defaults })).toThrow(`defaults: ${message}`)
 })
@@ -54,3 +54,15 @@ test.each([
   })
   expect(withLine !== withKeys).toBe(isChanged)
 })
+
+// No refresh under the old rule for attestations may be confirmed under the new one.
+test.each([hashVerdictSettings, hashSettings, hashAdmissionSettings])(
+  'going from "0.8" to "0.9" changes %o',
+  (hash) => {
+    const [before, after] = ['0.8', '0.9'].map((defaults) => {
+      const config = parseConfig({ ...minimal, defaults })
+      return hash(config, config.clusters[0]!, nodeHash)
+    })
+    expect(after).not.toBe(before)
+  },
+)
