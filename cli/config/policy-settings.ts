@@ -31,6 +31,7 @@ export function getPolicyOptions(config: Config, trust: TrustStore, now: number)
     missingOptIns: OPT_IN_KEYS.filter((key) => config.ignoreOtherKinds && !config[key]),
     checksKustomization: hasDefault(config.defaults, 'checkKustomization'),
     refusesUnrendered: hasDefault(config.defaults, 'refuseUnrendered'),
+    refusesEmptiedExceptions: hasDefault(config.defaults, 'refuseEmptiedExceptions'),
     httpInNamespacedPolicies: config.http?.namespacedPolicies ?? false,
     isForImageReviews: (key) =>
       config.clusters.some(

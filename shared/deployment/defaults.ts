@@ -30,6 +30,8 @@ const SINCE = {
   refuseUnrendered: '0.8',
   /** An attestation counts for default deny only if its policy's `countersign.dev/signer` lists it. */
   needsSignerAnnotation: '0.9',
+  /** An exception is refused if it has `images` or `allowedValues`, and an item in neither. */
+  refuseEmptiedExceptions: '0.9',
 } as const satisfies Record<string, DefaultsVersion>
 
 type Default = keyof typeof SINCE

@@ -55,6 +55,8 @@ export async function loadException(
   if (read?.spec.evaluationMode === 'JSON' && options.jsonMode !== true) {
     errors.add([...specPath, 'evaluationMode'], JSON_MODE, 'POLICY_UNSUPPORTED')
   }
+  const [emptied] = read && options.refusesEmptiedExceptions ? listEmptied(read.spec, written) : []
+  if (emptied !== undefined) errors.add([...specPath, emptied], EMPTIED)
   if (read === undefined || errors.count > 0) return undefined
   const { spec } = read
   const { name, namespace } = read.metadata
@@ -102,6 +104,15 @@ function isValidatingRef({ kind }: PolicyRef): boolean {
   return isPolicyKind(kind) && !isImagePolicy({ kind })
 }
 
+const EMPTIED =
+  'the list is empty, so the exception would exempt everything in the requests that it matches: delete the exception'
+
+/** The lists that are written, if none has an item. Deleting the last item of a list leaves null. */
+function listEmptied({ images, allowedValues }: ExceptionSpec, written: unknown): string[] {
+  if (images.length + allowedValues.length > 0 || !isRecord(written)) return []
+  return ['images', 'allowedValues'].filter((key) => Object.hasOwn(written, key))
+}
+
 function addScopeNote(spec: ExceptionSpec, written: unknown, path: Path, notes: Diagnostics): void {
   const { matchConditions: conditions, images, allowedValues } = spec
   if (images.length + allowedValues.length > 0) return
@@ -109,7 +120,7 @@ function addScopeNote(spec: ExceptionSpec, written: unknown, path: Path, notes: 
     const message =
       'without matchConditions, images and allowedValues it exempts every request from the policies it names'
     addNote(notes, path, message)
-  } else if (isRecord(written) && Object.hasOwn(written, 'images')) {
+  } else if (listEmptied(spec, written).includes('images')) {
     const message =
       'an empty list exempts every image: delete the exception, or remove this key if you mean that'
     addNote(notes, [...path, 'images'], message)

@@ -56,6 +56,8 @@ export interface LoadOptions {
    * the project that differs from its kustomization.
    */
   refusesUnrendered?: boolean
+  /** An exception is refused if it has `images` or `allowedValues`, and an item in neither. */
+  refusesEmptiedExceptions?: boolean
   /** CRDs that MutatingPolicies may use, beside those in the files. */
   definitions?: readonly JsonObject[]
   /**

@@ -120,6 +120,27 @@ describe.each(UNRENDERED)('a folder with %s', (_, files, names) => {
   )
 })
 
+describe('an exception whose last image was deleted', () => {
+  const emptied = { ...EXCEPTION, spec: { ...EXCEPTION.spec, images: null } }
+  const files = { 'a.yaml': [rule('a')], 'emptied.yaml': [emptied] }
+  const shipping = ['build --out @dist', 'bundle --out @bundle.json', 'dev --port 0', 'status']
+  // The other targets run the project's build.
+  const lines = [...ALL, ...shipping].map((line) => line.replace('terraform', 'server'))
+
+  test.each(lines)('is refused by %s', async (line) => {
+    const { code, said } = await run(line, files, CURRENT)
+    expect(said).toMatch(/emptied\.yaml:\d+.*the list is empty, .*: delete the exception/)
+    expect(code).toBe(/^(lint|test)/.test(line) ? 1 : 2)
+  })
+
+  test('loads with a warning under the defaults of 0.8', async () => {
+    expect(await run('lint', files, 'defaults: "0.8"\n')).toMatchObject({
+      code: 0,
+      said: expect.stringMatching(/warning: spec\.images: an empty list exempts every image/),
+    })
+  })
+})
+
 describe.each<[string, Files]>([
   [
     'a kustomization and tests',

@@ -138,6 +138,32 @@ describe('an exception', () => {
     expect(warnings).toEqual([note('spec.images', message)])
   })
 
+  test.each<[string, object, string | undefined]>([
+    ['whose images are an empty list is refused', { images: [] }, 'images'],
+    ['whose last image was deleted is refused', { images: null }, 'images'],
+    ['whose last value was deleted is refused', { allowedValues: null }, 'allowedValues'],
+    ['with two empty lists is refused once', { images: [], allowedValues: [] }, 'images'],
+    ['without images or conditions is refused', { images: [], matchConditions: [] }, 'images'],
+    [
+      'that is empty and expired is refused',
+      { images: [], expiresAt: '2020-01-01T00:00:00Z' },
+      'images',
+    ],
+    ['with a value and no image loads', { images: [], allowedValues: ['a'] }, undefined],
+    ['with an image and no value loads', { images: ['a.io/b:*'], allowedValues: null }, undefined],
+    ['with neither key loads', {}, undefined],
+  ])('%s under the newest defaults', async (_, spec, key) => {
+    const { errors, policies } = await load([exceptionDocument(spec), policyDocument()], {
+      refusesEmptiedExceptions: true,
+      now: NOW,
+    })
+    const message = expect.stringMatching(/^the list is empty, .*: delete the exception$/)
+    expect(said(errors)).toEqual(
+      key ? [{ code: 'POLICY_INVALID', path: `spec.${key}`, message }] : [],
+    )
+    expect(policies[0]?.exceptions).toHaveLength(key ? 0 : 1)
+  })
+
   test.each([
     { name: 'ended', expiresAt: '2026-11-29T23:59:59Z', hasEnded: true },
     { name: 'ends at this moment, which still counts', expiresAt: '2026-11-30T00:00:00Z' },
