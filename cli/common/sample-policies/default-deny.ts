@@ -4,7 +4,8 @@ export const DEFAULT_DENY_NAME = 'default-deny'
 
 /**
  * Renders the default-deny policy of `init` and `audit --print-policies`. It has the rules and the
- * match condition of the signers' policies that they write, so that it can share their webhook.
+ * match condition of the signers' policies that they write, because a signer counts only in the
+ * requests that its policy matches.
  */
 export function renderDefaultDeny(name = DEFAULT_DENY_NAME): string {
   return `# Only known signers run: every image must be verified by another policy, which names its signer.
@@ -17,7 +18,7 @@ spec:
   # Audit admits other images and reports them. Deny denies them, also if their signer's policy still has Audit.
   validationActions: [Audit]
   failurePolicy: Fail
-  # Keep these rules and conditions the same as in the signers' policies, so that they share a webhook.
+  # A signer's policy counts only in the requests that it matches. To add a resource here, add it there too.
 ${WORKLOAD_MATCH}
   matchImageReferences:
     - glob: "*"

@@ -38,7 +38,7 @@ export const VOLUME_IMAGES = `  # Containers of every kind are found automatical
       expression: >-
 ${indent(IMAGE_VOLUMES, 8)}`
 
-/** The fields of a `spec` that decide which requests a policy sees, and in which webhook. */
+/** The fields of a `spec` that decide which requests a policy sees, and what an outage does to them. */
 export interface Scope {
   failurePolicy?: unknown
   matchConstraints?: unknown

@@ -1,3 +1,4 @@
+import { matchesName, prepareImagePolicies } from '#cli/common/matching.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { isPinned } from '#shared/image/pin.ts'
 import { isReference } from '#shared/image/reference.ts'
@@ -13,7 +14,6 @@ import type {
   AuditReport,
   RunningImage,
 } from '#shared/tools/fleet/audit/report.ts'
-import { matchesName, prepareImagePolicies } from '../matching.ts'
 
 /** An image of a workload that does not pass a default-deny policy. */
 export interface Stranger {

@@ -1,3 +1,4 @@
+import { matchesName, prepareImagePolicies } from '#cli/common/matching.ts'
 import { DEFAULT_DENY_NAME, renderDefaultDeny } from '#cli/common/sample-policies/default-deny.ts'
 import {
   renderAttestor,
@@ -12,7 +13,6 @@ import { takeName } from '#shared/tools/fleet/signers/names.ts'
 import { type DraftPolicy, isTrusted } from '#shared/tools/fleet/signers/policies.ts'
 import type { SignersReport } from '#shared/tools/fleet/signers/report.ts'
 import { findOnlyVersion } from '#shared/tools/fleet/signers/versions.ts'
-import { matchesName, prepareImagePolicies } from '../matching.ts'
 import { describeStatus } from './text.ts'
 
 /**

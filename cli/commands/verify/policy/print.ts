@@ -16,6 +16,7 @@ import { namesSigner } from '#shared/policy/analysis/signers.ts'
 import { cosignAttestor } from '#shared/policy/compile/cosign.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import { denies } from '#shared/policy/decide.ts'
+import { getSignerSetting } from '#shared/policy/default-deny.ts'
 import type { CosignSpec } from '#shared/policy/document/attestors.ts'
 import { compileGlob } from '#shared/policy/glob.ts'
 import type { SignerIdentity } from '#shared/signature/types.ts'
@@ -84,7 +85,7 @@ export async function printPolicy(
   const notes = [
     ...(cosign.keyless ? await describeKeyless(cosign, cosign.keyless, seen, verifies) : []),
     ...(cosign.ctlog?.insecureIgnoreTlog ? ['the policy requires no transparency log'] : []),
-    ...describeCoverage(reference.text, globs, project),
+    ...describeCoverage(reference.text, globs, project, run),
     ...describeNextStep(name, project, run),
   ]
   refuseInterrupted(io.signal)
@@ -152,13 +153,19 @@ async function describeKeyless(
   ]
 }
 
-function describeCoverage(image: string, globs: readonly string[], project: Project): string[] {
+function describeCoverage(
+  image: string,
+  globs: readonly string[],
+  project: Project,
+  { settings }: Run,
+): string[] {
   const isCovered = globs
     .map(compileGlob)
     .some((glob) => spellings(image).some((each) => glob.matches(each)))
   if (!isCovered) return [`no glob of --images matches ${image}, so the policy does not cover it`]
+  const setting = getSignerSetting(settings.config?.clusters[0] ?? {})
   return project.matching
-    .filter((each) => namesSigner(each))
+    .filter((each) => namesSigner(each, setting))
     .map(({ name }) => `policy ${name} also matches this image, and still asks for its own signer`)
 }
 

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
+import { matchesName, prepareImagePolicies } from '#cli/common/matching.ts'
 import { loadPolicyFolder } from '#cli/common/policy-folder/load.ts'
 import { renderDefaultDeny } from '#cli/common/sample-policies/default-deny.ts'
 import type { Scope } from '#cli/common/sample-policies/signer-policy.ts'
@@ -8,11 +9,8 @@ import { denies } from '#shared/policy/decide.ts'
 import { isDefaultDeny } from '#shared/policy/default-deny.ts'
 import { listObjects, readDocuments } from '#shared/policy/document/read.ts'
 import { Diagnostics, own } from '#shared/policy/document/shape.ts'
-import { matchesImage } from '#shared/policy/images.ts'
-import { loadRuntime, preparePolicy } from '#shared/policy/prepare.ts'
-import { type CompiledPolicy, isImagePolicy } from '#shared/policy/types.ts'
+import type { CompiledPolicy } from '#shared/policy/types.ts'
 import type { Settings } from '../settings.ts'
-import { createPodView } from '../validations.ts'
 
 const SCOPE_FIELDS = [
   'failurePolicy',
@@ -28,7 +26,7 @@ export interface Project {
   /** The image policies that match the image. */
   matching: readonly CompiledPolicy[]
   defaultDeny: CompiledPolicy | undefined
-  /** That of the default-deny policy, unless it is the one that `init` writes. */
+  /** That of the default-deny policy without its selectors, unless it is the one that `init` writes. */
   scope: Scope | undefined
 }
 
@@ -39,13 +37,9 @@ export async function readProject(image: string, settings: Settings): Promise<Pr
     return { names: [], matching: [], defaultDeny: undefined, scope: undefined }
   // `lint` reports the notes on files, such as the empty one that the shell has made for the output.
   const loaded = await loadPolicyFolder(folder, projectPolicies, () => undefined)
-  const written = loaded.policies.filter((each) => !each.autogen && isImagePolicy(each))
-  const matching: CompiledPolicy[] = []
-  const view = createPodView(image)
-  for (const policy of written) {
-    const match = matchesImage(preparePolicy(policy, await loadRuntime(policy)), view, image)
-    if (match.status === 'ok' && match.matched) matching.push(policy)
-  }
+  const prepared = await prepareImagePolicies(loaded.policies)
+  const written = prepared.map(({ policy }) => policy)
+  const matching = prepared.filter((each) => matchesName(each, image)).map(({ policy }) => policy)
   const rank = (each: CompiledPolicy) => 2 * Number(matching.includes(each)) + Number(denies(each))
   const [defaultDeny] = written.filter(isDefaultDeny).sort((a, b) => rank(b) - rank(a))
   return {
@@ -56,7 +50,10 @@ export async function readProject(image: string, settings: Settings): Promise<Pr
   }
 }
 
-/** Reads the fields as they are written, since a compiled policy has lost `autogen` and has defaults. */
+/**
+ * A signer's policy counts only in the requests that it matches, so it needs the rules of the
+ * default-deny policy. They are read as written, since a compiled policy has lost `autogen`.
+ */
 async function readScope({ source, name }: CompiledPolicy): Promise<Scope | undefined> {
   const { text } = await readText(source.replace(/:\d+$/, ''), 'POLICY_INVALID')
   const scope = findScope(text, name)
@@ -72,5 +69,9 @@ function findScope(text: string, name: string): Scope {
         kind === 'ImageValidatingPolicy' && isRecord(metadata) && metadata.name === name,
     )?.spec
   const fields = SCOPE_FIELDS.map((field) => [field, isRecord(spec) ? own(spec, field) : undefined])
-  return Object.fromEntries(fields.filter(([, value]) => value !== undefined))
+  const scope: Scope = Object.fromEntries(fields.filter(([, value]) => value !== undefined))
+  if (!isRecord(scope.matchConstraints)) return scope
+  // Selectors say where unknown images are denied. The vendor's images need its signature everywhere.
+  const { namespaceSelector: _, objectSelector: __, ...matchConstraints } = scope.matchConstraints
+  return { ...scope, matchConstraints }
 }

@@ -93,7 +93,7 @@ test.each([
   expect(policy.spec.validationActions).toEqual([action])
 })
 
-test("the policy has the rules, selectors, conditions and failurePolicy of the project's default deny", async () => {
+test("the policy has the rules, conditions and failurePolicy of the project's default deny, but not its selectors", async () => {
   const { spec, ...rest } = parse(DENYING[1]!)
   const scope = {
     failurePolicy: 'Ignore',
@@ -106,7 +106,11 @@ test("the policy has the rules, selectors, conditions and failurePolicy of the p
   }
   const own = [JSON.stringify({ ...rest, spec: { ...spec, ...scope } })]
   const { policy } = await print(await pushSigned(registry, LOGGED), KEY, own)
-  expect(policy.spec).toMatchObject(scope)
+  const { failurePolicy, matchConstraints, matchConditions } = policy.spec
+  expect({ failurePolicy, matchConstraints, matchConditions }).toEqual({
+    ...scope,
+    matchConstraints: { resourceRules: scope.matchConstraints.resourceRules },
+  })
 })
 
 test("with the policy, default deny admits the vendor's image by tag and by digest, and no other", async () => {
