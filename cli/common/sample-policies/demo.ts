@@ -40,6 +40,8 @@ const PROVENANCE_POLICY = `apiVersion: policies.kyverno.io/v1
 kind: ImageValidatingPolicy
 metadata:
   name: built-images
+  annotations:
+    countersign.dev/signer: provenance
 spec:
   matchConstraints:
     resourceRules:

@@ -3,6 +3,9 @@ apiVersion: policies.kyverno.io/v1
 kind: ImageValidatingPolicy
 metadata:
   name: trusted-builder
+  annotations:
+    # Provenance says who made an image, so a default-deny policy counts it.
+    countersign.dev/signer: provenance
 spec:
   validationActions: [Deny]
   matchConstraints:

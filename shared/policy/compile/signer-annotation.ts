@@ -7,6 +7,24 @@ import type { Diagnostics, Path } from '../document/shape.ts'
 import type { CompiledPolicy } from '../types.ts'
 
 /**
+ * True for the predicate type of SLSA provenance, which an image's builder makes. Of no other type
+ * can a program tell that it says who made the image.
+ */
+export function isProvenance(type: string): boolean {
+  return type.startsWith('https://slsa.dev/provenance/')
+}
+
+/** The annotation for a generated policy that an image can pass by these entries of `spec.attestations`. */
+export function annotateProvenance(
+  attestations: readonly { name: string; intoto?: { type: string }; referrer?: { type: string } }[],
+): Record<string, string> {
+  const names = attestations.filter((each) =>
+    isProvenance((each.intoto ?? each.referrer)?.type ?? ''),
+  )
+  return names.length > 0 ? { [SIGNER_ANNOTATION]: names.map(({ name }) => name).join(',') } : {}
+}
+
+/**
  * Reads the names of the attestations that say who made an image, which are separated by commas. A
  * name that the policy does not verify is added to `errors`.
  */

@@ -30,6 +30,13 @@ export function requireSome(of: readonly Demand[]): Demand {
   return { least: 1, of }
 }
 
+/** True if no attestations can meet the demand without a signature of the image. */
+export function needsSignature(demand: Demand): boolean {
+  if (typeof demand === 'boolean') return !demand
+  if ('by' in demand) return demand.attestation === undefined
+  return demand.of.filter((each) => !needsSignature(each)).length < demand.least
+}
+
 /** Reports a rule that cannot be translated, and returns `false`, so that it denies. */
 export function failClosed(origin: Origin, reason: string): false {
   origin.report('closed', `${reason}; until then no image passes this check`)

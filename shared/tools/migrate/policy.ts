@@ -2,6 +2,7 @@ import { CONTAINER_LISTS } from '#shared/admission/workloads.ts'
 import { IMAGE_VOLUMES } from '#shared/policy/analysis/image-volumes.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import { UNFINISHED_MIGRATION } from '#shared/policy/compile/notes.ts'
+import { annotateProvenance } from '#shared/policy/compile/signer-annotation.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { contradiction } from '#shared/policy/document/unmatchable.ts'
 import { printable } from '#shared/text.ts'
@@ -9,7 +10,7 @@ import { kubernetesYaml } from '#shared/tools/kubernetes-yaml.ts'
 import { DemandWriter } from './demands.ts'
 import { indented, not, quoted } from './expression.ts'
 import type { MigrationNote, Origin } from './notes.ts'
-import { failClosed, type MigratedAttestor, type PolicyPlan } from './plan.ts'
+import { failClosed, type MigratedAttestor, needsSignature, type PolicyPlan } from './plan.ts'
 import { given } from './signers.ts'
 import { resourceRules } from './workloads.ts'
 
@@ -90,10 +91,14 @@ function toDocument(plan: PolicyPlan, writer: DemandWriter): object {
   )
   const all = images.join(' + ')
   const selected = plan.filter === undefined ? all : filtered(`(${all})`, plan.filter)
+  const attestations = writer.attestations.map(({ name, fields }) => ({ name, ...fields }))
+  // Default deny counts no namespaced policy, and no attestation beside a required signature.
+  const mayCount = namespace === undefined && !checks.some(({ demand }) => needsSignature(demand))
+  const signer = mayCount && annotateProvenance(attestations)
   return {
     apiVersion: 'policies.kyverno.io/v1',
     kind: `${namespace === undefined ? '' : 'Namespaced'}ImageValidatingPolicy`,
-    metadata: given({ name, namespace, annotations: given(annotations ?? {}) }),
+    metadata: given({ name, namespace, annotations: given({ ...annotations, ...signer }) }),
     spec: given({
       validationActions: plan.actions,
       failurePolicy: plan.failurePolicy,
@@ -107,7 +112,7 @@ function toDocument(plan: PolicyPlan, writer: DemandWriter): object {
       credentials: plan.credentials,
       validationConfigurations: plan.digests,
       attestors: writer.attestors.map(({ name, planned }) => ({ name, ...planned.fields })),
-      attestations: filled(writer.attestations.map(({ name, fields }) => ({ name, ...fields }))),
+      attestations: filled(attestations),
       variables: filled(variables) && [{ name: 'images', expression: selected }, ...variables],
       validations: filled(validations) ?? [{ expression: 'true' }],
     }),

@@ -7,7 +7,8 @@ import {
 } from '#cli/common/sample-policies/signer-policy.ts'
 import { counted } from '#shared/numbers.ts'
 import { namesSigner } from '#shared/policy/analysis/signers.ts'
-import { isDefaultDeny } from '#shared/policy/default-deny.ts'
+import { annotateProvenance, isProvenance } from '#shared/policy/compile/signer-annotation.ts'
+import { isDefaultDeny, type SignerSetting } from '#shared/policy/default-deny.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { takeName } from '#shared/tools/fleet/signers/names.ts'
 import { type DraftPolicy, isTrusted } from '#shared/tools/fleet/signers/policies.ts'
@@ -50,9 +51,10 @@ export function draftDefaultDeny(
 export async function omitMatched(
   report: SignersReport,
   own: readonly CompiledPolicy[],
+  setting: SignerSetting,
   say: (line: string) => void,
 ): Promise<SignersReport> {
-  const signers = await prepareImagePolicies(own.filter((each) => namesSigner(each)))
+  const signers = await prepareImagePolicies(own.filter((each) => namesSigner(each, setting)))
   const matched = new Set(
     report.owners
       .flatMap(({ images }) => images)
@@ -69,15 +71,22 @@ export async function omitMatched(
 
 function renderPolicy(policy: DraftPolicy): string {
   const { name, annotations, repositories, credentials, attestors, others } = policy
+  const { attestations, conditions } = toConditions(policy)
   return renderSignerPolicy({
-    comments: others.map((each) => `Not known to pass: ${each.image} (${describeStatus(each)})`),
+    comments: [
+      ...others.map((each) => `Not known to pass: ${each.image} (${describeStatus(each)})`),
+      ...listOtherTypes(policy).map(
+        (type) => `An attestation of type ${type} is not known to say who made an image.`,
+      ),
+    ],
     name,
-    annotations,
+    annotations: { ...annotations, ...annotateProvenance(attestations) },
     action: 'Audit',
     globs: repositories.map(toRepositoryGlob),
     credentials,
     attestors: attestors.flatMap(renderAttestor),
-    ...toConditions(policy),
+    attestations,
+    conditions,
     signer: 'its publisher',
   })
 }
@@ -88,7 +97,7 @@ function renderPolicy(policy: DraftPolicy): string {
  */
 function toConditions({ accepted }: DraftPolicy) {
   const taken = new Set<string>()
-  const attestations: object[] = []
+  const attestations: { name: string }[] = []
   const conditions = accepted.map(({ attestation, attestors }) => {
     const list = `[${attestors.map((name) => `attestors.${name}`).join(', ')}]`
     if (attestation === undefined) return `verifyImageSignatures(image, ${list}) == 0`
@@ -98,6 +107,25 @@ function toConditions({ accepted }: DraftPolicy) {
     return `verifyAttestationSignatures(image, attestations.${name}, ${list}) == 0`
   })
   return { attestations, conditions }
+}
+
+/** The types of attestation, other than provenance, by which an image can pass the policy. */
+function listOtherTypes({ accepted }: DraftPolicy): string[] {
+  return accepted.flatMap(({ attestation }) => {
+    if (attestation === undefined) return []
+    const type = 'intoto' in attestation ? attestation.intoto : attestation.referrer
+    return isProvenance(type) ? [] : [type]
+  })
+}
+
+/** Names each policy that passes images which default deny does not. */
+export function describeUnknownMakers(policies: readonly DraftPolicy[]): string[] {
+  return policies.flatMap((policy) =>
+    listOtherTypes(policy).map(
+      (type) =>
+        `policy ${policy.name} accepts an attestation of type ${type}, which is not known to say who made an image. Under default deny, an image that has nothing else needs an exception`,
+    ),
+  )
 }
 
 /** Says how many images the policies cover, and names those that they do not. */

@@ -6,6 +6,7 @@ import { writeOutput } from '#cli/common/output/file.ts'
 import { escapePlain } from '#cli/common/output/terminal.ts'
 import { readConfig } from '#cli/config/files.ts'
 import { counted, numberText } from '#shared/numbers.ts'
+import { getSignerSetting } from '#shared/policy/default-deny.ts'
 import { printable } from '#shared/text.ts'
 import { openSource } from '#shared/tools/fleet/audit/fleet.ts'
 import { listSigners } from '#shared/tools/fleet/signers/list.ts'
@@ -18,6 +19,7 @@ import { checkPrintFlags } from '../print-flags.ts'
 import {
   describeCoverage,
   describeOnlyVersions,
+  describeUnknownMakers,
   draftDefaultDeny,
   omitMatched,
   renderPolicies,
@@ -91,13 +93,18 @@ export async function auditSigners(io: Io, options: SignersFlags): Promise<ExitC
   refuseInterrupted(io.signal)
   io.presetExitCode(report.exitCode)
   if (printPolicies) {
-    const open = options.defaultDeny ? await omitMatched(report, deployment.policies, say) : report
+    const setting = getSignerSetting(deployment.config.clusters[0] ?? {})
+    const open = options.defaultDeny
+      ? await omitMatched(report, deployment.policies, setting, say)
+      : report
     const policies = await draftPolicies(open, deployment.policies, roots)
     const last = options.defaultDeny ? draftDefaultDeny(deployment.policies, say) : []
     if (policies.length + last.length > 0)
       await writeOutput(io, outputFile, () => [renderPolicies(policies, report, last)])
     for (const line of [...describeCoverage(policies, open), ...describeGaps(report)]) say(line)
     for (const line of describeOnlyVersions(policies, report)) say(line)
+    if (options.defaultDeny && setting.needsSignerAnnotation)
+      for (const line of describeUnknownMakers(policies)) say(line)
     return report.exitCode
   }
   await writeOutput(io, outputFile, (to) => [write(report, to, verbose)])

@@ -110,6 +110,17 @@ test.each<[string, object, string[]]>([
   expect([result.code, await admitted(result)]).toEqual([0, images])
 })
 
+const attesting = (predicateType: string) => ({ key, attestations: [{ predicateType }] })
+
+test.each<[string, object[], boolean]>([
+  ['provenance is said to name the signer', [attesting(PROVENANCE)], true],
+  ['so is provenance in place of a signature', [{ key }, attesting(PROVENANCE)], true],
+  ['a scan is not', [attesting('vuln')], false],
+])('in a migrated policy, %s', async (_, authorities, isAnnotated) => {
+  const { code, text } = await migrated([imagePolicy('**', { authorities })])
+  expect([code, text.includes('countersign.dev/signer')]).toEqual([0, isAnnotated])
+})
+
 const json = (value: object) => utf8(JSON.stringify(value))
 const OWN_ROOT = { 'trusted_root.json': json(own.trustedRoot()) }
 

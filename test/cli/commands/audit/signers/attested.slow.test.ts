@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { parseAllDocuments } from 'yaml'
 import { keylessSigner, type Signer } from '#cli/emulators/publish/evidence.ts'
 import { attest, signImage } from '#cli/emulators/publish/sign.ts'
 import { LocalSigstore } from '#cli/emulators/sigstore/authority.ts'
@@ -58,6 +59,23 @@ describe.each<Form>(['dsse', 'tag', 'referrer'])(
         expect((await list([podOf(image)])).images).toMatchObject([listed])
       },
     )
+
+    test.each([
+      [PROVENANCE, { 'countersign.dev/signer': 'provenance' }],
+      [SBOM, undefined],
+    ])('of the type %s gets a policy with the annotations %j', async (type, annotations) => {
+      const pods = [podOf(await pushAttested(byRun(), form, type))]
+      const { out, err } = await audit(pods, {
+        policies: [JSON.stringify(policyDocument())],
+        config: { defaults: '0.9' },
+        args: ['--print-policies', '--default-deny'],
+      })
+      expect(parseAllDocuments(out)[0]?.toJS().metadata).toEqual({
+        name: expect.any(String),
+        annotations,
+      })
+      expect(err.includes('an image that has nothing else needs an exception')).toBe(!annotations)
+    })
 
     test('has no name shown from a certificate that does not verify', async () => {
       const forger = keylessSigner(new LocalSigstore(sigstore.signedAt), {
