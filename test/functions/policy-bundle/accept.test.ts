@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, test } from 'vitest'
 import { createPayload } from '#cli/commands/bundle/write.ts'
 import { acceptPayload } from '#functions/policy-bundle/accept.ts'
-import type { Bytes } from '#shared/bytes.ts'
+import { type Bytes, fromUtf8, utf8 } from '#shared/bytes.ts'
 import type { Config } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { AdmissionError } from '#shared/errors.ts'
@@ -33,6 +33,37 @@ async function refusal(work: Promise<unknown>): Promise<string> {
   expect(thrown.code).toBe('POLICY_BUNDLE_REFUSED')
   return thrown.message
 }
+
+describe('the attestations that name a signer', () => {
+  const attesting = forbids('', {
+    attestations: [{ name: 'built', intoto: { type: 'https://slsa.dev/provenance/v1' } }],
+    validations: [
+      {
+        expression:
+          'images.containers.all(i, verifyAttestationSignatures(i, attestations.built, [attestors.release]) > 0)',
+      },
+    ],
+  })
+  const annotations = { 'countersign.dev/signer': 'built' }
+  const annotated = { ...attesting, metadata: { ...attesting.metadata, annotations } }
+  const newest = configWith(URL_SOURCE, KEY, {}, { defaults: '0.9' })
+
+  test.each([
+    ['reach the functions', annotated, ['built']],
+    ['are absent from a bundle without the annotation, which still loads', attesting, undefined],
+  ])('%s', async (_, document, names) => {
+    const bytes = await payload([document], plain)
+    expect(fromUtf8(bytes).includes('signerAttestations')).toBe(names !== undefined)
+    const accepted = await acceptPayload(bytes, newest, undefined, NOW)
+    expect(accepted?.deployment.policies.map((each) => each.signerAttestations)).toEqual([names])
+  })
+
+  test('are refused unless they are a list of names', async () => {
+    const text = fromUtf8(await payload([annotated], plain))
+    const changed = text.replace('"signerAttestations":["built"]', '"signerAttestations":"built"')
+    expect(await refusal(acceptPayload(utf8(changed), newest, undefined, NOW))).toMatch(/polic/)
+  })
+})
 
 describe('a bundle is refused when a policy needs', () => {
   const http = { http: { allow: ['api.example.com'] } }
