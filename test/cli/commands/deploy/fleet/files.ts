@@ -23,11 +23,15 @@ export interface Files {
   spec?: string
   validations?: string
   more?: object[]
+  /** The functions get their policies from a bundle, which was made with these in place of `more`. */
+  bundled?: object[]
   config?: object
   env?: Record<string, string>
   /** The version of Countersign that the functions claim to be. */
   version?: string
 }
+
+export const BUNDLE_URL = 'https://policies.shop.test/bundle.json'
 
 export const toToken = (cluster: string, name: string) => `${cluster}-${name}`.padEnd(32, 'x')
 
@@ -53,7 +57,7 @@ export function toPolicies({ keys = ['release', 'other'], action = 'Deny', ...fi
   ]
 }
 
-export function toConfig({ clusters = { east: {} }, config }: Files) {
+export function toConfig({ clusters = { east: {} }, config, bundled }: Files) {
   const login = { host: locked.host, usernameEnv: 'ROBOT', passwordEnv: 'PASSWORD' }
   return {
     policies: 'policies',
@@ -67,6 +71,7 @@ export function toConfig({ clusters = { east: {} }, config }: Files) {
       tokens: tokens.map((each) => hashOf(toToken(name, each))),
       ...more,
     })),
+    ...(bundled && { policyBundle: { url: BUNDLE_URL, key: { file: 'policies.pub' } } }),
     ...config,
   }
 }

@@ -24,6 +24,7 @@ import type { FakeBuild } from '#test/fakes/lambda/service.ts'
 import { writePolicies } from '#test/fakes/running.ts'
 import { skipPauses } from '#test/fakes/timers.ts'
 import { ownedPod, toSpec } from '#test/fakes/workloads.ts'
+import { bundleOf, newKey } from '#test/functions/policy-bundle/setup.ts'
 import {
   admit,
   type Cluster,
@@ -32,7 +33,7 @@ import {
   serveClusters,
   type Workload,
 } from './cluster.ts'
-import { type Files, toConfig, toPolicies, toToken } from './files.ts'
+import { BUNDLE_URL, type Files, toConfig, toPolicies, toToken } from './files.ts'
 import { PASSWORD } from './registries.ts'
 
 interface Build extends FakeBuild {
@@ -76,12 +77,33 @@ export async function openFleet(first: Files, workloads: Record<string, Workload
   const kubectl = `#!/bin/sh\ncase "$*" in ${views.join(' ')} *) echo 'no such context' >&2; exit 1;; esac\n`
   await writeFile(path.join(bin, 'kubectl'), kubectl, { mode: 0o700 })
 
-  async function edit(files: Files): Promise<Build> {
+  const bundleKey = newKey()
+  await writeFile(path.join(folder, 'policies.pub'), bundleKey.pem)
+
+  async function write(files: Files): Promise<Deployment> {
     await writePolicies(path.join(folder, 'policies'), toPolicies(files))
     await writeFile(configFile, JSON.stringify(toConfig(files)))
-    const { deployment } = await loadDeployment(configFile, () => undefined)
+    return (await loadDeployment(configFile, () => undefined)).deployment
+  }
+
+  /** Returns the `fetch` of functions that find a bundle of these files at `BUNDLE_URL`. */
+  async function publish(files: Files) {
+    const bundle = await bundleOf(await write(files), bundleKey, { issuedAt: Date.now() })
+    return async (url: string, init: RequestInit) =>
+      url === BUNDLE_URL ? new Response(bundle) : fetch(url, init)
+  }
+
+  async function edit(files: Files): Promise<Build> {
+    const source = files.bundled && { fetch: await publish({ ...files, more: files.bundled }) }
+    const deployment = await write(files)
     const env = { SEAL: btoa('s'.repeat(32)), ROBOT: 'robot', PASSWORD, ...files.env }
-    const platform = { env, log: () => undefined, hash: nodeHash, maxBodyBytes: MAX_BODY_BYTES }
+    const platform = {
+      env,
+      log: () => undefined,
+      hash: nodeHash,
+      maxBodyBytes: MAX_BODY_BYTES,
+      ...source,
+    }
     const apps = {
       mutate: createApp(deployment, platform, { mutate: createMutateApp }),
       validate: createApp(deployment, platform, { validate: createValidateApp }),
