@@ -10,6 +10,7 @@ import {
 } from '#cli/common/build/functions.ts'
 import { checkTarget, TARGETS, type TargetName } from '#cli/common/build/targets/check.ts'
 import { configOption } from '#cli/common/config-option.ts'
+import { checkDefaultDeny } from '#cli/common/default-deny/check.ts'
 import { readDeployment } from '#cli/common/deployment.ts'
 import { CommandError } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
@@ -73,11 +74,12 @@ async function run(io: Io, options: BuildCommandOptions): Promise<ExitCode> {
   const {
     deployment: read,
     policies,
-    warnings,
+    warnings: ofFiles,
   } = await readDeployment(config, { checksMaxDays: true })
   const selected = cluster === undefined ? read : await selectClusters(read, cluster, config)
   const deployment = options.pinKeys ? await withKeys(io, selected) : selected
   const notes = target ? await checkTarget(target, { deployment, whole: read.config }, config) : []
+  const warnings = [...ofFiles, ...(await checkDefaultDeny(deployment)).warnings]
   if (warnings.length > 0) io.err(`notes on ${policies}:\n${listErrors(warnings)}`)
   notes.push(...findPlaceholders(deployment.config))
   if (notes.length > 0) io.err(`notes on ${config}:\n${listErrors(notes)}`)

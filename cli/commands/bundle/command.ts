@@ -1,6 +1,7 @@
 import path from 'node:path'
 import { Command } from 'commander'
 import { configOption } from '#cli/common/config-option.ts'
+import { checkDefaultDeny } from '#cli/common/default-deny/check.ts'
 import { readDeployment } from '#cli/common/deployment.ts'
 import { CommandError } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
@@ -76,12 +77,13 @@ async function make(io: Io, options: BundleOptions, now: number): Promise<ExitCo
   const {
     deployment: read,
     policies,
-    warnings,
+    warnings: ofFiles,
   } = await readDeployment(options.config, { checksMaxDays: true })
   const settings = getSettings(read.config, options.config)
   const times = getTimes(options, now)
   const signer = await createSigner(settings, read.config, { keyFile: options.key, env: io.env })
   const deployment = pinKeys ? await withKeys(io, read, now) : read
+  const warnings = [...ofFiles, ...(await checkDefaultDeny(deployment)).warnings]
   if (warnings.length > 0) io.err(`notes on ${policies}:\n${listErrors(warnings)}`)
   const text = await signBundle(createPayload(deployment, times), signer)
   const context = { config: read.config, platform: createPlatform(io, read.config), now }

@@ -1,3 +1,4 @@
+import { listWebhookSetups, type Subject, TARGET } from '#cli/common/webhooks/setups.ts'
 import type { Diagnostic } from '#shared/errors.ts'
 import { counted } from '#shared/numbers.ts'
 import { policyKey } from '#shared/policy/types.ts'
@@ -9,7 +10,6 @@ import {
   MAX_CALLS_PER_POD,
   type SplitCause,
 } from '#shared/tools/webhook/calls.ts'
-import { listWebhookSetups, type Subject, TARGET } from './setups.ts'
 
 /** The warning names at most this many policies for each cause. */
 const MAX_NAMES = 3

@@ -1,6 +1,8 @@
+import { checkDefaultDeny } from '#cli/common/default-deny/check.ts'
 import { joinField } from '#cli/common/output/print.ts'
 import { findPlaceholders } from '#cli/common/placeholder.ts'
 import { compileFiles, isRefusal } from '#cli/common/policy-folder/load.ts'
+import type { Subject } from '#cli/common/webhooks/setups.ts'
 import { type ConfigFiles, readConfig, readPolicySettings } from '#cli/config/files.ts'
 import { toDiagnostic as locatePolicyError, readPolicyFolder } from '#cli/config/policy-files.ts'
 import type { PolicySettings } from '#cli/config/policy-settings.ts'
@@ -13,7 +15,6 @@ import { createDeployment } from '#shared/deployment/create.ts'
 import { hasDefault, NEWEST_DEFAULTS } from '#shared/deployment/defaults.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
-import { isDefaultDeny } from '#shared/policy/default-deny.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import {
   compareTexts,
@@ -24,7 +25,6 @@ import {
 import { type ExaminedFolder, selectLinted } from './folders.ts'
 import { findKyvernoNotes } from './kyverno-notes.ts'
 import { findMistakes } from './mistakes/find.ts'
-import type { Subject } from './setups.ts'
 
 export interface LintDiagnostic extends Omit<PolicyError, 'code'> {
   severity: 'error' | 'warning'
@@ -92,6 +92,7 @@ export async function lintFiles(
     isPartial: true,
   }
   const warnsOfNew = hasDefault(config?.read?.config.defaults, 'newLintWarnings')
+  const ofDefaultDeny = isSound ? await checkDefaultDeny(subject) : { warnings: [], notes: [] }
   const diagnostics = [
     ...(warnsOfNew ? newFindings.map((each) => toDiagnostic(each, 'warning', 'POLICY_NOTE')) : []),
     ...(config?.diagnostics ?? []),
@@ -102,7 +103,8 @@ export async function lintFiles(
     ),
     ...(await lintMutations(loaded)),
     ...errors,
-    ...(isSound ? [...(await lintCalls(subject)), ...(await lintDefaultDeny(subject))] : []),
+    ...(isSound ? await lintCalls(subject) : []),
+    ...ofDefaultDeny.warnings.map((each) => toDiagnostic(each, 'warning', 'POLICY_NOTE')),
     // Must follow `compileFiles`: the notes concern the trusted roots that the policies used.
     ...(config?.read?.trust.notes() ?? []).map((note) =>
       toDiagnostic(note, 'warning', 'CONFIG_NOTE'),
@@ -117,6 +119,7 @@ export async function lintFiles(
     ...kyverno.notes.map(locatePolicyError).map(joinField),
     ...(warnsOfNew ? [] : newFindings.map(joinField)),
     ...(await lintDigestMap(deployment)),
+    ...[...ofDefaultDeny.notes, ...(await lintSignerAnnotations(loaded))].map(joinField),
   ]
   return {
     files,
@@ -157,11 +160,12 @@ async function lintCalls(subject: Subject): Promise<LintDiagnostic[]> {
   return notes.map((note) => toDiagnostic(note, 'warning', 'POLICY_NOTE'))
 }
 
-async function lintDefaultDeny(subject: Subject): Promise<LintDiagnostic[]> {
-  if (!subject.policies.some(isDefaultDeny)) return []
-  const { warnAboutDefaultDeny } = await import('./default-deny.ts')
-  const notes = await warnAboutDefaultDeny(subject)
-  return notes.map((note) => toDiagnostic(note, 'warning', 'POLICY_NOTE'))
+/** These are notes, because such an annotation admits nothing. */
+async function lintSignerAnnotations({ policies }: LoadedPolicies): Promise<Diagnostic[]> {
+  const annotated = policies.filter((each) => each.signerAttestations && !each.autogen)
+  if (annotated.length === 0) return []
+  const { findSignerAnnotationNotes } = await import('./signer-annotation.ts')
+  return findSignerAnnotationNotes(annotated)
 }
 
 /** These are notes, because `--strict` passes such a project under every released `defaults`. */

@@ -4,6 +4,11 @@ import { jsonText, printable } from '#shared/text.ts'
 import type { DraftAttestor } from '#shared/tools/fleet/signers/policies.ts'
 import { oneLineYaml } from '#shared/tools/kubernetes-yaml.ts'
 
+/** The match condition that skips updates which change no Pod spec or template. */
+export const SOMETHING_NEW_RUNS = `oldObject == null || !has(oldObject.spec) ||
+object.spec.?template.or(object.spec.?jobTemplate).orValue(object.spec)
+!= oldObject.spec.?template.or(oldObject.spec.?jobTemplate).orValue(oldObject.spec)`
+
 /** The lines of a `spec` that match Pods and workloads whenever something new would run. */
 export const WORKLOAD_MATCH = `  matchConstraints:
     # Workloads are listed because Kyverno's autogen skips a policy that names pods/ephemeralcontainers.
@@ -27,9 +32,7 @@ export const WORKLOAD_MATCH = `  matchConstraints:
     # On creation, Kyverno passes an empty oldObject instead of null.
     - name: something-new-runs
       expression: >-
-        oldObject == null || !has(oldObject.spec) ||
-        object.spec.?template.or(object.spec.?jobTemplate).orValue(object.spec)
-        != oldObject.spec.?template.or(oldObject.spec.?jobTemplate).orValue(oldObject.spec)`
+${indent(SOMETHING_NEW_RUNS, 8)}`
 
 /** The lines of a `spec` that add the images of volumes to those of the containers. */
 export const VOLUME_IMAGES = `  # Containers of every kind are found automatically. Image volumes must be listed.

@@ -40,7 +40,7 @@ export function readSignerAttestations(
   const verified = new Set(findCalls(policy).flatMap(({ attestation }) => attestation?.name ?? []))
   const fix =
     verified.size === 0
-      ? 'remove the annotation, because the policy verifies no attestation'
+      ? 'remove the annotation'
       : `list only those of ${[...verified].join(', ')} that say who built the image`
   for (const name of names.filter((each) => !verified.has(each))) {
     errors.add(

@@ -1,118 +1,383 @@
-import { expect, test } from 'vitest'
-import type { World } from '#test/fakes/world.ts'
-import { AUDIT, by, createDocuments, forEvery } from '#test/functions/default-deny/setup.ts'
-import { PEM } from '#test/shared/policy/documents.ts'
-import { CONFIG, saved } from './saved-project.ts'
+import { afterAll, describe, expect, test } from 'vitest'
+import { attest } from '#cli/emulators/publish/sign.ts'
+import { createApp } from '#functions/app.ts'
+import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
+import { withMetadata } from '#shared/json/fields.ts'
+import { type JsonObject, stringifyJson } from '#shared/json.ts'
+import { workload } from '#test/cluster/parts/objects.ts'
+import { ask } from '#test/fakes/ask.ts'
+import { storedNamespace } from '#test/fakes/running.ts'
+import { PROVENANCE } from '#test/fakes/signed-referrer.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
+import { createWorld, type KeyName, type PushedImage, podWith } from '#test/fakes/world.ts'
+import {
+  AUDIT,
+  by,
+  connect,
+  createDocuments,
+  deploy,
+  forEvery,
+} from '#test/functions/default-deny/setup.ts'
+import { saved } from './saved-project.ts'
 
-const world = { registry: { host: 'registry.example.com' }, keys: { release: PEM } } as World
+const SCAN = 'https://cosign.sigstore.dev/attestation/vuln/v1'
+
+const world = await createWorld()
+const { host } = world.registry
 const { signer, shopWith, blockList, defaultDeny } = createDocuments(world)
-const NEW = `defaults: "0.7"\n${CONFIG}`
-const shop = signer('shop', 'release')
-const vendor = (spec: object) => signer('vendor', 'release', spec)
-const { matchConstraints } = shop.spec
-const selecting = (zone: string) => ({
-  matchConstraints: { ...matchConstraints, namespaceSelector: { matchLabels: { zone } } },
-})
-const SPLIT =
-  'policy default-deny denies the images of policy vendor, even signed ones: the two cannot share a webhook, because'
 
-async function lint(documents: { metadata: { name: string } }[], config = NEW) {
-  const files = documents.map((each) => [
+/** Pushes an image with a clean scan, since the scanner attests whatever is pushed. */
+async function push(name: string, signers: KeyName[], builder?: KeyName): Promise<PushedImage> {
+  const image = await world.push(name, signers)
+  const add = (key: KeyName, predicateType: string) =>
+    attest(image.target, image, world.signers[key], {
+      predicateType,
+      predicate: {},
+      layout: 'dsse',
+    })
+  await add('other', SCAN)
+  if (builder) await add(builder, PROVENANCE)
+  return image
+}
+
+const [signed, unsigned, stranger] = await Promise.all([
+  push('vendor/db', ['release'], 'release'),
+  push('vendor/unsigned', []),
+  push('stranger/tool', []),
+])
+
+useHeldTimers((ms) => ms > 1000)
+afterAll(() => world.close())
+
+const shop = signer('shop', 'release')
+const vendor = (spec: object = {}) => signer('vendor', 'release', spec)
+const { matchConstraints, matchConditions } = shop.spec
+const [POD_RULE, ...WORKLOAD_RULES] = matchConstraints.resourceRules
+const matching = (more: object) => ({ matchConstraints: { ...matchConstraints, ...more } })
+const selecting = (matchLabels: object) => matching({ namespaceSelector: { matchLabels } })
+const inNamespace = (name: string) => selecting({ 'kubernetes.io/metadata.name': name })
+const OUTSIDE_LAB = matching({
+  namespaceSelector: { matchExpressions: [{ key: 'lab', operator: 'DoesNotExist' }] },
+})
+const TIMEOUT = { webhookConfiguration: { timeoutSeconds: 20 } }
+const OPTIONAL = { validationConfigurations: { required: false } }
+const globs = (...all: string[]) => ({
+  matchImageReferences: all.map((glob) => ({ glob: `${host}/${glob}` })),
+})
+
+const BUILT = 'verifyAttestationSignatures(i, attestations.built, [attestors.release]) > 0'
+const SCANNED = 'verifyAttestationSignatures(i, attestations.scan, [attestors.other]) > 0'
+
+/** A policy for the vendor's images, each of which has to pass the test. */
+function attesting(name: string, check: string, spec: object = {}, annotation?: string) {
+  const attestations = [
+    { name: 'built', intoto: { type: PROVENANCE } },
+    { name: 'scan', intoto: { type: SCAN } },
+  ].filter((each) => check.includes(`attestations.${each.name}`))
+  const document = shopWith([], { ...globs('vendor/*'), attestations, ...forEvery(check), ...spec })
+  const annotations = annotation && { 'countersign.dev/signer': annotation }
+  return { ...document, metadata: { name, ...(annotations && { annotations }) } }
+}
+const built = (spec?: object, annotation?: string) => attesting('built', BUILT, spec, annotation)
+const scanned = (spec?: object) => attesting('scanned', SCANNED, spec)
+
+interface Project {
+  /** Beside `shop`, and beside default deny unless they have one. */
+  policies: { metadata: { name: string } }[]
+  config?: object
+  cluster?: object
+}
+
+const OLDER = { defaults: '0.8' }
+const API = { api: { server: 'https://api.example.com', tokenEnv: 'API_TOKEN' } }
+
+function listDocuments({ policies }: Project) {
+  const hasOwn = policies.some(({ metadata }) => metadata.name === 'default-deny')
+  return [shop, ...policies, ...(hasOwn ? [] : [defaultDeny()])]
+}
+
+function save(project: Project) {
+  const files = listDocuments(project).map((each) => [
     `policies/${each.metadata.name}.json`,
     JSON.stringify(each),
   ])
-  const project = await saved({ 'countersign.yaml': config, ...Object.fromEntries(files) })
-  const { out } = await project.run('lint @')
-  expect(out).toContain('no errors')
-  return out.split('\n').filter((line) => line.includes('policy default-deny'))
+  const config = {
+    ...{ defaults: '0.9', policies: 'policies', endpoint: 'https://admission.shop.internal' },
+    outcomes: { key: { secrets: [{ id: 'a', env: 'SEAL' }] } },
+    clusters: [{ name: 'prod', tokens: ['a'.repeat(64)], ...project.cluster }],
+    ...project.config,
+  }
+  return saved({ 'countersign.yaml': JSON.stringify(config), ...Object.fromEntries(files) })
 }
 
-test.each([
-  ['signers that deny', [shop, vendor({}), defaultDeny()]],
-  ['signers on trial and not, while it is on trial', [shop, vendor(AUDIT), defaultDeny(AUDIT)]],
-  [
-    'a block list with a webhook of its own',
-    [shop, blockList('release', { failurePolicy: 'Ignore' }), defaultDeny()],
-  ],
-  ['a signer for other namespaces', [vendor(selecting('lab')), defaultDeny(selecting('prod'))]],
-  [
-    'a signer for other images',
-    [
-      vendor({ failurePolicy: 'Ignore' }),
-      defaultDeny({ matchImageReferences: [{ glob: 'example.com/*' }] }),
-    ],
-  ],
-])('has nothing to say about a default-deny policy beside %s', async (_, documents) => {
-  expect(await lint(documents)).toEqual([])
+/** The warnings and notes about default deny. */
+async function lint(project: Project): Promise<string[]> {
+  const { out, err } = await (await save(project)).run('lint @')
+  expect(out).toContain('no errors')
+  return (out + err).split('\n').filter((line) => /default deny|policy default-deny/.test(line))
+}
+
+/** Whether a Pod and a Deployment with each image are admitted. The functions can read the namespace. */
+async function admit(project: Project, images: readonly PushedImage[]) {
+  const deployed = await deploy(world, listDocuments(project), {
+    config: { defaults: '0.9', ...project.config },
+    cluster: project.cluster ?? {},
+  })
+  const { deployment, platform } = deployed
+  const withApi = {
+    ...platform,
+    env: { ...platform.env, API_TOKEN: 'token' },
+    fetch: async (url: string, init: RequestInit) =>
+      url.startsWith(API.api.server)
+        ? Response.json(storedNamespace('shop'))
+        : platform.fetch(url, init),
+  }
+  const app = createApp(deployment, withApi, ALL_PHASES)
+  const post = (url: string, body: JsonObject) => {
+    const headers = { 'content-type': 'application/json' }
+    return ask(app, url, { method: 'POST', headers, body: stringifyJson(body) }, {})
+  }
+  const send = await connect(world, { ...deployed, post }, deployed)
+  const admitted = images.map(async ({ pinned }) => {
+    const template: JsonObject = JSON.parse(JSON.stringify(workload('Deployment', pinned)))
+    const objects = [podWith([pinned]), withMetadata(template, { namespace: 'shop' })]
+    return Promise.all(objects.map(async (each) => (await send(each)).isAdmitted))
+  })
+  return Promise.all(admitted)
+}
+
+// biome-ignore format: one row per line
+test.each<[string, Project]>([
+  ['signers that deny', { policies: [vendor()] }],
+  ['a signer on trial, while it is on trial', { policies: [vendor(AUDIT), defaultDeny(AUDIT)] }],
+  ['a block list with a webhook of its own', { policies: [blockList('release', { failurePolicy: 'Ignore' })] }],
+  ['a signer with a timeout and another failurePolicy', { policies: [vendor({ ...TIMEOUT, failurePolicy: 'Ignore' })] }],
+  ['a signer without match conditions', { policies: [vendor({ matchConditions: [] })] }],
+  ['signers that skip updates without a new image, if it does not', { policies: [defaultDeny({ matchConditions: [] })] }],
+  ['signers for all namespaces, if it has only some', { policies: [defaultDeny(OUTSIDE_LAB)] }],
+  ['a signer that is limited to one namespace', { policies: [vendor(inNamespace('lab'))] }],
+  ['a signer that selects by label in its webhook', { policies: [vendor(OUTSIDE_LAB), defaultDeny(OUTSIDE_LAB)] }],
+  ['a signer on trial in other namespaces', { policies: [vendor({ ...AUDIT, ...inNamespace('lab') }), defaultDeny(inNamespace('shop'))] }],
+  ['a signer on trial for other images', { policies: [vendor(AUDIT), defaultDeny({ matchImageReferences: [{ glob: 'example.com/*' }] })] }],
+  ['a signer on trial whose images another signer covers', { policies: [vendor({ ...AUDIT, ...globs('shop/{api,web}:*') })] }],
+  ['a signer for Pods whose workloads autogen adds', { policies: [vendor(matching({ resourceRules: [{ ...POD_RULE, resources: ['pods'] }] })), defaultDeny(matching({ resourceRules: [{ ...POD_RULE, resources: ['pods'] }, ...WORKLOAD_RULES] }))] }],
+  ['a signer that wants a scan too, in an older config', { policies: [attesting('both', `${by('release')} > 0 && ${SCANNED}`)], config: OLDER }],
+  ["a scan of a signer's images", { policies: [vendor(), scanned()] }],
+  ["a scan of a signer's images in another webhook of an older config", { policies: [vendor(), scanned(TIMEOUT)], config: OLDER }],
+  ['signers in a config without defaults', { policies: [vendor()], config: { defaults: undefined } }],
+])('has nothing to say about a default-deny policy beside %s', async (_, project) => {
+  expect(await lint(project)).toEqual([])
 })
 
-test.each<[string, object, string]>([
+const DENIES = 'policy default-deny denies the images of policy vendor, even signed ones'
+const SIGNED: Project = { policies: [vendor()] }
+
+interface Advice {
+  before: Project
+  says: RegExp
+  /** The project once the advice has been followed to the letter. */
+  after: Project
+  /** What is wrong before: a signed workload is denied, or an unsigned one admitted. */
+  harm: 'denies' | 'admits' | 'none yet'
+}
+
+describe.each<[string, Advice]>([
   [
-    'a timeout',
-    { webhookConfiguration: { timeoutSeconds: 20 } },
-    `spec.webhookConfiguration.timeoutSeconds: ${SPLIT} vendor has a timeout of its own: remove it`,
-  ],
-  [
-    'matchPolicy: Exact',
-    { matchConstraints: { ...matchConstraints, matchPolicy: 'Exact' } },
-    `${SPLIT} vendor has matchPolicy: Exact`,
-  ],
-  [
-    'no match condition',
-    { matchConditions: [] },
-    `spec.matchConditions: ${SPLIT} their match conditions differ: give both`,
-  ],
-  ['a selector', selecting('prod'), `${SPLIT} their selectors differ`],
-  ['another failurePolicy', { failurePolicy: 'Ignore' }, `${SPLIT} their failure policies differ`],
-  [
-    'a trial',
-    AUDIT,
-    'because only the verifications of a policy that denies count: add Deny to the validationActions of vendor',
-  ],
-  [
-    'validations that leave init containers to others',
+    'a signer on trial',
     {
-      matchImageReferences: [{ glob: 'registry.example.com/*' }],
-      validations: [{ expression: `images.containers.all(i, ${by('project')} > 0)` }],
+      before: { policies: [vendor(AUDIT)] },
+      says: RegExp(`warning: spec.validationActions: ${DENIES}, .* of vendor to \\[Deny\\]`),
+      after: SIGNED,
+      harm: 'denies',
     },
-    `${SPLIT} another policy's signer could then satisfy the required of vendor`,
   ],
   [
-    'other rules',
-    { matchConstraints: { resourceRules: matchConstraints.resourceRules.slice(0, 1) } },
-    'workloads with the images of policy vendor would not come back in an outage',
+    'a signer that selects namespaces by a label that the functions cannot read',
+    {
+      before: { policies: [vendor(OUTSIDE_LAB)] },
+      says: RegExp(`warning: .*namespaceSelector: ${DENIES}, .*: give each cluster the login api`),
+      after: { policies: [vendor(OUTSIDE_LAB)], cluster: API },
+      harm: 'denies',
+    },
   ],
-])("names a signer's policy with %s, and says what to change", async (_, spec, text) => {
-  const lines = await lint([shop, vendor(spec), defaultDeny()])
-  expect(lines).toEqual([expect.stringMatching(/^@\/policies\/vendor\.json:1:1: warning: /)])
+  [
+    'a signer with an objectSelector',
+    {
+      before: { policies: [vendor(matching({ objectSelector: { matchLabels: { a: 'b' } } }))] },
+      says: /warning: .*objectSelector: .* in an outage: remove that selector from vendor/,
+      after: SIGNED,
+      harm: 'denies',
+    },
+  ],
+  [
+    'a signer with one more match condition',
+    {
+      before: {
+        policies: [
+          vendor({
+            matchConditions: [
+              ...matchConditions,
+              { name: 'labelled', expression: 'object.metadata.?labels.a.hasValue()' },
+            ],
+          }),
+        ],
+      },
+      says: /warning: spec.matchConditions: .* labelled, .* in an outage: remove that condition from vendor/,
+      after: SIGNED,
+      harm: 'denies',
+    },
+  ],
+  [
+    'a signer without the rules for workloads',
+    {
+      before: { policies: [vendor(matching({ resourceRules: [POD_RULE] }))] },
+      says: /warning: .*: add rules to vendor for every CREATE and UPDATE of daemonsets.apps, deployments.apps, replicasets.apps, statefulsets.apps, cronjobs.batch, jobs.batch$/,
+      after: SIGNED,
+      harm: 'denies',
+    },
+  ],
+  [
+    'a signer that relies on autogen and misses kubectl debug',
+    {
+      before: {
+        policies: [vendor(matching({ resourceRules: [{ ...POD_RULE, resources: ['pods'] }] }))],
+      },
+      says: /warning: .*: add rules to vendor .* of .*pods\/ephemeralcontainers, .*deployments.apps, .*jobs.batch$/,
+      after: SIGNED,
+      harm: 'none yet',
+    },
+  ],
+  [
+    'a signer that excludes some workloads',
+    {
+      before: { policies: [vendor(matching({ excludeResourceRules: WORKLOAD_RULES }))] },
+      says: /warning: .*deployments.apps, .*: remove those excludeResourceRules from vendor$/,
+      after: SIGNED,
+      harm: 'denies',
+    },
+  ],
+  [
+    'provenance without the annotation',
+    {
+      before: { policies: [built()] },
+      says: /warning: .* names a signer for \S+\/vendor\/\*, .* countersign.dev\/signer: built$/,
+      after: { policies: [built({}, 'built')] },
+      harm: 'denies',
+    },
+  ],
+  [
+    'provenance beside a scan, of which only the first may be annotated',
+    {
+      before: { policies: [attesting('built', `${SCANNED} && ${BUILT}`)] },
+      says: /warning: .* countersign.dev\/signer: built$/,
+      after: { policies: [attesting('built', `${SCANNED} && ${BUILT}`, {}, 'built')] },
+      harm: 'denies',
+    },
+  ],
+  [
+    'images that have only a scan',
+    {
+      before: { policies: [scanned()] },
+      says: /warning: (?!.*annotation).*: to admit those images, add a policy that requires their maker's signature/,
+      after: { policies: [scanned(), vendor()] },
+      harm: 'denies',
+    },
+  ],
+  [
+    'a scan of more images than have a signer',
+    {
+      before: { policies: [vendor(), scanned(globs('*'))] },
+      says: /warning: (?!.*annotation).* If they should stay denied, set validationConfigurations.required: false/,
+      after: { policies: [vendor(), scanned({ ...globs('*'), ...OPTIONAL })] },
+      harm: 'none yet',
+    },
+  ],
+  [
+    'provenance in another webhook of an older config',
+    {
+      before: { policies: [built(TIMEOUT)], config: OLDER },
+      says: /warning: .* countersign.dev\/signer: built$/,
+      after: { policies: [built(TIMEOUT, 'built')], config: OLDER },
+      harm: 'denies',
+    },
+  ],
+  [
+    'provenance that vouches in an older config',
+    {
+      before: { policies: [built()], config: OLDER },
+      says: /^note: .* of policy built\. .* countersign.dev\/signer: built /,
+      after: { policies: [built({}, 'built')] },
+      harm: 'none yet',
+    },
+  ],
+  [
+    'a scan that vouches in an older config',
+    {
+      before: { policies: [vendor(), scanned({ ...globs('*'), ...OPTIONAL })], config: OLDER },
+      says: /warning: (?!.*annotation).* of policy scanned\. .*: set defaults: "0.9" in the config/,
+      after: { policies: [vendor(), scanned({ ...globs('*'), ...OPTIONAL })] },
+      harm: 'admits',
+    },
+  ],
+])('%s', (_, { before, says, after, harm }) => {
+  test('is named, with what to change', async () => {
+    expect(await lint(before)).toEqual([expect.stringMatching(says)])
+    const [ofSigned = [], ofStranger = []] = await admit(before, [signed, stranger])
+    expect({ denies: ofSigned.includes(false), admits: ofStranger.includes(true) }).toEqual({
+      denies: harm === 'denies',
+      admits: harm === 'admits',
+    })
+  })
+
+  test('needs no other change, and then only the signed image runs', async () => {
+    expect(await lint(after)).toEqual([])
+    expect(await admit(after, [signed, unsigned, stranger])).toEqual([
+      [true, true],
+      [false, false],
+      [false, false],
+    ])
+  })
+})
+
+// biome-ignore format: one row per line
+test.each<[string, Project, string]>([
+  ['what a trial will deny', { policies: [vendor(OUTSIDE_LAB), defaultDeny(AUDIT)] }, 'would deny the images of policy vendor'],
+  ['a signer of whose images another covers only some', { policies: [vendor({ ...AUDIT, ...globs('shop/*', 'vendor/*') })] }, DENIES],
+  ['a signer whose images another covers in only one namespace', { policies: [vendor(AUDIT), signer('lab', 'release', { ...globs('vendor/*'), ...inNamespace('lab') })] }, DENIES],
+  ['a signer whose expression another may or may not cover', { policies: [vendor({ ...AUDIT, matchImageReferences: [{ expression: "ref.contains('/shop/')" }] })] }, DENIES],
+  ['a scan that can take the place of a signature in an older config', { policies: [attesting('either', `${by('release')} > 0 || ${SCANNED}`)], config: OLDER }, 'A scanner attests whatever is pushed'],
+])('warns of %s', async (_, project, text) => {
+  const lines = await lint(project)
+  expect(lines).toEqual([expect.stringMatching(/^@\/policies\/\w+\.json:1:1: warning: /)])
   expect(lines[0]).toContain(text)
 })
 
-test('warns during the trial of what it will deny', async () => {
-  const lines = await lint([
-    shop,
-    vendor({ ...AUDIT, failurePolicy: 'Ignore' }),
-    defaultDeny(AUDIT),
+test.each<[string, Project['policies'][number], string]>([
+  [
+    'a policy that requires a signature',
+    attesting('both', `${by('release')} > 0 && ${BUILT}`, {}, 'built'),
+    'default deny counts only that',
+  ],
+  [
+    'a namespaced policy',
+    {
+      ...built(),
+      ...{ kind: 'NamespacedImageValidatingPolicy' },
+      metadata: { ...built({}, 'built').metadata, ...{ namespace: 'shop' } },
+    },
+    'default deny counts no namespaced policy',
+  ],
+])('notes that the annotation has no effect on %s', async (_, policy, text) => {
+  expect(await lint({ policies: [policy] })).toEqual([
+    expect.stringMatching(`^note: .*countersign.dev/signer has no effect, because .*${text}$`),
   ])
-  expect(lines).toEqual([expect.stringContaining('would deny the images of policy vendor')])
 })
 
-test("warns if the config's defaults share no webhooks", async () => {
-  expect(await lint([shop, defaultDeny()], CONFIG)).toEqual([
-    expect.stringMatching(/warning: .* policy shop, .*: set defaults: "0\.7" in the config/),
-  ])
-})
-
-test('warns of a signer that the verified list keeps apart, only where there is a list', async () => {
-  const reading = shopWith([], forEvery(`${by('release')} > 0 || has(object.metadata.labels)`))
-  const documents = [
-    { ...reading, spec: { ...reading.spec, validationConfigurations: { required: false } } },
-    vendor({}),
-    defaultDeny(),
-  ]
-  const listing = NEW.replace(/^( *)tokens:/m, '$1replacements: {}\n$&')
-  expect(await lint(documents)).toEqual([])
-  expect(await lint(documents, listing)).toEqual([
-    expect.stringContaining('because shop reads more than its own images'),
-  ])
-})
+test.each(['build --out @/dist --target aws', 'chart-values'])(
+  '%s warns of a signer on trial too',
+  async (line) => {
+    const { run } = await save({ policies: [vendor(AUDIT)] })
+    const { err } = await run(`${line} --config @/countersign.yaml`)
+    expect(err).toContain(`spec.validationActions: ${DENIES}`)
+  },
+)

@@ -87,7 +87,8 @@ export function getScopeKey({
   return JSON.stringify([kind, namespace, matchConstraints, conditions])
 }
 
-function listOwnConditions(policy: CompiledPolicy, of: CompiledPolicy) {
+/** The match conditions of `policy` that `of` lacks. */
+export function listOwnConditions(policy: CompiledPolicy, of: CompiledPolicy) {
   const shared = of.matchConditions.map(({ expression }) => expression.source)
   return policy.matchConditions.filter(({ expression }) => !shared.includes(expression.source))
 }
@@ -156,7 +157,10 @@ function coversPods(own: Constraints, wanted: Constraints): boolean {
 }
 
 /** The labels in those terms of `own` that `wanted` lacks. */
-function listOwnKeys(own: LabelSelector | undefined, wanted: LabelSelector | undefined): string[] {
+export function listOwnKeys(
+  own: LabelSelector | undefined,
+  wanted: LabelSelector | undefined,
+): string[] {
   const shared = listTerms(wanted).map(({ text }) => text)
   return listTerms(own).flatMap(({ key, text }) => (shared.includes(text) ? [] : key))
 }

@@ -19,11 +19,16 @@ function annotate<T extends { metadata: object }>(document: T, value: string) {
 }
 
 const LIST_ONLY = 'list only those of built, tested that say who built the image'
-const REMOVE = 'remove the annotation, because the policy verifies no attestation'
+const REMOVE = 'remove the annotation'
 const MUTATING = {
   ...validatingDocument({
     validations: undefined,
-    mutations: [{ patchType: 'JSONPatch', jsonPatch: { expression: '[]' } }],
+    mutations: [
+      {
+        patchType: 'JSONPatch',
+        jsonPatch: { expression: "[JSONPatch{op: 'remove', path: '/spec/hostname'}]" },
+      },
+    ],
   }),
   kind: 'MutatingPolicy',
 }

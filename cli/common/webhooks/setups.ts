@@ -1,6 +1,7 @@
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import type { Config } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
+import { getSignerSetting } from '#shared/policy/default-deny.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { groupsOf } from '#shared/tools/grouped.ts'
 import { selectPolicies, toWebhookOptions } from '#shared/tools/webhook/cluster-options.ts'
@@ -29,10 +30,10 @@ export type Subject =
 export function listWebhookSetups(subject: Subject, fallback: WebhookOptions): WebhookSetup[] {
   if (!('isPartial' in subject)) return listOfClusters(subject)
   const [first] = subject.config?.clusters ?? []
-  const { sharedWebhooks, trialUntilDeny } = first ?? fallback
-  return [
-    { policies: subject.policies, options: { target: TARGET, sharedWebhooks, trialUntilDeny } },
-  ]
+  if (first === undefined) return [{ policies: subject.policies, options: fallback }]
+  const { sharedWebhooks, trialUntilDeny } = first
+  const options = { target: TARGET, sharedWebhooks, trialUntilDeny, ...getSignerSetting(first) }
+  return [{ policies: subject.policies, options }]
 }
 
 function listOfClusters(deployment: Deployment): WebhookSetup[] {
@@ -41,6 +42,7 @@ function listOfClusters(deployment: Deployment): WebhookSetup[] {
       each.policies,
       each.webhooks,
       each.trialUntilDeny,
+      !each.api,
       !each.replacements,
       each.replacements?.tags,
     ]),
