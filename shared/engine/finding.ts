@@ -59,6 +59,8 @@ export interface Finding extends Pick<EvaluationError, 'stage' | 'fault'> {
   failures?: readonly ImageFailure[] | undefined
   /** Those failures in a few words. They follow the message of a failure, and replace that of an error. */
   summary?: string | undefined
+  /** How to get past a default-deny policy that an outage has kept from deciding. */
+  outageAdvice?: string
   /** Set if the causes cannot be derived from `status` and `causes`. Use `listFailureCauses`. */
   failureCauses?: readonly FailureCause[] | undefined
   /** The verifications made for the images. */

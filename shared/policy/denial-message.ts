@@ -49,6 +49,8 @@ export interface PolicyResult {
   summary?: string | undefined
   /** Nothing but an outage has kept the policy from passing. */
   isOutage?: true
+  /** What to do instead of waiting. It ends a denial whose only cause is an outage. */
+  outageAdvice?: string
   /** The policy's own audit annotations. */
   auditAnnotations?: Readonly<Record<string, string>>
   /** The policy was not applied because its match conditions failed and its failurePolicy is Ignore. */
@@ -125,11 +127,13 @@ export function withRemarks(message: string, remarks: readonly string[] = []): s
  */
 export function denialStatus(denials: readonly PolicyResult[]): AdmissionStatus {
   const isOutage = denials.every((denial) => denial.isOutage)
+  const advice = isOutage ? denials.find((each) => each.outageAdvice)?.outageAdvice : undefined
+  const end = advice ? `; ${truncate(advice, MAX_CAUSE_CHARS)}` : ''
   return {
     status: 'Failure',
     code: isOutage ? 503 : 403,
     reason: isOutage ? 'ServiceUnavailable' : 'Forbidden',
-    message: joinSentences(denials, MAX_MESSAGE_CHARS),
+    message: joinSentences(denials, MAX_MESSAGE_CHARS - end.length) + end,
     details: {
       causes: denials.slice(0, MAX_LISTED_ERRORS).flatMap(causesOf).slice(0, MAX_LISTED_ERRORS),
     },

@@ -1,11 +1,18 @@
 import { type AdmissionError, isOutage } from '../../errors.ts'
+import { isDefaultDeny } from '../../policy/default-deny.ts'
 import { TAG_CALL } from '../../policy/image-library.ts'
 import { mayMatchImage } from '../../policy/images.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
 import { isImagePolicy } from '../../policy/types.ts'
 import type { Finding } from '../finding.ts'
 import { createPass } from '../host-calls/call-cache.ts'
-import { type DenialContext, describeDefaultDeny, findOwn } from '../messages/default-deny.ts'
+import { isOnlyOutage } from '../messages/causes.ts'
+import {
+  adviseOnOutage,
+  type DenialContext,
+  describeDefaultDeny,
+  findOwn,
+} from '../messages/default-deny.ts'
 import { withFailures } from '../messages/summary.ts'
 import { countsFor } from '../required.ts'
 import { selectSigners } from '../signers.ts'
@@ -32,7 +39,11 @@ export async function classifyFailures(context: NameContext): Promise<Finding[]>
     ),
   )
   if (!classified.some(({ status }) => status === 'error')) return classified
-  return classified.map((each) => (failsByName(each) ? { ...each, isByName: true } : each))
+  return classified.map((each) => {
+    if (failsByName(each)) return { ...each, isByName: true }
+    if (!isDefaultDeny(each.prepared.policy) || !isOnlyOutage(each)) return each
+    return { ...each, outageAdvice: adviseOnOutage([...classified, ...ofSigners]) }
+  })
 }
 
 function failsByName({ prepared, status, learned = [], isUnpinned, isMissing }: Finding): boolean {

@@ -1,11 +1,13 @@
 import { isPinned } from '../../image/pin.ts'
 import { MAX_LISTED_ERRORS } from '../../limits/review.ts'
 import { countsFromOtherWebhook } from '../../policy/analysis/signers.ts'
+import { denies } from '../../policy/decide.ts'
 import { isProvenance, SIGNER_ANNOTATION } from '../../policy/default-deny.ts'
 import { shortenImages } from '../../policy/denial-message.ts'
 import { mayMatchImage } from '../../policy/images.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
 import type { RequestView } from '../../policy/request-view.ts'
+import { NAMESPACE_NAME_LABEL } from '../../policy/selector.ts'
 import { policyKey } from '../../policy/types.ts'
 import type { Exemptions } from '../exemptions.ts'
 import type { Finding } from '../finding.ts'
@@ -13,6 +15,7 @@ import type { CallCache } from '../host-calls/call-cache.ts'
 import type { EngineRun } from '../instance.ts'
 import { countsFor, getSettingFor, isSignedFor, sharesWebhook } from '../required.ts'
 import { selectSigners } from '../signers.ts'
+import { isOnlyOutage } from './causes.ts'
 import { findNearGlob } from './near-glob.ts'
 
 /** The request, and all findings of its call. */
@@ -52,6 +55,19 @@ export async function describeDefaultDeny(
     .slice(0, MAX_LISTED_ERRORS)
     .map(({ cause: [before, after], images }) => `${before} ${listImages(images)}${after}`)
     .join('; ')
+}
+
+/**
+ * Says which exception admits a request that default deny denies in an outage. It has to name each
+ * policy that could not decide, also a signer's policy whose denial would come from another webhook.
+ */
+export function adviseOnOutage(findings: readonly Finding[]): string {
+  const undecided = findings
+    .filter(isOnlyOutage)
+    .map(({ prepared }) => prepared.policy)
+    .filter((policy) => policy.kind === 'ImageValidatingPolicy' && denies(policy))
+  const names = [...new Set(undecided.map(({ name }) => name))].sort()
+  return `to admit it unverified meanwhile, ask for an exception with a match condition for this namespace, each such image as it is written, and ${names.join(' and ')} in its policyRefs`
 }
 
 /** The finding of a signer's policy, if the call has one. */
@@ -116,9 +132,10 @@ function describeSigners(
         `, but exception ${exception} keeps its tag from being pinned: add the digest to the image, or remove the exception`,
       ]
     }
+    // That exception may cover any image, so naming default deny in it could admit every stranger.
     return [
       `exception ${exception} exempts`,
-      ` from policy ${prepared.policy.name}, but not from policy ${policy.name}: name both policies in its policyRefs`,
+      ` from policy ${prepared.policy.name}, but not from policy ${policy.name}: add an exception with the image and a match condition for its namespace, and name both policies in its policyRefs`,
     ]
   }
   const failed = found.find(({ status }) => status !== 'pass')
@@ -132,7 +149,7 @@ function describeSigners(
   if (evaluated !== undefined) {
     return [
       `policy ${evaluated.policy.name} does not require a signature of`,
-      `: change that policy, or ask for an exception to policy ${policy.name}`,
+      `: make that policy require one, or ask for an exception to policy ${policy.name}`,
     ]
   }
   const trial = signers.find((each) => !countsFor(policy, each.policy))
@@ -147,7 +164,7 @@ function describeSigners(
     return [before, ', but its selectors or match conditions leave this request out']
   return [
     `policy ${undecided.policy.name} names a signer for`,
-    ', but selects namespaces by labels, which the functions cannot read: give the cluster an api login, or remove the namespaceSelector of that policy',
+    `, but selects namespaces by labels, which the functions cannot read: give the cluster an api login, or let that policy select the same namespaces by ${NAMESPACE_NAME_LABEL}`,
   ]
 }
 

@@ -26,6 +26,7 @@ export function toResults(findings: readonly Finding[]): PolicyResult[] {
       auditAnnotations,
       ...(finding.summary && { summary: finding.summary }),
       ...(isOnlyOutage(finding) && { isOutage: true as const }),
+      ...(finding.outageAdvice && { outageAdvice: finding.outageAdvice }),
       ...(failedOpen && { failedOpen }),
       ...(finding.excuse && { excuse: finding.excuse }),
       ...(finding.ended && { ended: finding.ended }),

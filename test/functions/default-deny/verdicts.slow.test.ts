@@ -146,7 +146,7 @@ describe.each([
     }),
     exempt('shop', { allowedValues: ['legacy'] }),
   ]
-  const NAME_BOTH = 'but not from policy default-deny: name both policies in its policyRefs'
+  const NAME_BOTH = 'and name both policies in its policyRefs'
   test.each<[string, object[], string, string | undefined]>([
     [
       'a blocked signer, with an exception to the block list',
