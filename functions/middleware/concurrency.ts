@@ -234,7 +234,7 @@ function tooMany({ name }: ClusterConfig): AdmissionError {
 function neverFits(bytes: number, most: number): AdmissionError {
   return new AdmissionError(
     'REQUEST_TOO_LARGE',
-    `the review would take up to ${mib(bytes)} of memory, and this instance allows one review ${mib(most)}; make the object smaller, or let it in unchecked by a matchCondition`,
+    `the review would take up to ${mib(bytes)} of memory, and this instance allows one review ${mib(most)}; make the object smaller, or let it in unchecked by a matchCondition in each policy`,
   )
 }
 

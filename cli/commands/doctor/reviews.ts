@@ -192,7 +192,7 @@ export async function checkBodyLimit(probe: Probe): Promise<Diagnosis> {
   const own = probe.target.cluster.limits?.bodyBytes
   if (reviewed.status === 'unusable') {
     const fix =
-      'raise the body size limit of the gateway or load balancer to 7 MB, or exclude such objects with a matchCondition, which admits them unchecked'
+      'raise the body size limit of the gateway or load balancer to 7 MB, or exclude such objects with a matchCondition in each policy, which admits them unchecked'
     return failForStatus(
       check,
       reviewed.answered.status,

@@ -1,6 +1,7 @@
 import type { JsonObject } from '../../json.ts'
 import { MAX_IMAGES } from '../../limits/review.ts'
 import { denies } from '../../policy/decide.ts'
+import { isDefaultDeny } from '../../policy/default-deny.ts'
 import { matchesImage } from '../../policy/images.ts'
 import {
   ALLOW_UNVERIFIED,
@@ -81,6 +82,8 @@ function mayEndVerification({ finding: { mutated, prepared } }: Step): boolean {
 /** A rewrite after which some policies no longer verify the image, and none takes their place. */
 interface Loss extends Rewrite {
   policies: readonly [Coverage, ...Coverage[]]
+  /** Default deny would deny the new image even if the rewrite were allowed. */
+  needsSigner: boolean
 }
 
 async function findLoss(
@@ -108,7 +111,11 @@ async function findLoss(
     )
   const left = lost.filter((each) => !isReplaced(each))
   const [first, ...others] = left.some(isDenying) ? left.filter(isDenying) : left
-  return first ? [{ ...rewrite, policies: [first, ...others] }] : []
+  const needsSigner = after.some(
+    (each) =>
+      isDefaultDeny(each.prepared.policy) && isDenying(each) && !exemptsImage(each, to.image),
+  )
+  return first ? [{ ...rewrite, policies: [first, ...others], needsSigner }] : []
 }
 
 function without(all: readonly Coverage[], others: readonly Coverage[]): Coverage[] {
@@ -156,7 +163,10 @@ function describeLoss(loss: Loss): string {
     match.status === 'ok' && match.matched
       ? 'make its matchConditions and selectors match the mutated object'
       : `add a glob such as ${suggestGlob(loss)} to its matchImageReferences`
-  return `the rewritten image ${image} is not verified by ${names}: ${fix}, or let in unverified whatever it rewrites: annotate the MutatingPolicy with ${ALLOW_UNVERIFIED}: "true"`
+  const otherwise = loss.needsSigner
+    ? ''
+    : `, or let in unverified whatever it rewrites: annotate the MutatingPolicy with ${ALLOW_UNVERIFIED}: "true"`
+  return `the rewritten image ${image} is not verified by ${names}: ${fix}${otherwise}`
 }
 
 /**

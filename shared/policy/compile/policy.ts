@@ -102,7 +102,11 @@ export async function compilePolicy(
     return []
   }
   if (!isNamespacedKind(kind) && valueAt(value, 'metadata', 'namespace')) {
-    const message = `this field is ignored, and the policy applies to the whole cluster: remove it, or use the kind Namespaced${kind} if it should apply only in that namespace`
+    // Default deny counts no namespaced policy, so that kind would stop a signer's images.
+    const limit = isImagePolicy(policy)
+      ? 'replace it with a matchConstraints.namespaceSelector on kubernetes.io/metadata.name'
+      : `use the kind Namespaced${kind}`
+    const message = `this field is ignored, and the policy applies to the whole cluster: remove it, or ${limit} if it should apply only in that namespace`
     addNote(notes, [...path, 'metadata', 'namespace'], message)
   }
   const variants = isJsonMode(value) ? [] : variantsOf(own(value, 'spec'), kind)

@@ -6,6 +6,7 @@ import { getClusterPolicies } from '#shared/deployment/deployment.ts'
 import type { DescribedPolicy, Description } from '#shared/deployment/description.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { denies } from '#shared/policy/decide.ts'
+import { isDefaultDeny } from '#shared/policy/default-deny.ts'
 import { selectorKey } from '#shared/policy/selector.ts'
 import {
   type CompiledPolicy,
@@ -103,6 +104,9 @@ export function checkAppliedWebhooks(
   const webhooks = listDenyingWebhooks(applied)
   const stale = selectForStale(subject, webhooks)
   const undecidable = stale.flatMap((url) => listUndecidable(subject, url))
+  // Default deny would deny every image of a signer that is on trial by itself.
+  const defaultDeny = policyKeys(listPodPolicies(subject).filter(isDefaultDeny).filter(denies))
+  const onTrial = ['it', ...defaultDeny.map((key) => `policy ${key}`)].join(' and ')
   return [
     ...ofStatic,
     ...toFault(
@@ -129,7 +133,7 @@ export function checkAppliedWebhooks(
       'denial',
       policyKeys(listUnpinned(subject, applied, stale)),
       (list) =>
-        `until the next sync, policy ${list} would deny every Pod with a tag, because no applied webhook pins images. Deploy it with \`validationActions: [Audit]\` first, and ${update} (${GUIDE})`,
+        `until the next sync, policy ${list} would deny every Pod with a tag, because no applied webhook pins images. Deploy ${onTrial} with \`validationActions: [Audit]\` first, and ${update} (${GUIDE})`,
     ),
   ]
 }

@@ -93,7 +93,7 @@ function noteNoImagePolicy(subject: Subject, own: readonly CompiledPolicy[]): Pr
       note(
         'missing-policy',
         `no image policy of the cluster matches the creation of Pods, so a Pod may run any image: ${policyKeys(own).join(', ')}`,
-        `add pods with the operation CREATE to its resourceRules, then deploy and ${adviseUpdate({ ...subject.cluster, tool: subject.tool }, 'sync')}`,
+        `add pods with the operation CREATE to the resourceRules of each, then deploy and ${adviseUpdate({ ...subject.cluster, tool: subject.tool }, 'sync')}`,
       ),
     ]
   const unlisted = policyKeys(listUnlistedPolicies(subject))

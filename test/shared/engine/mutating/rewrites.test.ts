@@ -59,7 +59,6 @@ describe('a rewrite that takes an image out of its denying policy', () => {
     ['where the new name only gives a warning', withCache({ validationActions: ['Warn'] })],
     ['where the new name is only on a block list', withCache(forAll(`${count()} == 0`))],
     ['where the new policy passes without a signature', withCache(forAll(`${count()} >= 0`))],
-    ['where the new policy verifies nothing', withCache(forAll("i.contains('@')"))],
     [
       'where the new policy verifies other containers',
       withCache(forAll(`${count()} > 0`, 'initContainers')),
@@ -85,6 +84,11 @@ describe('a rewrite that takes an image out of its denying policy', () => {
   ])('is denied %s', async (_, documents) => {
     const { status, patch } = await mutate(documents, about(POD))
     expect([status?.message, patch]).toEqual([DENIED, []])
+  })
+
+  test('is denied, without the advice to annotate, where default deny matches the new name', async () => {
+    const { status } = await mutate(withCache(forAll("i.contains('@')")), about(POD))
+    expect(status?.message).toBe(DENIED.split(', or let in unverified')[0])
   })
 
   test.each([

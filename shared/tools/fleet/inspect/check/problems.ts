@@ -1,4 +1,5 @@
 import { denies } from '../../../../policy/decide.ts'
+import { isDefaultDeny } from '../../../../policy/default-deny.ts'
 import {
   type CompiledPolicy,
   isImagePolicy,
@@ -134,7 +135,10 @@ function describePolicyFinding(
     return ['policy-fails', `${name} ends in an error for ${tried}: ${why}`, doubt + advice]
   }
   const audit = `\`countersign audit --cluster ${subject.cluster.name}\``
-  const correct = `correct ${isImagePolicy(policy) ? 'the attestors or attestations' : 'the policy'} in ${policy.source} and deploy`
+  // A default-deny policy has no attestors, and passes whatever the signers' policies verify.
+  const correct = isDefaultDeny(policy)
+    ? "add or correct the policy of the images' signer, with Deny, and deploy"
+    : `correct ${isImagePolicy(policy) ? 'the attestors or attestations' : 'the policy'} in ${policy.source} and deploy`
   if (state === 'rejects-some')
     return [
       'policy-rejects',
@@ -146,6 +150,11 @@ function describePolicyFinding(
     `${name} rejects ${tried}: ${why}`,
     state === 'doubtful'
       ? `run ${audit}, which lists what fails`
-      : `${correct}, or ${isImagePolicy(policy) ? 'sign the images' : 'fix the workloads'} that ${audit} lists`,
+      : `${correct}, or ${nameOtherFix(policy)} that ${audit} lists`,
   ]
+}
+
+function nameOtherFix(policy: CompiledPolicy): string {
+  if (isDefaultDeny(policy)) return 'exempt the images'
+  return isImagePolicy(policy) ? 'sign the images' : 'fix the workloads'
 }

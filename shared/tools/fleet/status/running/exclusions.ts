@@ -32,10 +32,11 @@ export function noteExclusions(survey: Survey, { update }: Commands): Problem[] 
     // Without a match condition, an exception applies in every namespace.
     const names = [...new Set(namespaces)].sort().slice(0, MAX_NAMES)
     const inNamespaces = `request.namespace in [${names.map((name) => `'${name}'`).join(', ')}]`
+    const policies = [...new Set(found.map(({ policy }) => policy))].sort().join(', ')
     return note(
       'excluded-images',
       `${who} ${new Set(namespaces).size > 1 ? 'namespaces' : 'namespace'} ${listSome(namespaces)}, so ${images} that a policy matches can run there unverified, such as ${first.image} of Pod ${first.pod.name} (policy ${first.policy})`,
-      `${fix}; if that is intended, add a PolicyException with those images in spec.images and the match condition ${inNamespaces}, and deploy. It applies in every cluster that has it`,
+      `${fix}; if that is intended, add a PolicyException with those images in spec.images, ${policies} in policyRefs and the match condition ${inNamespaces}, and deploy. It applies in every cluster that has it`,
     )
   }
   const widen = `let the selector match them, and ${update}`
