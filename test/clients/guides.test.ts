@@ -1,7 +1,8 @@
 import { generateKeyPairSync } from 'node:crypto'
-import { readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { renderDefaultDeny } from '#cli/common/sample-policies/default-deny.ts'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { utf8 } from '#shared/bytes.ts'
@@ -98,7 +99,10 @@ describe.skipIf(PROGRAMS.some(isMissing))('the guides on images print what they 
     const policy = path.join(workspace.folder, 'policies/signed-images.yaml')
     writeFileSync(policy, readFileSync(policy, 'utf8').replace('[Audit]', '[Deny]'))
     await reader.follow(readGuide('verifying'), [0, 1])
+    const denying = renderDefaultDeny().replace('[Audit]', '[Deny]')
+    const defaultDeny = workspace.write('policies/default-deny.yaml', denying)
     await reader.follow(readGuide('exceptions'), [1, 0, 1])
+    rmSync(defaultDeny)
     await reader.follow(readGuide('sbom'), [1, 0, 0])
     await reader.lockRegistry()
     await reader.follow(readGuide('private-registries'), [1, 0])

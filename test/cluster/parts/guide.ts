@@ -22,9 +22,14 @@ export function readSection(page: string, heading: string): string {
 
 const BY_ANNOTATION = ['operations.md', 'Let one Pod in by annotation'] as const
 
+/** An exception of the manual, as somebody writes it whose project has no default deny. */
+export function readException(page: string, heading: string): string {
+  return readBlocks(page, heading, 'yaml')[0].replace(/ +- name: default-deny\n.*\n/, '')
+}
+
 /** The runbook's break-glass exception, for the policy `signed`. */
 export function readBreakGlassException(): object {
-  return parse(readBlocks(...BY_ANNOTATION, 'yaml')[0].replace('signed-images', 'signed'))
+  return parse(readException(...BY_ANNOTATION).replace('signed-images', 'signed'))
 }
 
 /** The runbook's command that starts an annotated Pod, with this image. */

@@ -1,7 +1,7 @@
 import { expect } from 'vitest'
 import { parse } from 'yaml'
 import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
-import { readBlocks } from '../../guide.ts'
+import { readBlocks, readException } from '../../guide.ts'
 import { pod, workload } from '../../objects.ts'
 import { succeeded } from '../../workspace.ts'
 import { deployOrUpload } from '../deploying.ts'
@@ -152,7 +152,7 @@ export async function denyAllButVendors(story: Story): Promise<void> {
 /** Writes the vendors' exception. Returns the start of the names of its images. */
 export function exemptVendors({ project, stage }: Story): string {
   const exempt = `${stage.registry.host}/${VENDORS}/`
-  const exception = parse(readBlocks('exceptions.md', 'Write the exception', 'yaml')[0])
+  const exception = parse(readException('exceptions.md', 'Write the exception'))
   exception.metadata.name = 'vendors'
   exception.spec.matchConditions[0].expression = `request.namespace in ["${OWN}", "${VENDORS}"]`
   exception.spec.images = [`${exempt}*`]

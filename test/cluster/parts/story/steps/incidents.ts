@@ -1,7 +1,7 @@
 import { expect } from 'vitest'
 import { parse } from 'yaml'
 import { commitGood, listRunbookSteps, TO_POLICIES } from '../../going-back.ts'
-import { readBlocks } from '../../guide.ts'
+import { readBlocks, readException } from '../../guide.ts'
 import { imagesOf } from '../../objects.ts'
 import { succeeded } from '../../workspace.ts'
 import { deploy, deployOrUpload, expectStop } from '../deploying.ts'
@@ -50,7 +50,7 @@ async function refuse(story: Story, name: string): Promise<string | undefined> {
 export async function exemptDuringOutage(story: Story): Promise<void> {
   const { project, stage } = story
   succeeded(await stage.project.shell(commitGood('policies')))
-  const exception = parse(readBlocks('exceptions.md', 'Write the exception', 'yaml')[0])
+  const exception = parse(readException('operations.md', 'Let one image in'))
   exception.metadata.name = 'urgent'
   exception.spec.images = imagesOf(await story.read(story.find('node-cache')))
   exception.spec.expiresAt = new Date(Date.now() + 86_400_000).toISOString()
