@@ -24,6 +24,17 @@ useProject()
 
 const SBOM = 'https://cyclonedx.org/bom'
 
+/** It matches every image, and is no signer's policy, so `--default-deny` leaves no image out for it. */
+const SCANNED = policyDocument({
+  attestations: [{ name: 'scan', intoto: { type: 'vuln' } }],
+  validations: [
+    {
+      expression:
+        'images.containers.all(i, verifyAttestationSignatures(i, attestations.scan, [attestors.release]) > 0)',
+    },
+  ],
+})
+
 type Form = 'dsse' | 'tag' | 'referrer'
 
 async function pushAttested(by: Signer, form: Form, predicateType = PROVENANCE, to?: PushedImage) {
@@ -66,7 +77,7 @@ describe.each<Form>(['dsse', 'tag', 'referrer'])(
     ])('of the type %s gets a policy with the annotations %j', async (type, annotations) => {
       const pods = [podOf(await pushAttested(byRun(), form, type))]
       const { out, err } = await audit(pods, {
-        policies: [JSON.stringify(policyDocument())],
+        policies: [JSON.stringify(SCANNED)],
         config: { defaults: '0.9' },
         args: ['--print-policies', '--default-deny'],
       })
