@@ -108,7 +108,7 @@ function nameVouching(
   const annotate = adviseAnnotation(unlisted)
   const guide = '(docs/guides/upgrading.md#defaults)'
   if (unlisted.every(namesBuilder)) {
-    const message = `${start}. Under defaults: "0.9" it denies those images, so first, ${annotate} ${guide}`
+    const message = `${start}. That ends with defaults: "0.9". To keep it, and ${annotate} ${guide}`
     return { path, field: ANNOTATION_FIELD, message, isNote: true }
   }
   const fix = `${annotate ? `${annotate}, and then ` : ''}set defaults: "0.9" in the config ${guide}`
