@@ -8,6 +8,7 @@ import { findGeneralPolicies } from '../digest-map/general-policies.ts'
 import { listTagOwners, type TagOwner } from '../digest-map/owners.ts'
 import { createTagFinder } from '../digest-map/pinned-tags.ts'
 import { type Candidate, Checks } from './checks.ts'
+import { addExemptTags } from './exempt-tags.ts'
 import { explainLate } from './late.ts'
 import { getValidity } from './role.ts'
 import { verifyInTurns } from './turns.ts'
@@ -60,7 +61,7 @@ async function createVerifiers(lists: readonly ImageList[], ports: ListingPorts)
       ) ?? []
     verifiers.set(list, shared ?? (await createNameVerifier(list, ports)))
   }
-  return verifiers
+  return new Map([...verifiers].map(([list, verify]) => [list, addExemptTags(verify, list, ports)]))
 }
 
 async function listCandidates(

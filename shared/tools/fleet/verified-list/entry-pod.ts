@@ -1,7 +1,7 @@
 import { apiHost, isReference, parseReference } from '../../../image/reference.ts'
 import { onlyName } from '../../../policy/selector.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
-import { toEntryName } from '../../webhook/verified-list/names.ts'
+import { formatEntryName, toEntryName } from '../../webhook/verified-list/names.ts'
 import type { CountedSigner } from '../../webhook/verified-list/signers.ts'
 import { type RunningPod, readPod } from '../audit/pod.ts'
 
@@ -43,6 +43,16 @@ function splitImages(name: string): string[][] {
 /** The images in an entry's name. */
 export function listEntryReferences(name: string): string[] {
   return splitImages(name).flat()
+}
+
+/** Returns the entry's name with `image` replaced by `other`, or else removed. */
+export function replaceImage(name: string, image: string, other?: string): string {
+  const [namespace = ''] = name.split(' ')
+  const replace = (each: string) => (each === image ? (other ?? []) : each)
+  return formatEntryName(
+    namespace,
+    splitImages(name).map((images) => images.flatMap(replace)),
+  )
 }
 
 const EVERY_POD = {

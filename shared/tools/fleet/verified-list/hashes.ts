@@ -76,7 +76,7 @@ export async function addOlderLists(files: Lists, stored: readonly string[]): Pr
  * Copies the stored entries of the same policies to each list's current hash, without extending
  * their validity. An entry's images have passed without exceptions, so they need not be verified
  * again. This keeps the verified list working when an exception is deployed during an outage.
- * An entry that may rest on a signer which was since deleted or changed is not copied.
+ * An entry is not copied if it may rest on a signer or an exception that was deleted or changed.
  */
 export function carryOver(
   stored: readonly Entry[],
@@ -86,6 +86,7 @@ export function carryOver(
   const copies = lists.flatMap((list) =>
     stored
       .filter(({ hash }) => hash !== list.hash && hasSignersOf(list.hash, hash))
+      .filter(({ hash, isExempt }) => !isExempt || isWithin(hash, list.hash))
       .filter(({ hash }) =>
         [list, ...list.formerLists].some(
           (each) => haveSamePolicies(hash, each.hash) || hash === each.formerHash,

@@ -4,6 +4,7 @@ import { isJsonEqual, type JsonObject } from '../../../json.ts'
 import { compareTexts } from '../../../policy/types.ts'
 import { groupsOf } from '../../grouped.ts'
 import {
+  EXEMPT_VERB,
   PINNED_VERB,
   toHourVerb,
   UNLISTED_NAME,
@@ -51,6 +52,8 @@ export interface Entry {
   /** The entry is valid from `from` to `until`. Both are full hours, in epoch milliseconds. */
   from: number
   until: number
+  /** One of its images passed only by an exception for its tag. It expires no later than that does. */
+  isExempt?: true
 }
 
 export interface StoredList {
@@ -122,10 +125,10 @@ export function getValidity({ validHours, now }: ListClock): Pick<Entry, 'from' 
 
 /**
  * When the first of the entries expires, epoch milliseconds. Those that end before `neededUntil`
- * count only if there are no others. Undefined if there is no entry.
+ * or rest on an exception count only if there are no others. Undefined if there is no entry.
  */
 export function findFirstEnd(entries: readonly Entry[], neededUntil = 0): number | undefined {
-  const needed = entries.filter(({ until }) => until >= neededUntil)
+  const needed = entries.filter(({ until, isExempt }) => until >= neededUntil && !isExempt)
   return entries.length === 0
     ? undefined
     : (needed.length > 0 ? needed : entries).reduce(
@@ -178,6 +181,7 @@ export function formatRules(entries: readonly Entry[]): JsonObject[] {
       compareTexts(a.hash, b.hash) ||
       a.until - b.until ||
       a.from - b.from ||
+      Number(a.isExempt ?? false) - Number(b.isExempt ?? false) ||
       compareTexts(a.name, b.name),
   )
   return groupsOf(sorted, getRuleKey).map((same) =>
@@ -189,19 +193,19 @@ export function formatRules(entries: readonly Entry[]): JsonObject[] {
 }
 
 /** Entries with the same key share a rule. */
-export function getRuleKey({ hash, from, until }: Entry): string {
-  return `${hash} ${from} ${until}`
+export function getRuleKey({ hash, from, until, isExempt }: Entry): string {
+  return `${hash} ${from} ${until} ${isExempt === true}`
 }
 
 export function formatRule(
-  { hash, from, until }: Omit<Entry, 'name'>,
+  { hash, from, until, isExempt }: Omit<Entry, 'name'>,
   names: string[],
 ): JsonObject {
   const hours = Array.from({ length: (until - from) / HOUR_MS }, (_, at) =>
     toHourVerb(from + at * HOUR_MS),
   )
   return {
-    verbs: [PINNED_VERB, ...hours],
+    verbs: [PINNED_VERB, ...(isExempt ? [EXEMPT_VERB] : []), ...hours],
     apiGroups: [VERIFIED_GROUP],
     resources: [hash],
     resourceNames: names,
@@ -211,10 +215,12 @@ export function formatRule(
 /** Returns the rule's entries, or undefined unless a refresh would write exactly this rule. */
 function parseRule(rule: JsonObject): Entry[] | undefined {
   const [hash = ''] = stringsAt(rule, 'resources')
-  const [, ...hours] = stringsAt(rule, 'verbs')
+  const [, ...verbs] = stringsAt(rule, 'verbs')
+  const hours = verbs.filter((verb) => verb !== EXEMPT_VERB)
+  const mark = verbs.includes(EXEMPT_VERB) && ({ isExempt: true } as const)
   const names = stringsAt(rule, 'resourceNames')
   const from = Date.parse(`${hours[0]}:00:00Z`)
-  const span = { hash, from, until: from + hours.length * HOUR_MS }
+  const span = { hash, from, until: from + hours.length * HOUR_MS, ...mark }
   const isOurs =
     /^[\w-]+$/.test(hash) &&
     !Number.isNaN(from) &&

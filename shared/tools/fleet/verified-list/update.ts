@@ -1,6 +1,6 @@
 import { utf8 } from '../../../bytes.ts'
 import { compareTexts } from '../../../policy/types.ts'
-import { type Entry, findFirstEnd, formatRule, getEntryKey, getRuleKey } from './role.ts'
+import { type Entry, findFirstEnd, formatRule, getEntryKey, getRuleKey, HOUR_MS } from './role.ts'
 import type { EntryResult, EntryResults } from './verdicts.ts'
 
 // These functions compute the entries of the verified list from the results of a refresh.
@@ -31,7 +31,7 @@ export function updateEntries(
   if (validity === undefined) return { entries: kept, leftOut: [] }
   const passed = results.entries
     .filter(({ verdict, isUnused }) => verdict.status === 'pass' && !isUnused)
-    .map(({ hash, name }) => ({ hash, name, ...validity }))
+    .flatMap((result) => toEntry(result, validity) ?? [])
   const wanted = new Map([...kept, ...passed].map((entry) => [getEntryKey(entry), entry]))
   const listed = new Set(kept.map(getEntryKey))
   const unused = new Set(listUnused(results).map(getEntryKey))
@@ -45,6 +45,22 @@ export function updateEntries(
     [...wanted.values()].sort((a, b) => rank(a) - rank(b) || compareEntries(a, b)),
   )
   return { entries, leftOut: leftOut.filter((entry) => !unused.has(getEntryKey(entry))) }
+}
+
+/** Undefined if the entry rests on an exception that ends within the current hour. */
+function toEntry(
+  { hash, name, verdict }: EntryResult,
+  validity: Pick<Entry, 'from' | 'until'>,
+): Entry | undefined {
+  const end = getExemptUntil(verdict)
+  if (end === undefined) return { hash, name, ...validity }
+  const until = Math.min(validity.until, Math.floor(end / HOUR_MS) * HOUR_MS)
+  const { from } = validity
+  return until > from + HOUR_MS ? { hash, name, from, until, isExempt: true } : undefined
+}
+
+function getExemptUntil(verdict: EntryResult['verdict']): number | undefined {
+  return verdict.status === 'pass' ? verdict.exemptUntil : undefined
 }
 
 /** Lists the stored entries that certainly no Pod or template needs. They are left to expire. */
@@ -70,11 +86,15 @@ export function findNeededUntil(
   return end === findFirstEnd(entries) ? undefined : end
 }
 
+/** An entry that now passes only by an exception goes too, since it would outlive that exception. */
 export function dropRejected(stored: readonly Entry[], { entries }: EntryResults): Entry[] {
   const rejected = new Set(
     entries.filter(({ verdict }) => verdict.status === 'rejected').map(getEntryKey),
   )
-  return stored.filter((entry) => !rejected.has(getEntryKey(entry)))
+  const exempt = new Set(entries.filter(({ verdict }) => getExemptUntil(verdict)).map(getEntryKey))
+  return stored
+    .filter((entry) => !rejected.has(getEntryKey(entry)))
+    .filter((entry) => entry.isExempt || !exempt.has(getEntryKey(entry)))
 }
 
 /**

@@ -16,6 +16,11 @@ export type EntryVerdict =
        * key.
        */
       isUncovered?: true
+      /**
+       * An image passes only by an exception for its tag, which ends at this time. It is in epoch
+       * milliseconds, or infinite.
+       */
+      exemptUntil?: number
     }
   | {
       status: 'rejected' | 'unavailable'

@@ -60,6 +60,8 @@ export interface ImageList
   /** The lists that its policies had before 0.9, when block lists and scans shared with default deny. */
   formerLists: readonly ImageList[]
   signerSetting: SignerSetting
+  /** The cluster has a default-deny policy, in this webhook or another. */
+  hasDefaultDeny: boolean
   /** The MutatingPolicies of new Pods, in the order in which they run. `rewriting` is among them. */
   mutating: readonly CompiledPolicy[]
   /** Present if the digest map may supply the digests of listed Pods. */
@@ -104,7 +106,7 @@ export async function planLists(
         analyzePolicy(each, { isSigner: hasDefaultDeny && namesSigner(each.source.base, options) }),
       ),
   )
-  const planning = { analyzed, uncopied, options: { ...options, replacements } }
+  const planning = { analyzed, uncopied, hasDefaultDeny, options: { ...options, replacements } }
   const rejoin = (some: readonly Prepared[]) => some.map((each) => ({ ...each, apart: undefined }))
   const parted = policies.filter(({ apart }) => apart).map(({ source }) => source)
   const joined =
@@ -132,6 +134,7 @@ export async function planLists(
 
 interface Planning {
   analyzed: readonly AnalyzedPolicy[]
+  hasDefaultDeny: boolean
   uncopied: ReadonlyMap<PolicySource, Cause>
   options: WebhookOptions & Required<Pick<WebhookOptions, 'replacements'>>
 }
@@ -139,7 +142,7 @@ interface Planning {
 async function createLists(
   policies: readonly Prepared[],
   pinning: readonly Prepared[],
-  { analyzed, uncopied, options }: Planning,
+  { analyzed, uncopied, hasDefaultDeny, options }: Planning,
 ): Promise<PlannedList[]> {
   const { replacements, policySet = '', needsSignerAnnotation, lacksApiLogin } = options
   const { settings, formerSettings, exceptions } = replacements
@@ -185,6 +188,7 @@ async function createLists(
       policies: forPods,
       ...found,
       signerSetting: setting,
+      hasDefaultDeny,
       parted,
       filter,
       mutating,

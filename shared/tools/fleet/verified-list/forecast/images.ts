@@ -10,10 +10,11 @@ import { listNames, toListedName } from '../../../webhook/verified-list/filter/a
 import { explainKept } from '../../../webhook/verified-list/filter/explain.ts'
 import { seesEveryImage } from '../../../webhook/verified-list/filter/plan.ts'
 import type { ImageList } from '../../../webhook/verified-list/lists.ts'
-import { formatEntryName, listEntryImages } from '../../../webhook/verified-list/names.ts'
+import { formatEntryName } from '../../../webhook/verified-list/names.ts'
 import { HAS_NO_TWIN } from '../../../webhook/verified-list/obstacles.ts'
 import type { ListingPorts } from '../../audit/listing.ts'
-import { listEntryReferences, readEntryPod } from '../entry-pod.ts'
+import { listEntryReferences, readEntryPod, replaceImage } from '../entry-pod.ts'
+import { addExemptTags } from '../exempt-tags.ts'
 import type { EntryVerdict } from '../verdicts.ts'
 import { createNameVerifier, type NameVerifier } from '../verify-entry.ts'
 import {
@@ -56,7 +57,7 @@ export async function createImageExplainer(
   run: ExplainRun,
   ports: ListingPorts,
 ): Promise<ListExplainer> {
-  const verify = await createNameVerifier(list, ports)
+  const verify = addExemptTags(await createNameVerifier(list, ports), list, ports)
   const findExceptions = await createExceptionFinder(list.policies, run)
   const known = { ...run, list, verify, findExceptions, findSigners: createSignerFinder(list) }
   return {
@@ -146,19 +147,6 @@ async function findUncounted(name: string, { policy }: Rejection, each: Subject)
       : []
   })
   return (await Promise.all(found)).flat()
-}
-
-/**
- * Returns the entry's name with `image` replaced by `other`, or removed if `other` is undefined.
- */
-function replaceImage(name: string, image: string, other: string | undefined): string {
-  const { namespace = '', object = {} } = readEntryPod(name) ?? {}
-  const lists = listEntryImages(namespace, objectAt(object, 'spec')) ?? []
-  const replace = (each: string) => (each === image ? (other ?? []) : each)
-  return formatEntryName(
-    namespace,
-    lists.map((images) => images.flatMap(replace)),
-  )
 }
 
 /**
@@ -256,6 +244,8 @@ async function findRisks(each: Subject): Promise<Risk[]> {
   const name = getName(pod.object, each) ?? ''
   const later = listNames(list, workload.namespace, spec, { from: now, until })
   const verdicts = await Promise.all(later.filter((one) => one !== name).map((one) => verify(one)))
+  const current = list.hasDefaultDeny ? await verify(name) : undefined
+  const isEnding = current?.status === 'pass' && (current.exemptUntil ?? until) < until
   const named = readEntryPod(name)?.images ?? []
   const sidecars = listImageItems(pod.object).filter((item) =>
     pod.injected?.includes(String(item.name)),
@@ -265,7 +255,7 @@ async function findRisks(each: Subject): Promise<Risk[]> {
   )
   return [
     ...namedTags.map((tag) => toRisk('exception-names-tag', cluster.name, tag)),
-    ...(verdicts.some(isRejection)
+    ...(isEnding || verdicts.some(isRejection)
       ? [describeEnding(findExceptions(pod.object, each.user), each)]
       : []),
     ...sidecars

@@ -8,6 +8,7 @@ import type { BlockReason, RiskReason, WorkloadGroup } from '../../audit/outage-
 import { PINNING_COST } from '../../inspect/problems.ts'
 import { formatSetupCommand } from '../../rbac/verified-list.ts'
 import type { ReplacedWorkload } from '../workloads.ts'
+import { adviseOnRejection, type BesideDefaultDeny, DEPLOY_AND_SYNC, repeatIn } from './advice.ts'
 
 export type Reason<Name> = Omit<WorkloadGroup<Name>, 'workloads'> & { detail?: string | undefined }
 
@@ -17,16 +18,12 @@ export type Block = Reason<BlockReason>
 /** Why a workload's Pods could be replaced during an outage now, but perhaps not later. */
 export type Risk = Reason<RiskReason>
 
-interface ReasonDetails {
+interface ReasonDetails extends BesideDefaultDeny {
   /**
    * True if an exception would help, because the webhook's match condition would ignore the images
    * that the exception names.
    */
   mayExempt?: boolean
-  /** The cluster's default-deny policy, if the advice has to keep it working. */
-  defaultDeny?: CompiledPolicy | undefined
-  /** What the policy wants of an image, beside that default-deny policy. */
-  wants?: 'signature' | 'attestation' | 'other'
   maxItems?: number | undefined
   /** True if mutate gets the Pod even once it is listed, so that any digest may be mutate's. */
   isMutated?: boolean
@@ -36,33 +33,11 @@ type Texts = (
   about: ReasonDetails & { policy: string; cluster: string },
 ) => [message: string, fix: string]
 
-const DEPLOY_AND_SYNC = 'and then deploy and sync'
-
 /** With the default timeout, one image policy that fails open leaves a twin no time. */
 const SHORT_TIMEOUT = 'webhookConfiguration.timeoutSeconds: 5'
 
 /** The manifest is the place, since its next apply may remove a digest that was set by hand. */
 const WRITE_DIGEST = "write the digest into the workload's manifest, as IMAGE:TAG@sha256:…"
-
-/** Default deny would otherwise deny a signer's images in the requests that the signer no longer gets. */
-function repeatIn(defaultDeny: CompiledPolicy | undefined, policy: string): string {
-  return defaultDeny && defaultDeny.name !== policy
-    ? `, and do the same in policy ${defaultDeny.name}`
-    : ''
-}
-
-function adviseOnRejection(policy: string, { defaultDeny, wants }: ReasonDetails): string {
-  const exception = `spec.images matches them and whose match condition is request.namespace in ['NAME'], ${DEPLOY_AND_SYNC}`
-  if (defaultDeny === undefined) return `sign the images, or add an exception whose ${exception}`
-  const exempt = (names: string) =>
-    `add an exception whose policyRefs name ${names}, whose ${exception}`
-  if (policy === defaultDeny.name)
-    return `sign the images, and if no policy names their signer, add one with \`countersign verify --print-policy\`. Or ${exempt(`policy ${policy} and each other policy that fails them`)}`
-  if (wants === 'signature')
-    return `sign the images, or ${exempt(`the policies ${policy} and ${defaultDeny.name}`)}`
-  const replace = 'use images that pass the policy'
-  return wants === 'attestation' ? `${replace}, or ${exempt(`policy ${policy}`)}` : replace
-}
 
 const TEXTS: Record<
   Exclude<

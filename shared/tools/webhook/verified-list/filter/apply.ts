@@ -1,5 +1,6 @@
 import { compileRegex } from '../../../../cel/regex/engine.ts'
 import type { Regex } from '../../../../cel/types.ts'
+import { withoutDigest } from '../../../../image/pin.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { toTimestamp } from '../../../apiserver/generated.ts'
 import { groupsOf } from '../../../grouped.ts'
@@ -87,6 +88,33 @@ export function excludesImage(term: FilterTerm, { namespace, image, time }: Crea
     compileRegex(isExempt ? joinExemptingPatterns([term.pattern]) : term.pattern)
   compiled.set(term, regex)
   return regex.test(toFullName(image)) === isExempt
+}
+
+/**
+ * For an image with a tag and a digest that stays in an entry's name, returns until when every policy
+ * spares it, provided that the tag has this digest. Undefined if one does not.
+ */
+export function findTagExemptionEnd(
+  { policies, terms }: ImageFilter,
+  created: CreatedImage,
+): number | undefined {
+  const tag = { ...created, image: withoutDigest(created.image) }
+  if (tag.image === created.image || !/:[^/]*$/.test(tag.image) || !isUsual(created.image))
+    return undefined
+  // An entry names an image that is left out now only for the time after its exception.
+  const isLeftOutBy = (policy: string) =>
+    terms.some((term) => term.policy === policy && excludesImage(term, created))
+  if (policies.every(isLeftOutBy)) return undefined
+  const spares = (term: FilterTerm) =>
+    excludesImage(term, created) || (term.kind !== 'uncovered' && excludesImage(term, tag))
+  const ends = policies.map((policy) =>
+    terms
+      .filter((term) => term.policy === policy && spares(term))
+      .map(({ until = Number.POSITIVE_INFINITY }) => until),
+  )
+  return ends.some((own) => own.length === 0)
+    ? undefined
+    : Math.min(...ends.map((own) => Math.max(...own)))
 }
 
 const compiled = new WeakMap<FilterTerm, Regex>()

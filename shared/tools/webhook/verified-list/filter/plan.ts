@@ -85,10 +85,14 @@ export function planFilter(
   // incident does not push a lasting one out of the condition.
   const getEnd = ({ until = Number.MAX_SAFE_INTEGER }: FilterTerm) => until
   const lastingFirst = exempt.toSorted((a, b) => getEnd(b) - getEnd(a))
-  const all = distinct([...policies.flatMap(findUncovered), ...lastingFirst])
-  const terms = fitTerms(all)
-  const valid = distinct([...all, ...policies.flatMap(findFormerlyUncovered)])
-  return { policies: ids, terms, unfit: valid.filter((term) => !terms.includes(term)) }
+  const [exact, former] = [policies.flatMap(findUncovered), policies.flatMap(findFormerlyUncovered)]
+  const select = (uncovered: readonly FilterTerm[]) =>
+    fitTerms(distinct([...uncovered, ...lastingFirst]))
+  // The exact patterns are longer, and must not push exceptions out of the condition.
+  const [first, second] = [select(exact), select(former)]
+  const terms = second.length > first.length ? second : first
+  const all = distinct([...terms, ...exact, ...former, ...lastingFirst])
+  return { policies: ids, terms, unfit: all.slice(terms.length) }
 }
 
 /** True if an image that the policy does not cover, or exempts, may still change its verdict. */

@@ -1,10 +1,17 @@
 import { describe, expect, test } from 'vitest'
 import { isReference } from '#shared/image/reference.ts'
+import { spellings } from '#shared/image/spelling.ts'
+import { compileGlob } from '#shared/policy/glob.ts'
 import { getImages } from '#shared/policy/images.ts'
 import { loadRuntime, preparePolicy } from '#shared/policy/prepare.ts'
 import { createView } from '#shared/policy/request-view.ts'
 import { toPodCreation } from '#shared/tools/fleet/audit/pod.ts'
+import { isUsual } from '#shared/tools/webhook/verified-list/filter/apply.ts'
 import { explainKept } from '#shared/tools/webhook/verified-list/filter/explain.ts'
+import {
+  toCoveringPattern,
+  toFullName,
+} from '#shared/tools/webhook/verified-list/filter/patterns.ts'
 import { MAX_FILTERED_IMAGES } from '#shared/tools/webhook/verified-list/filter/plan.ts'
 import { applying, labelling, rewriting } from '#test/fakes/pod-mutations.ts'
 import { Random } from '#test/generator/random.ts'
@@ -34,6 +41,10 @@ describe('an entry leaves out', () => {
     ["one of Docker Hub's", [OWN], 'busybox'],
     ['one beside a glob that begins with a star', [covering(['*.ecr.example.com/*'])], PROXY],
     ['one beside alternatives', [covering(['{a,b}.example.com/shop/*'])], PROXY],
+    ['one whose name begins like a repository', [covering([`${PROXY}:*`])], `${PROXY}-init:1`],
+    ['one below that repository', [covering([`${PROXY}@*`])], `${PROXY}/init${DIGEST}`],
+    ['one beside a glob with a tag', [covering([`${PROXY}:v1*`])], `${PROXY}-init:v1`],
+    ['one beside a short name', [covering(['redis:*'])], 'redis-exporter:1'],
     ['an exempt tag', [ALL, exempting(VENDOR)], `${PROXY}:1`],
     ['an exempt digest', [ALL, exempting(VENDOR)], `${PROXY}:1${DIGEST}`],
     ['the tag that an exception names', [ALL, exempting([`${PROXY}:1`])], `${PROXY}:1`],
@@ -65,6 +76,9 @@ describe('an entry names', () => {
     ['one without it', [covering(['a.example.com:443/*'])], 'a.example.com/web:1'],
     ['a short name of Docker Hub', [covering(['index.docker.io/library/nginx*'])], 'nginx'],
     ['one without its tag', [covering(['a.example.com/web:latest'])], 'a.example.com/web'],
+    ['one without a tag', [covering([`${PROXY}:*`])], PROXY],
+    ['one with only a digest', [covering([`${PROXY}:*`])], PROXY + DIGEST],
+    ['one whose glob has any port', [covering(['a.example.com:*'])], 'a.example.com/web:1'],
     ['an invalid reference', [OWN], 'vendor.example.com/UPPER'],
     ['what another policy of the webhook covers', [OWN, covering(VENDOR, {}, 'q')], PROXY],
     [
@@ -167,6 +181,14 @@ test('the most patterns fit the cost limit for the most images, and larger Pods 
   expect(await findSkipped([EMPTY], [toSpec(most!), toSpec(more!)])).toEqual([true, false])
 })
 
+test('the exact patterns of many vendors push no exception out', async () => {
+  const vendors = Array.from({ length: 48 }, (_, at) =>
+    covering([`vendor-${at}.example.com/mesh/tool:*`], {}, `q${at}`),
+  )
+  const { getName } = await openFilter([ALL, ...vendors, exempting(VENDOR)])
+  expect(getName([PROXY])).toBe(EMPTY)
+})
+
 test('an exception for an incident that names 150 digests fits, and pushes no other one out', async () => {
   const images = Array.from(
     { length: 150 },
@@ -185,9 +207,10 @@ test('an exception for an incident that names 150 digests fits, and pushes no ot
 
 test('an image that one policy exempts and another verifies is explained by their shared webhook', async () => {
   const apart = { webhookConfiguration: { timeoutSeconds: 10 } }
+  const verifying = { validationConfigurations: { required: false } }
   const documents = (spec: object) => [
-    covering(['*'], spec),
-    covering(VENDOR, {}, 'q'),
+    covering(['*'], { ...verifying, ...spec }),
+    covering(VENDOR, verifying, 'q'),
     exempting(VENDOR),
   ]
   const { list } = await openFilter(documents({}))
@@ -205,6 +228,34 @@ test('the patterns that are advised for a pinned image exempt its repository and
   expect(images.map((image) => getName([image]) === EMPTY)).toEqual([true, true, false, false])
 })
 
+test('the pattern of a glob matches every image that the glob matches in some spelling', () => {
+  const HOSTS = ['', 'docker.io/', 'index.docker.io/library/', 'r.io/', 'r.io:443/', 'r.io:5000/']
+  const PATHS = ['web', 'web-init', 'shop/web', 'shop/web/web', 'r.io/web', 'test', 'sha256']
+  const ENDS = ['', ':latest', ':1', ':web', DIGEST, `:1${DIGEST}`]
+  const images = HOSTS.flatMap((host) =>
+    PATHS.flatMap((path) => ENDS.map((end) => host + path + end)),
+  )
+  const usual = images.filter(isUsual).map((image) => ({ image, texts: spellings(image) }))
+  let matched = 0
+  for (const seed of listSeeds(1500)) {
+    const random = new Random(seed)
+    // Wildcards begin and end beside a separator, where the pattern makes its claims.
+    const parts = random.pick(images).split(/([/:@])/)
+    const glob = parts
+      .map((part) => (random.chance(0.25) ? random.pick(['*', '?*', '[a-z]*']) : part))
+      .join('')
+    const [compiled, pattern] = [compileGlob(glob), new RegExp(toCoveringPattern(glob) ?? '')]
+    const covered = usual.filter(({ texts }) => texts.some((text) => compiled.matches(text)))
+    const missed = covered.filter(({ image }) => !pattern.test(toFullName(image)))
+    expect(
+      missed.map(({ image }) => image),
+      `seed ${seed}: ${glob}`,
+    ).toEqual([])
+    matched += covered.length
+  }
+  expect(matched).toBeGreaterThan(1000)
+})
+
 test('the functions ask no signature of an image that an entry leaves out', async () => {
   const HOSTS = [
     '',
@@ -220,7 +271,16 @@ test('the functions ask no signature of an image that an entry leaves out', asyn
     'r.io:5000/',
     'localhost/',
   ]
-  const PATHS = ['web', 'library/web', 'shop/web', 'library/shop/web', 'r.io/web', 'test/late']
+  const PATHS = [
+    'web',
+    'library/web',
+    'shop/web',
+    'library/shop/web',
+    'r.io/web',
+    'test/late',
+    'shop/web-init',
+    'shop/web/init',
+  ]
   const ENDS = ['', ':latest', ':1', DIGEST, `:1${DIGEST}`, `:latest${DIGEST}`]
   const seen = { leftOut: 0, kept: 0 }
   for (const seed of listSeeds(60)) {
@@ -235,8 +295,12 @@ test('the functions ask no signature of an image that an entry leaves out', asyn
       ] as const)
       return text.slice(0, from) + wildcard + text.slice(from + length)
     }
+    const drawRepository = () =>
+      random.pick(HOSTS) + random.pick(PATHS) + random.pick([':*', '@*', ':*@*', ':l*', ':1*'])
     const drawGlob = () =>
-      random.several(2, () => hide).reduce((text, change) => change(text), drawImage())
+      random
+        .several(2, () => hide)
+        .reduce((text, change) => change(text), random.pick([drawImage, drawRepository])())
     const drawGlobs = () => [
       drawGlob(),
       ...(random.chance(0.3) ? [`{${drawGlob()},${drawGlob()}}`] : []),
