@@ -1,5 +1,6 @@
 import { counted } from '../../../../numbers.ts'
-import { isImagePolicy } from '../../../../policy/types.ts'
+import { isDefaultDeny } from '../../../../policy/default-deny.ts'
+import { isImagePolicy, policyId } from '../../../../policy/types.ts'
 import { groupsOf } from '../../../grouped.ts'
 import { createCoverage } from '../../inspect/check/sampled-pod.ts'
 import { note, type Problem } from '../../inspect/problems.ts'
@@ -19,14 +20,17 @@ export async function noteUnlistedPolicies(
   // A cluster without any image policy is reported separately.
   if (unlisted.length === 0 || !policies.some(isImagePolicy)) return []
   const cover = await createCoverage(unlisted, { now: subject.now, exceptions: undefined })
+  // Default deny needs a signature of every image, but only a listed signer's policy can verify one.
+  const defaultDeny = new Set(policies.filter(isDefaultDeny).map(policyId))
   const found = pods
     .filter(({ exclusion }) => exclusion === undefined)
     .flatMap(({ pod, covered }) => {
       // An image that an exception exempts is unverified on purpose, so it counts as covered.
       const isKnown = (image: string) =>
         covered.some(
-          ({ matched, images, needSignature }) =>
-            needSignature.includes(image) || (matched.includes(image) && !images.includes(image)),
+          ({ policy, matched, images, needSignature }) =>
+            (needSignature.includes(image) && !defaultDeny.has(policy)) ||
+            (matched.includes(image) && !images.includes(image)),
         )
       // A policy for all images is ignored, because it is presumably meant for stricter clusters.
       const catchAll = cover(withUnknownImages(pod)).map(({ policy }) => policy)
