@@ -6,7 +6,7 @@ import type { PolicyDocument } from './schema.ts'
 import { type Diagnostics, formatPath, type Path } from './shape.ts'
 
 const SWITCH =
-  'to switch a policy off, write evaluation.admission.enabled: false and evaluation.background.enabled: false'
+  'to switch a policy off, write evaluation.admission.enabled: false and evaluation.background.enabled: false in place of this'
 
 /** Adds an error for each reason why a policy can never match, and so would protect nothing. */
 export function addUnmatchableErrors(

@@ -30,6 +30,23 @@ export const OF_COMMANDS: Advice[] = [
     workload: [toPod(newcomer.tagged)],
   },
   {
+    name: "verify: adding a printed policy to the cluster's list",
+    arrange: (project) => project.set(CONFIG, 'clusters.0.policies', [...BOTH, 'signed-vendor-db']),
+    provoke: addSigner,
+    says: /cluster prod lists its policies in the config: add (\S+)/,
+    follow: (project, name) => project.set(CONFIG, 'clusters.0.policies.3', name),
+    workload: [toPod(newcomer.tagged)],
+  },
+  {
+    name: "status: adding a signer to the cluster's list",
+    arrange: (project) =>
+      project.set(CONFIG, 'clusters.0.policies', ['default-deny', 'signed-vendor-db']),
+    provoke: status(WEB),
+    says: /does not list (\S+), .* add it to the cluster's policies/,
+    follow: (project, name) => project.set(CONFIG, 'clusters.0.policies.2', name),
+    workload: SIGNED_POD,
+  },
+  {
     name: 'status: images for an exception that exempts everything',
     arrange: (project) => exempt(project, 'wide', BOTH, { matchConditions: [] }),
     provoke: status(WEB),

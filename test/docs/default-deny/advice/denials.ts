@@ -12,6 +12,7 @@ import {
   host,
   newcomer,
   OPERATOR,
+  restore,
   SIGNED_POD,
   signed,
   urgent,
@@ -139,6 +140,18 @@ export const DENIALS: Advice[] = [
     follow: (project, glob) =>
       project.edit(SIGNER, (policy) => policy.addIn(['spec', 'matchImageReferences'], { glob })),
     workload: [toPod(`${host}/shop/moved:1.0`)],
+  },
+  {
+    name: 'match conditions that a rewritten Pod still meets',
+    arrange(project) {
+      project.write('policies/rewrite.yaml', toRewriter('/shop/moved', '/shop/web'))
+      const skipped =
+        "request.name != 'moved' || object.spec.containers[0].image.contains('/moved')"
+      project.set(SIGNER, 'spec.matchConditions', when(skipped))
+    },
+    says: /by signed-images: make its matchConditions and selectors match the mutated object$/,
+    follow: restore(SIGNER),
+    workload: [withMetadata(toPod(`${host}/shop/moved:1.0`), { name: 'moved' })],
   },
   {
     name: 'a match condition for an object that is too large',

@@ -1,7 +1,7 @@
 import { parse } from 'yaml'
 import { toPod } from '../cluster.ts'
 import { CONFIG, DEFAULT_DENY, SIGNER } from '../project.ts'
-import { type Advice, exempt } from './follow.ts'
+import { type Advice, exempt, when } from './follow.ts'
 import {
   BOTH,
   exemptFromBoth,
@@ -81,6 +81,21 @@ export const OF_LOADING: Advice[] = [
       workload: SIGNED_POD,
     }),
   ),
+  {
+    name: 'switching off a policy that can never match',
+    arrange(project) {
+      project.write('policies/off.yaml', project.read(SIGNER).replace('/shop/*', '/stranger/*'))
+      project.set('policies/off.yaml', 'metadata.name', 'unused')
+      project.set('policies/off.yaml', 'spec.matchConditions', when('false'))
+    },
+    provoke: lint,
+    says: /to switch a policy off, write (\S+): false and (\S+): false in place of this/,
+    follow(project, ...fields) {
+      project.set('policies/off.yaml', 'spec.matchConditions', [])
+      for (const field of fields) project.set('policies/off.yaml', `spec.${field}`, false)
+    },
+    workload: SIGNED_POD,
+  },
   {
     name: 'an earlier end for an exception',
     arrange(project) {

@@ -53,12 +53,13 @@ export const status =
     return (await examineScene({ policies, config, cluster, objects })).text
   }
 
-export async function addSigner(project: Project): Promise<void> {
+export async function addSigner(project: Project): Promise<string> {
   project.write('globex.pub', world.keys.other)
   const { code, text } = await project.run(
     `verify ${newcomer.tagged} --key globex.pub --insecure-ignore-tlog --print-policy --output-file policies/globex.yaml`,
   )
   expect(code, text).toBe(0)
+  return text
 }
 
 export const exemptFromBoth = (project: Project) =>

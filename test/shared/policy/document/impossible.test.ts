@@ -6,7 +6,7 @@ const never = (path: string, reason: string) => [
   {
     code: 'POLICY_INVALID',
     path: `spec.${path}`,
-    message: `Invalid value: the policy can never match: ${reason}; to switch a policy off, write evaluation.admission.enabled: false and evaluation.background.enabled: false`,
+    message: `Invalid value: the policy can never match: ${reason}; to switch a policy off, write evaluation.admission.enabled: false and evaluation.background.enabled: false in place of this`,
   },
 ]
 const constraints = (more: object) => ({ matchConstraints: { resourceRules: [POD_RULE], ...more } })

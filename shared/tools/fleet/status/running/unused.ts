@@ -67,7 +67,7 @@ function explainUnused(
   if (own.length > 0)
     return {
       why: `${why}, because exceptions exempt all that it matches`,
-      fix: `narrow or delete ${listSome(own.flatMap(({ exceptions }) => exceptions))}, and deploy once \`countersign audit --policies\` shows that no workload newly fails`,
+      fix: `narrow or delete ${listSome(own.flatMap(({ exceptions }) => exceptions))}, and deploy once \`countersign audit --policies FOLDER\` shows that no workload newly fails`,
     }
   const fields = isImagePolicy(policy)
     ? 'matchImageReferences, matchConstraints'
