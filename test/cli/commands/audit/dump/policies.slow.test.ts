@@ -183,13 +183,21 @@ spec:
     })
   })
 
-  test('evidence for required counts only within one webhook', async () => {
-    const requiring = (spec: string) =>
-      policyText(world.keys, { name: 'requiring', spec, validations: '    - expression: "true"' })
-    const judge = async (spec: string) =>
-      (await audit([signedPod('web')], { policies: [policyWith(''), requiring(spec)] })).found
-    expect(await judge('')).toEqual([])
-    expect(await judge('  failurePolicy: Ignore')).toEqual(['web fail'])
+  const NEVER_VERIFIES =
+    'true || verifyImageSignatures(images.containers[0], [attestors.release]) > 0'
+  const APART = '  failurePolicy: Ignore'
+
+  test.each([
+    ['evidence for required counts within one webhook', NEVER_VERIFIES, '', []],
+    ['it does not count from another', NEVER_VERIFIES, APART, ['web fail']],
+    ['for default deny it does', 'true', APART, []],
+  ])('%s', async (_, expression, spec, expected) => {
+    const validations = `    - expression: "${expression}"`
+    const policies = [
+      policyWith(''),
+      policyText(world.keys, { name: 'requiring', spec, validations }),
+    ]
+    expect((await audit([signedPod('web')], { policies })).found).toEqual(expected)
   })
 
   test('kube-system is judged where the webhooks cover it', async () => {
