@@ -18,21 +18,9 @@ import {
   isDebugContainer,
   type RunningPod,
 } from './pod.ts'
-import {
-  type AuditPlan,
-  coversDebugContainers,
-  type PlannedPolicy,
-  whySkipped,
-} from './policies.ts'
+import { type AuditPlan, coversDebugContainers, whySkipped } from './policies.ts'
 import { type PolicyUse, toPolicyUse } from './policy-use.ts'
-import {
-  isEvaluatedAs,
-  listEvaluatedImages,
-  Replay,
-  type Results,
-  selectContainers,
-  toRunningImages,
-} from './replay.ts'
+import { isEvaluatedAs, Replay, type Results, selectContainers, toRunningImages } from './replay.ts'
 import type { PodFinding } from './report.ts'
 import {
   explainRestart,
@@ -45,6 +33,7 @@ import { toFindings } from './running.ts'
 import { type PodRun, type RunningResult, retryWithTags } from './same-content.ts'
 import { TagLookup } from './tags.ts'
 import { toTemplateFindings, withResolvedDigests } from './templates/findings.ts'
+import { markUserDependent } from './user-dependent.ts'
 
 /**
  * How long the evaluation of one Pod may take, in milliseconds: twice the longest webhook timeout.
@@ -269,30 +258,6 @@ export async function toTemplateVerdict(
     uses.push(toPolicyUse(result))
   }
   return { passed, findings, evidence, uses }
-}
-
-/** A cluster does not record who created a Pod, so a result that depends on that is unknown. */
-function markUserDependent(
-  findings: PodFinding[],
-  { readsUser }: PlannedPolicy,
-  running: RunningResult | undefined,
-): PodFinding[] {
-  if (readsUser === undefined) return findings
-  const why = 'the policy reads request.userInfo, and a Pod does not record who created it'
-  if (readsUser === 'match') {
-    return findings.map((each) => ({
-      ...each,
-      type: 'unknown',
-      message: `${why}. Unless the policy exempts that user, the result is: ${each.message}`,
-    }))
-  }
-  if (running === undefined) return findings
-  const { result, containers } = running
-  const evaluated = listEvaluatedImages(result)
-  const isExempt = result.exceptions.length > 0 && evaluated.length === 0
-  if (result.status === 'skip' || (result.status === 'pass' && isExempt)) return findings
-  const images = toRunningImages(selectContainers(containers, evaluated))
-  return [{ type: 'unknown', policy: result.policy, message: why, images, reasons: [] }]
 }
 
 function listEvidence({ result, containers }: RunningResult, pod: RunningPod): Evidence[] {
