@@ -1,16 +1,19 @@
-import { denies } from '../policy/decide.ts'
 import { hasCustomController } from '../admission/owner.ts'
 import { isPod } from '../admission/workloads.ts'
 import { isPinned } from '../image/pin.ts'
+import type { ImagePlace } from '../image/types.ts'
+import { denies } from '../policy/decide.ts'
 import { isDefaultDeny } from '../policy/default-deny.ts'
 import { getImages } from '../policy/images.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { RequestView } from '../policy/request-view.ts'
 import { findTags } from '../policy/tags.ts'
+import type { CompiledPolicy } from '../policy/types.ts'
 import { type Applied, applyPolicies } from './apply-policies.ts'
 import { ofAllWebhooks } from './existing/unchanged.ts'
 import { acceptTags, type Finding, isExcepted } from './finding.ts'
 import type { EngineRun } from './instance.ts'
+import { sealsExemptTags } from './on-missing.ts'
 
 // A signer's policy pins and seals for default deny too, even where an exception exempts an image
 // from it. The default-deny policy is usually not among the policies of that mutate call.
@@ -35,6 +38,29 @@ export async function selectExemptSigners(
   if (skipped.length === 0 || !isPod(request) || hasCustomController(request.object)) return []
   const needed = await listNeededImages(await selectDefaultDeny(view, run), view, run)
   return skipped.filter((each) => findTags(each, view).some(({ image }) => needed.includes(image)))
+}
+
+/** Lists a workload's tags that stay as written because of an exception, and whose digests default deny needs. */
+export async function listExemptTagsToSeal(
+  { findings, exemptions }: Applied,
+  view: RequestView,
+  run: EngineRun,
+): Promise<(ImagePlace & { policy: CompiledPolicy })[]> {
+  if (!sealsExemptTags(view, run)) return []
+  const skipped = findings.filter(({ exempt }) => exempt).map(({ prepared }) => prepared)
+  const tags = [...skipped, ...exemptions.keys()]
+    .filter(({ policy }) => policy.mutateDigest)
+    .flatMap((each) =>
+      findTags(each, view)
+        .filter(({ image }) => exemptions.get(each)?.exemptsTag(image) ?? true)
+        .map(({ image, pointer }) => ({ image, pointer, policy: each.policy })),
+    )
+  if (tags.length === 0) return []
+  const denying = (await selectDefaultDeny(view, run)).filter(({ policy }) => denies(policy))
+  const needed = await listNeededImages(denying, view, run)
+  if (needed.length === 0) return []
+  const { namesSigner } = await import('../policy/analysis/signers.ts')
+  return tags.filter(({ image, policy }) => needed.includes(image) && namesSigner(policy, run.call))
 }
 
 /** Selects the signers' policies that mutate runs without their exceptions, to seal what they verify. */

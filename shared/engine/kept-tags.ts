@@ -1,6 +1,7 @@
 import { isPod } from '../admission/workloads.ts'
 import { pinPatches, withoutDigest } from '../image/pin.ts'
 import { withDigest } from '../image/reference.ts'
+import { isDefaultDeny } from '../policy/default-deny.ts'
 import { TAG_CALL } from '../policy/image-library.ts'
 import { getPinScopeOf } from '../policy/pin-scope.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
@@ -10,22 +11,22 @@ import { policyKey } from '../policy/types.ts'
 import type { FactSet } from '../seal/facts.ts'
 import type { IncomingSeal } from '../seal/incoming.ts'
 import type { Fact } from '../seal/types.ts'
-import { type CachedRun, type Applied, applyPolicies } from './apply-policies.ts'
+import { type Applied, applyPolicies, type CachedRun } from './apply-policies.ts'
 import { evaluateAll } from './evaluation.ts'
 import { ofAllWebhooks } from './existing/unchanged.ts'
+import { withPinningFailures } from './failures/explain.ts'
 import type { Finding } from './finding.ts'
 import type { EngineRun } from './instance.ts'
-import { withPinningFailures } from './failures/explain.ts'
 import { checkMirroredTags } from './mirrored-tags.ts'
-import { canCarrySeal } from './on-missing.ts'
+import { canCarrySeal, sealsExemptTags } from './on-missing.ts'
 import {
   groupByTag,
+  listPins,
   type Pin,
   type Pinning,
   patchView,
   planPins,
   resolvePins,
-  listPins,
 } from './pinning.ts'
 import { needsNoSeal } from './unsealed-workloads.ts'
 
@@ -162,8 +163,11 @@ export async function planKeptTags(
   const elsewhere = hasSeal ? [] : await planPinsOfOtherWebhooks(unsealed, view, run)
   // A digest that was resolved only for a policy on trial must not change what other policies see.
   const isOnlyTrial = getPinScopeOf(view.request.object, run.call.pin) === undefined
+  const needsDigests = ({ policy }: PreparedPolicy) =>
+    isDefaultDeny(policy) && sealsExemptTags(view, run)
   const demanding = applied.policies.filter(
-    (each) => (each.policy.verifyDigest || isOnlyTrial) && !keeping.includes(each),
+    (each) =>
+      (each.policy.verifyDigest || (isOnlyTrial && !needsDigests(each))) && !keeping.includes(each),
   )
   return { pins, open: [...unsealed, ...elsewhere], demanding }
 }

@@ -1,5 +1,6 @@
 import { isPatchable } from '../admission/patchable.ts'
 import type { AdmissionRequest } from '../admission/types.ts'
+import { isPod } from '../admission/workloads.ts'
 import { isPinned } from '../image/pin.ts'
 import { denies } from '../policy/decide.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
@@ -8,6 +9,7 @@ import { policyKey } from '../policy/types.ts'
 import { getAnnotation, hasAnnotations, OUTCOMES_ANNOTATION } from '../seal/annotation.ts'
 import type { FactSet } from '../seal/facts.ts'
 import { type Finding, finding } from './finding.ts'
+import type { EngineRun } from './instance.ts'
 
 // The rules of `outcomes.onMissing: deny`, under which validate trusts the seal and verifies
 // nothing.
@@ -23,6 +25,14 @@ export function canCarrySeal(request: AdmissionRequest): boolean {
 /** False for a tag that the old object already had: mutate pins and seals only what an update adds. */
 export function canBeSealed(image: string, { update }: RequestView): boolean {
   return update === undefined || update.added.has(image) || isPinned(image)
+}
+
+/**
+ * True for a workload under `onMissing: deny`. Its exempt tags are not pinned, and validate cannot
+ * verify them for default deny, so mutate seals their digests.
+ */
+export function sealsExemptTags({ request }: RequestView, { instance }: EngineRun): boolean {
+  return instance.options.outcomes.onMissing === 'deny' && !isPod(request)
 }
 
 /**

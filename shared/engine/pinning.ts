@@ -1,4 +1,3 @@
-import { selectExemptSigners } from './exempt-signers.ts'
 import { isControllerOwned, isEmptyReplicaSet } from '../admission/owner.ts'
 import { applyPatch } from '../admission/patch.ts'
 import type { AdmissionRequest, JsonPatchOperation } from '../admission/types.ts'
@@ -15,6 +14,7 @@ import { isOnTrial, isPinnedOnTrial } from '../policy/trial.ts'
 import type { CompiledPolicy } from '../policy/types.ts'
 import type { ResolvePurpose } from '../registry/types.ts'
 import type { Applied } from './apply-policies.ts'
+import { listExemptTagsToSeal, selectExemptSigners } from './exempt-signers.ts'
 import { selectCoveringPodImages, withoutPoliciesLeftToPods } from './existing/controlled.ts'
 import type { Resolver } from './host-calls/resolver.ts'
 import type { EngineRun } from './instance.ts'
@@ -109,7 +109,10 @@ export async function planPins(
 ): Promise<{ pins: Pin[]; keeping: readonly PreparedPolicy[] }> {
   const policies = [...applied.policies, ...(await selectExemptSigners(applied, view, run))]
   const keeping = [...(await selectKeepingTags(policies, view, run)), ...left]
-  return { pins: listPins({ ...applied, policies }, view, keeping, run.call), keeping }
+  const pins = listPins({ ...applied, policies }, view, keeping, run.call)
+  for (const tag of await listExemptTagsToSeal(applied, view, run))
+    pins.push({ ...tag, isWritten: false, staysTag: true, isExempt: true, isExemptByTag: false })
+  return { pins, keeping }
 }
 
 /**

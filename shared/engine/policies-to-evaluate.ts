@@ -7,6 +7,7 @@ import type { RequestView } from '../policy/request-view.ts'
 import { isPinnedOnTrial } from '../policy/trial.ts'
 import { bringsImages } from '../policy/update/new-images.ts'
 import type { EngineRun } from './instance.ts'
+import { sealsExemptTags } from './on-missing.ts'
 import { isUnderPinPods } from './unsealed-workloads.ts'
 
 const loadControlled = lazy(() => import('./existing/controlled.ts'))
@@ -60,6 +61,7 @@ export async function selectImagePolicies(view: RequestView, run: EngineRun): Pr
   const leavesTags =
     getPinScopeOf(request.object, pin) !== undefined ||
     isControllerOwned(request) ||
+    sealsExemptTags(view, run) ||
     (trialUntilDeny === true && !isPinnedOnTrial(request))
   const keepsTags = leavesTags && isNew && isPatchableIfUnowned(request)
   return { concerned, skipped, isNew, keepsTags }
