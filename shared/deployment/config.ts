@@ -98,6 +98,8 @@ export interface ClusterConfig {
   dropsSuppliedDigests?: true
   /** From `defaults`: an attestation counts for default deny only if its policy's annotation says so. */
   needsSignerAnnotation?: true
+  /** `api` is that of a simulation, and the deployed functions have none. No config file has this key. */
+  isApiSimulated?: true
   limits?: { bodyBytes?: number; concurrentReviews?: number }
   /** What the cluster runs on. Admission does not use it. */
   platform?: PlatformName

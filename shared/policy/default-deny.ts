@@ -18,10 +18,11 @@ export interface SignerSetting {
 export function getSignerSetting(cluster: {
   needsSignerAnnotation?: boolean | undefined
   api?: unknown
+  isApiSimulated?: boolean | undefined
 }): SignerSetting {
   return {
     needsSignerAnnotation: cluster.needsSignerAnnotation,
-    lacksApiLogin: cluster.api === undefined,
+    lacksApiLogin: cluster.api === undefined || cluster.isApiSimulated === true,
   }
 }
 

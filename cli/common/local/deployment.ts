@@ -27,13 +27,15 @@ export async function toLocalDeployment(
   const { bearer: _bearer, mtls: _mtls, cidrs: _cidrs, events: _login, ...rest } = cluster
   const { pullSecrets: _pullSecrets, ...caller } = rest
   const api = { server: LOCAL_SERVER, tokenEnv: KEY_VARIABLE }
+  // Which signers count for default deny depends on the real login.
+  const login = { api, ...(cluster.api === undefined && { isApiSimulated: true as const }) }
   const local: Config = {
     ...kept,
     outcomes: {
       ...config.outcomes,
       key: { kind: 'secrets', secrets: [{ id: 'simulated', env: KEY_VARIABLE }] },
     },
-    clusters: [{ ...caller, api, tokens: [await hashToken(LOCAL_TOKEN)] }],
+    clusters: [{ ...caller, ...login, tokens: [await hashToken(LOCAL_TOKEN)] }],
   }
   return hashDeployment(local, policies)
 }
