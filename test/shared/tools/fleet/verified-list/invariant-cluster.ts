@@ -71,7 +71,7 @@ export function dropOpenWebhooks(configurations: readonly JsonObject[]): JsonObj
 export function drawCluster(
   random: Random,
   supply: Supply,
-  { hasMap = false, mayAudit = true, config = {}, draw = drawSpec } = {},
+  { hasMap = false, mayAudit = true, config = {}, members = {}, draw = drawSpec } = {},
 ) {
   const { clock, registry } = supply.world
   const now = () => clock.now
@@ -92,6 +92,7 @@ export function drawCluster(
     replacements: { validHours: 24, ...(hasMap && { tags: true }) },
     ...(hasMap && { kubernetes: `1.${DIGEST_MAP_MINOR}`, pin: 'pods' }),
     ...(random.chance(0.1) && mayAudit && { mode: 'audit' }),
+    ...members,
   }
   // The mark tells a refresh that a Pod's digests may have been tags.
   const annotations = hasMap ? { [MARK_ANNOTATION]: MARK.notNeeded } : {}
