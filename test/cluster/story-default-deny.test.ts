@@ -1,3 +1,5 @@
+import * as edits from './parts/story/default-deny/edits.ts'
+import { exemptRewritten } from './parts/story/default-deny/rewritten.ts'
 import * as steps from './parts/story/default-deny/steps.ts'
 import { checkStarts } from './parts/story/invariants.ts'
 import { tellStory } from './parts/story/tell.ts'
@@ -17,6 +19,15 @@ tellStory(
     ["a stranger's image stays out, as scan and simulate say", steps.keepStrangersOut],
     ['every workload comes back while the functions are down', steps.loseFunctions],
     ['every workload comes back while the registry is down', steps.loseRegistry, { only: 'full' }],
+    ["a required scan stops no workload, and admits no stranger's image", edits.requireScan],
+    ['default deny for some namespaces leaves the signers to the others', edits.limitToNamespaces],
+    ["a signer's own timeout stops none of its images", edits.giveSignerTimeout],
+    [
+      'exempt workloads come back beside a block list, and a blocked digest does not',
+      edits.blockDigest,
+    ],
+    ['after these edits, every workload comes back without the functions', steps.loseFunctions],
+    ['a workload whose images another webhook rewrites gets its exceptions', exemptRewritten],
     ["deleting a vendor's policy denies its images from the next refresh", steps.dropVendor],
     ["Kyverno's CRD accepts the policy", steps.offerToKyverno],
   ],

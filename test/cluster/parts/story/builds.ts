@@ -6,8 +6,8 @@ import { AWS_ENV, succeeded } from '../workspace.ts'
 /** The project's key is in KMS, under the name that `init` writes into the policy. */
 export const SIGNING_ALIAS = 'alias/countersign-release-prod'
 
-/** The project's key, the company's older one, and those of vendors. All but the first are files. */
-export type Key = 'image-signing' | 'older' | 'mesh' | 'monitoring' | 'streams'
+/** The project's key, the company's older one, its scanner's, and those of vendors. All but the first are files. */
+export type Key = 'image-signing' | 'older' | 'scanner' | 'mesh' | 'monitoring' | 'streams'
 
 export interface Build {
   tag: string
@@ -45,15 +45,16 @@ export class Builds {
   }
 
   async sign({ pinned, digest }: Build, key: Key): Promise<void> {
-    const name =
-      key === 'image-signing'
-        ? `awskms:///${SIGNING_ALIAS}`
-        : path.join(this.#keyFolder, `${key}.key`)
-    const line = ['sign', pinned, '--key', name, '--plain-http']
-    const env = { ...AWS_ENV, AWS_ENDPOINT_URL: this.#awsUrl }
-    const { code, out, err } = await countersign(line, { env })
-    succeeded({ code, stdout: out, stderr: err })
+    await this.#runWithKey(key, 'sign', pinned)
     this.#builds.get(digest)!.signers.add(key)
+  }
+
+  /** Has the scanner attest the result in this file for every tag that starts with one of `starts`. */
+  async scanAll(starts: readonly string[], file: string): Promise<void> {
+    const predicate = ['--type', 'vuln', '--predicate', path.join(this.#keyFolder, file)]
+    for (const tag of this.#tags.keys())
+      if (starts.some((start) => tag.startsWith(start)))
+        await this.#runWithKey('scanner', 'attest', this.find(tag).pinned, ...predicate)
   }
 
   /** The build that an image names: by its digest, or else by where its tag points now. */
@@ -66,6 +67,16 @@ export class Builds {
   isSigned(image: string, keys: readonly Key[]): boolean {
     const { signers } = this.#builds.get(this.find(image).digest)!
     return keys.some((key) => signers.has(key))
+  }
+
+  async #runWithKey(key: Key, ...args: string[]): Promise<void> {
+    const name =
+      key === 'image-signing'
+        ? `awskms:///${SIGNING_ALIAS}`
+        : path.join(this.#keyFolder, `${key}.key`)
+    const env = { ...AWS_ENV, AWS_ENDPOINT_URL: this.#awsUrl }
+    const { code, out, err } = await countersign([...args, '--key', name, '--plain-http'], { env })
+    succeeded({ code, stdout: out, stderr: err })
   }
 
   async #pushText(tag: string, text: string): Promise<Build> {

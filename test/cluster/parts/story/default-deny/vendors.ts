@@ -57,16 +57,17 @@ export async function printVendorPolicies(story: Story): Promise<void> {
   }
 }
 
-/** Has `audit` print exceptions for a month. Returns the images without a signer, which they have to exempt. */
-export async function printExceptions(story: Story): Promise<string[]> {
-  const { project, workloads } = story
-  project.edit('countersign.yaml', (config) =>
-    config.set('exceptions', { namespaces: [OWN, VENDORS] }),
-  )
+/** Has `audit` print exceptions for a month, and lets these namespaces hold exceptions. */
+export async function printExceptionsTo({ project }: Story, file: string, namespaces: string[]) {
+  project.edit('countersign.yaml', (config) => config.set('exceptions', { namespaces }))
   const date = new Date(Date.now() + 30 * DAY_MS).toISOString().slice(0, 10)
-  const file = 'policies/exceptions.yaml'
   succeeded(await project.run(`audit --print-exceptions --expires ${date} --output-file ${file}`))
-  return workloads
+}
+
+/** Prints the first exceptions. Returns the images without a signer, which they have to exempt. */
+export async function printExceptions(story: Story): Promise<string[]> {
+  await printExceptionsTo(story, 'policies/exceptions.yaml', [OWN, VENDORS])
+  return story.workloads
     .flatMap((each) => listImages(story, each))
     .filter((image) => lacksSigner(story, image))
 }

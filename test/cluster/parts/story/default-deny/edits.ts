@@ -1,0 +1,139 @@
+import { expect } from 'vitest'
+import { parse } from 'yaml'
+import { IS_FULL } from '#test/runner/full.ts'
+import { readBlocks } from '../../guide.ts'
+import { type KubeObject, pod } from '../../objects.ts'
+import { succeeded } from '../../workspace.ts'
+import { deployInFullRun } from '../deploying.ts'
+import { listFailing, nameIntruder, tryNextPods } from '../invariants.ts'
+import { listRefused } from '../outages.ts'
+import { NOT_SIGNED } from '../project.ts'
+import { INTRUDER, MADE_UP_OWNER } from '../rules.ts'
+import { DOWN, type Story } from '../story.ts'
+import { OWN, VENDORS } from '../workloads.ts'
+import { expectCommandsAgree, expectStrangersOut, nameStranger } from './strangers.ts'
+import { DEFAULT_DENY, nameVendorPolicy } from './vendors.ts'
+
+// The edits that a team makes after default deny is on. Each builds on the one before it.
+
+/** The namespaces with this label keep default deny once it is limited. */
+export const DENYING_LABEL = 'example.com/default-deny'
+
+const NO_CLEAN_SCAN = 'an image has no clean scan'
+const BLOCKED = 'an image is blocked'
+
+/** Deploys the edited project. Afterwards every workload can get a Pod and no stranger can, with the functions up and down. */
+async function expectEditHolds(story: Story): Promise<void> {
+  succeeded(await story.project.run('lint --strict'))
+  if (IS_FULL) {
+    const whatIf = await story.whatIf()
+    expect([whatIf.exitCode, listFailing(whatIf)], 'the what-if').toEqual([0, []])
+  }
+  await deployInFullRun(story, {})
+  expect(await tryNextPods(story)).toEqual({ refused: [], warned: [] })
+  await expectStrangersOut(story, { isUp: true })
+  await story.stage.functions.while(DOWN, async () => {
+    expect(await listRefused(story), 'the workloads that an outage stops').toEqual([])
+    await expectStrangersOut(story, { isUp: false })
+  })
+  if (IS_FULL) await expectCommandsAgree(story)
+}
+
+/** The refusals of a Pod while the functions are up, and while they are down. */
+async function tryUpAndDown(story: Story, object: KubeObject, namespace: string) {
+  const send = async () => (await story.tryCreating(object, namespace)).refusal
+  return [await send(), await story.stage.functions.while(DOWN, send)]
+}
+
+const refusedFor = (reason: string) => [
+  expect.stringContaining(reason),
+  expect.stringContaining('failed calling webhook'),
+]
+
+const ownedPod = (image: string) => pod(image, { ...INTRUDER, ...MADE_UP_OWNER })
+
+/** Writes the policy of the guide to SBOMs under `Deny`, with another check of every `image`. */
+function writePolicy(story: Story, name: string, globs: string[], spec: object): void {
+  const policy = parse(readBlocks('sbom.md', 'Write the policy', 'yaml')[0])
+  const matchImageReferences = globs.map((glob) => ({ glob }))
+  story.project.write(`policies/${name}.yaml`, {
+    ...policy,
+    metadata: { name },
+    spec: { ...policy.spec, validationActions: ['Deny'], matchImageReferences, ...spec },
+  })
+}
+
+const forEveryImage = (test: string, message: string) => [
+  { expression: `images.map(name, images[name]).flatten().all(image, ${test})`, message },
+]
+
+/** The scanner attests whatever is pushed to the company's repositories, and so a stranger's images too. */
+export async function requireScan(story: Story): Promise<void> {
+  const { project, builds, stage } = story
+  const starts = [OWN, 'stranger'].map((folder) => `${stage.registry.host}/${folder}/`)
+  const data = project.createKey('scanner')
+  stage.workspace.write('scan.json', JSON.stringify({ scanner: { result: { critical: 0 } } }))
+  await builds.scanAll(starts, 'scan.json')
+  const unscanned = await builds.push(nameIntruder(story, `${OWN}/unscanned`), 'image-signing')
+
+  const isClean = [
+    'verifyAttestationSignatures(image, attestations.scan, [attestors.scanner]) > 0',
+    'extractPayload(image, attestations.scan).predicate.scanner.result.critical == 0',
+  ]
+  const globs = starts.map((start) => `${start}*`)
+  writePolicy(story, 'scanned', globs, {
+    attestors: [
+      { name: 'scanner', cosign: { key: { data }, ctlog: { insecureIgnoreTlog: true } } },
+    ],
+    attestations: [
+      { name: 'scan', intoto: { type: 'https://cosign.sigstore.dev/attestation/vuln/v1' } },
+    ],
+    validations: forEveryImage(isClean.join(' && '), NO_CLEAN_SCAN),
+  })
+  await expectEditHolds(story)
+  expect(await tryUpAndDown(story, ownedPod(unscanned.pinned), OWN)).toEqual(
+    refusedFor(NO_CLEAN_SCAN),
+  )
+}
+
+/** The functions have no login to read the label. */
+export async function limitToNamespaces(story: Story): Promise<void> {
+  const { project, stage } = story
+  await stage.namespace('lab')
+  succeeded(await stage.plane.kubectl(`label namespace ${OWN} ${VENDORS} ${DENYING_LABEL}=on`))
+  project.edit(DEFAULT_DENY, (policy) =>
+    policy.setIn(['spec', 'matchConstraints', 'namespaceSelector'], {
+      matchLabels: { [DENYING_LABEL]: 'on' },
+    }),
+  )
+  await expectEditHolds(story)
+  expect((await story.tryCreating(pod(nameStranger(story)), 'lab')).refusal).toBeUndefined()
+  expect(await tryUpAndDown(story, ownedPod(nameIntruder(story)), 'lab')).toEqual(
+    refusedFor(NOT_SIGNED),
+  )
+}
+
+/** The mesh's sidecar runs beside the company's images, so one Pod needs the signers of two webhooks. */
+export async function giveSignerTimeout(story: Story): Promise<void> {
+  story.project.edit(nameVendorPolicy('mesh'), (policy) =>
+    policy.setIn(['spec', 'webhookConfiguration'], { timeoutSeconds: 12 }),
+  )
+  await expectEditHolds(story)
+}
+
+/** The block list covers signed images and an exempt one, whose exception also matches the blocked build. */
+export async function blockDigest(story: Story): Promise<void> {
+  const { builds, stage } = story
+  const good = builds.find(story.find('ingress').image)
+  const bad = await builds.push(good.tag)
+  await builds.setTag(good)
+  const globs = [`${stage.registry.host}/${OWN}/*`, good.tag.replace(/1$/, '*')]
+  writePolicy(story, 'blocked', globs, {
+    attestors: [],
+    attestations: [],
+    validationConfigurations: { required: false },
+    validations: forEveryImage(`!image.endsWith('@${bad.digest}')`, BLOCKED),
+  })
+  await expectEditHolds(story)
+  expect(await tryUpAndDown(story, ownedPod(bad.pinned), VENDORS)).toEqual(refusedFor(BLOCKED))
+}
