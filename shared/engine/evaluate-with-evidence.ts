@@ -6,6 +6,7 @@ import { type Applied, applyPolicies, type CachedRun } from './apply-policies.ts
 import { evaluateAll } from './evaluation.ts'
 import type { Exemptions } from './exemptions.ts'
 import { acceptTags, type Finding } from './finding.ts'
+import { withLookups } from './host-calls/lookups.ts'
 import { type EvidenceScope, listUnverified, requireEvidence } from './required.ts'
 
 const loadSigners = lazy(() => import('./signers.ts'))
@@ -70,6 +71,9 @@ export async function evaluateWithEvidence(
     }
     const exempt = selectExceptedSigners([...findings, ...ofSigners], findings, scope)
     ofExempt.push(...(await steps.evaluateWithoutExceptions(exempt, scope.view)))
+    // A sealed signature can end a validation before it has read the time or the cluster, and
+    // those may decide whether the policy requires that signature.
+    await withLookups(run, (lookups) => lacksEvidence(findings, { ...scope, lookups }, true))
   }
   const required = findings.map((each) => requireEvidence(each, scope))
   return { findings: required, view: scope.view, ofSigners, ofExempt, exemptions }

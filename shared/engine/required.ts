@@ -9,7 +9,8 @@ import type { CompiledPolicy } from '../policy/types.ts'
 import { isNewImage } from '../policy/update/new-images.ts'
 import type { Finding } from './finding.ts'
 import { type CallCache, createPass } from './host-calls/call-cache.ts'
-import { isGood } from './host-calls/call-parts.ts'
+import { IMAGE_CALLS, isGood } from './host-calls/call-parts.ts'
+import type { Lookups } from './host-calls/lookups.ts'
 import type { EngineCall } from './types.ts'
 
 /** What the evidence of one request is taken from. */
@@ -19,6 +20,8 @@ export interface EvidenceScope {
   sent?: RequestView
   callCache: CallCache
   call: EngineCall
+  /** Asks for what a signer's policy reads besides images. Without it, only known answers are used. */
+  lookups?: Lookups
 }
 
 /**
@@ -77,7 +80,7 @@ export function wasAttempted(policy: CompiledPolicy, image: string, callCache: C
 export function isSignedFor(
   prepared: PreparedPolicy,
   image: string,
-  { view, callCache }: Pick<EvidenceScope, 'view' | 'callCache'>,
+  { view, callCache, lookups }: Omit<EvidenceScope, 'call'>,
   { needsSignerAnnotation }: SignerSetting,
 ): boolean {
   const { policy } = prepared
@@ -85,7 +88,10 @@ export function isSignedFor(
     needsSignerAnnotation,
     listVerified: (of) =>
       callCache.learned(policy, of).flatMap(({ query, settled }) => (isGood(settled) ? query : [])),
-    lookUp: (call) => callCache.peek(policy, call, createPass('low')),
+    lookUp: (call) =>
+      lookups === undefined || IMAGE_CALLS.has(call.name)
+        ? callCache.peek(policy, call, createPass('low'))
+        : lookups(policy)(call),
   })
 }
 
