@@ -130,10 +130,13 @@ export function listDenying(
     !isExempt(project, policy.name, image, place) &&
     (!policy.checks.every(({ holds }) => holds(image)) ||
       lacksEvidence(project, policy, image, place, sharing))
-  const isStranger = (image: Image) =>
-    needsSigner(project, image, place) && listVouching(project, image, place, sharing).length === 0
   const others = project.policies.filter(
     (policy) => !policy.isOnTrial && images.some((image) => fails(policy, image)),
   )
+  // A policy that denies the object itself stops at its first failure, and may not verify the rest.
+  const verifies = (policy: Policy) => sharing !== 'surely' || !others.includes(policy)
+  const isStranger = (image: Image) =>
+    needsSigner(project, image, place) &&
+    !listVouching(project, image, place, sharing).some(verifies)
   return [...(images.some(isStranger) ? [DEFAULT_DENY] : []), ...others.map(({ name }) => name)]
 }

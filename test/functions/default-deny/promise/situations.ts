@@ -68,7 +68,11 @@ export const SITUATIONS: Record<string, Situation> = {
       shop({ scope: 'zone', checks: [signedByNow('release')] }),
       vendor({ scope: 'one day' }),
       built({ isAnnotated: false }),
-      policy('grace', { checks: [signedOneDay('other')], isRequired: false }),
+      policy('grace', {
+        folder: 'stranger',
+        checks: [signedOneDay('other')],
+        isRequired: false,
+      }),
     ],
     rows: [
       ['shop/api', 'passes'],
@@ -81,8 +85,8 @@ export const SITUATIONS: Record<string, Situation> = {
   'exceptions to policies that verify more than a signer': {
     defaultDeny: { scope: 'all', quirk: 'timeout', pins: false },
     policies: [
-      shop({ checks: [signed('release'), CLEAN_SCAN] }),
-      built({ checks: [CLEAN_SCAN, BUILT] }),
+      shop({ checks: [CLEAN_SCAN, signed('release')] }),
+      built({ checks: [BUILT, CLEAN_SCAN] }),
       policy('blocked-key', { checks: [blocksKey('other')], isRequired: false }),
     ],
     exceptions: skip('shop', 'built', 'blocked-key'),
