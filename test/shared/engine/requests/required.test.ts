@@ -62,3 +62,34 @@ describe('required', () => {
     )
   })
 })
+
+test('a missing image denies, and the other images are still pinned', async () => {
+  const gone = signed.tagged.replace('shop/signed', 'shop/gone')
+  const text = policyText(world.keys, {
+    name: 'pin',
+    spec: `  matchImageReferences: [{glob: "${world.registry.host}/*"}]\n  validationConfigurations: {required: false}`,
+    validations: '    - expression: "true"',
+  })
+  const call = await setUp([text])
+  const object = podWith([signed.tagged, gone, unsigned.pinned, 'docker.io/library/xx:1'])
+  const mutated = await call('ivpol/mutate', requestFor(object))
+  const patch = decodePatch(mutated.patch).filter(({ path }) => path.startsWith('/spec'))
+  expect(patch).toEqual([{ op: 'replace', path: '/spec/containers/0/image', value: signed.pinned }])
+  const final = applyPatch(object, decodePatch(mutated.patch))
+  const again = await call('ivpol/mutate', requestFor(final))
+  expect(again.patch).toBeUndefined()
+  const validated = await call('ivpol/validate', requestFor(final))
+  const { message } = validated.status
+  expect(message).toMatch(
+    /^Policy pin error: tag not found, so Countersign could not verify image \S+shop\/gone:1\.0; correct the name, or push the image/,
+  )
+  expect(validated.status.details.causes).toEqual([
+    {
+      reason: 'ImageVerificationError',
+      field: `pin[${gone}]`,
+      message: expect.stringContaining(
+        `failed to update digest: failed to resolve digest for image ${gone}: `,
+      ),
+    },
+  ])
+})
