@@ -1,8 +1,7 @@
 import { findCalls } from '#shared/policy/analysis/evidence.ts'
 import { mayTakeEvidence } from '#shared/policy/analysis/own-evidence.ts'
 import { isBlocked } from '#shared/policy/analysis/signature-counts.ts'
-import { isProvenance } from '#shared/policy/compile/signer-annotation.ts'
-import { SIGNER_ANNOTATION } from '#shared/policy/default-deny.ts'
+import { isProvenance, SIGNER_ANNOTATION } from '#shared/policy/default-deny.ts'
 import { AttestorValue } from '#shared/policy/image-library.ts'
 import { loadRuntime, preparePolicy } from '#shared/policy/prepare.ts'
 import { createView } from '#shared/policy/request-view.ts'
@@ -44,10 +43,10 @@ export async function listSufficientAttestations(policy: CompiledPolicy): Promis
   return isEnough ? attestations : []
 }
 
-/** Lists those attestations, unless the policy's annotation names one of them. */
+/** Lists those of them that the policy's annotation does not name. */
 export async function listUnlistedAttestations(policy: CompiledPolicy): Promise<Attestation[]> {
   const sufficient = await listSufficientAttestations(policy)
-  return sufficient.some(({ name }) => policy.signerAttestations?.includes(name)) ? [] : sufficient
+  return sufficient.filter(({ name }) => !policy.signerAttestations?.includes(name))
 }
 
 export function namesBuilder(attestation: Attestation): boolean {

@@ -47,7 +47,7 @@ export interface DefaultDenyFinding extends Diagnostic {
 /** A policy that verifies images which a default-deny policy gets. */
 interface Verifier {
   source: PolicySource
-  /** The attestations by which an image can pass it, if its annotation lists none. */
+  /** The attestations by which an image can pass it, and which its annotation does not list. */
   unlisted: readonly Attestation[]
   /** Whether it is in the webhook of the default-deny policy, once both deny. */
   sharesWebhook: boolean
@@ -122,6 +122,7 @@ function warnOfUnlisted(
   signers: readonly Verifier[],
   defaultDeny: PolicySource,
 ): Diagnostic[] {
+  if (base.signerAttestations !== undefined) return []
   // Without `required`, a policy such as one for scans does not claim to say which images may run.
   if (!base.required && !unlisted.some(namesBuilder)) return []
   // A signer that does not count has a warning of its own.

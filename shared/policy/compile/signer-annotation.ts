@@ -1,18 +1,10 @@
 import { sha256, toHex, utf8 } from '../../bytes.ts'
 import { quote } from '../../truncate.ts'
 import { findCalls } from '../analysis/evidence.ts'
-import { SIGNER_ANNOTATION } from '../default-deny.ts'
+import { isProvenance, SIGNER_ANNOTATION } from '../default-deny.ts'
 import { annotationOf } from '../document/metadata.ts'
 import type { Diagnostics, Path } from '../document/shape.ts'
 import type { CompiledPolicy } from '../types.ts'
-
-/**
- * True for the predicate type of SLSA provenance, which an image's builder makes. Of no other type
- * can a program tell that it says who made the image.
- */
-export function isProvenance(type: string): boolean {
-  return type.startsWith('https://slsa.dev/provenance/')
-}
 
 /** The annotation for a generated policy that an image can pass by these entries of `spec.attestations`. */
 export function annotateProvenance(

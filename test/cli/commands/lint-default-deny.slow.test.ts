@@ -345,6 +345,7 @@ test.each<[string, Project, string]>([
   ['a signer of whose images another covers only some', { policies: [vendor({ ...AUDIT, ...globs('shop/*', 'vendor/*') })] }, DENIES],
   ['a signer whose images another covers in only one namespace', { policies: [vendor(AUDIT), signer('lab', 'release', { ...globs('vendor/*'), ...inNamespace('lab') })] }, DENIES],
   ['a signer whose expression another may or may not cover', { policies: [vendor({ ...AUDIT, matchImageReferences: [{ expression: "ref.contains('/shop/')" }] })] }, DENIES],
+  ['a scan that can take the place of annotated provenance in an older config', { policies: [attesting('either', `${BUILT} || ${SCANNED}`, {}, 'built')], config: OLDER }, 'A scanner attests whatever is pushed'],
   ['a scan that can take the place of a signature in an older config', { policies: [attesting('either', `${by('release')} > 0 || ${SCANNED}`)], config: OLDER }, 'A scanner attests whatever is pushed'],
 ])('warns of %s', async (_, project, text) => {
   const lines = await lint(project)
