@@ -10,7 +10,6 @@ export function createTally<const Case extends string>(cases: readonly Case[]) {
     },
     /** A case that no draw has reached was not tested. */
     expectAllReached(): void {
-      if (process.env.TALLY) console.log(counts)
       const missed = cases.filter((each) => counts.get(each) === 0)
       expect(missed, 'the cases that no draw has reached').toEqual([])
     },
