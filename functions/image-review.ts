@@ -1,4 +1,3 @@
-import { getSignerSetting } from '#shared/policy/default-deny.ts'
 import type { MiddlewareHandler } from 'hono'
 import { Hono } from 'hono/tiny'
 import {
@@ -14,6 +13,7 @@ import { createImageReview } from '#shared/engine/image-review.ts'
 import type { EngineDecision } from '#shared/engine/types.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import { parseJson } from '#shared/json.ts'
+import { getSignerSetting } from '#shared/policy/default-deny.ts'
 import type { Services } from './app.ts'
 import { type AuthenticateVariables, authenticate } from './middleware/authenticate.ts'
 import type { Body } from './middleware/body.ts'

@@ -1,4 +1,3 @@
-import { type SignerSetting } from '#shared/policy/default-deny.ts'
 import type { TestOperation } from '#cli/common/test-file.ts'
 import { applyPatch } from '#shared/admission/patch.ts'
 import type { AdmissionRequest } from '#shared/admission/types.ts'
@@ -7,6 +6,7 @@ import type { EngineOptions } from '#shared/engine/instance.ts'
 import type { Engine, EngineCall, EngineDecision } from '#shared/engine/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { SEAL_TTL_MS } from '#shared/limits/seal.ts'
+import type { SignerSetting } from '#shared/policy/default-deny.ts'
 import { matchesConstraints } from '#shared/policy/match.ts'
 import { labelsIn, matchesNamespace } from '#shared/policy/selector.ts'
 import {

@@ -1,4 +1,3 @@
-import { type SignerSetting } from '#shared/policy/default-deny.ts'
 import { joinField } from '#cli/common/output/print.ts'
 import {
   type ExpectedResult,
@@ -13,6 +12,7 @@ import { describeRepeats } from '#shared/engine/messages/repeats.ts'
 import { AdmissionError, type Diagnostic, toAdmissionError } from '#shared/errors.ts'
 import { isRecord } from '#shared/json.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
+import type { SignerSetting } from '#shared/policy/default-deny.ts'
 import { findMissingOptIn, isPolicyKind, POLICY_GROUP } from '#shared/policy/document/kinds.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { listObjects, readDocuments } from '#shared/policy/document/read.ts'

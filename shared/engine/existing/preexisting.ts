@@ -1,6 +1,3 @@
-import { learnNamespace } from '../host-calls/namespace.ts'
-import { evaluateWithEvidence } from '../evaluate-with-evidence.ts'
-import { wasAttempted } from '../required.ts'
 import type { Host } from '../../cel/types.ts'
 import { evaluate } from '../../policy/evaluate.ts'
 import { COUNTS } from '../../policy/image-library.ts'
@@ -11,9 +8,12 @@ import { createView, type RequestView } from '../../policy/request-view.ts'
 import { matchesObject } from '../../policy/selector.ts'
 import { changesVerdict } from '../../policy/update/affected.ts'
 import { addedTo } from '../../policy/update/new-images.ts'
-import { type Applied, type CachedRun, mergeApplied, applyConditions } from '../apply-policies.ts'
+import { type Applied, applyConditions, type CachedRun, mergeApplied } from '../apply-policies.ts'
+import { evaluateWithEvidence } from '../evaluate-with-evidence.ts'
 import type { Finding } from '../finding.ts'
 import { withLookups } from '../host-calls/lookups.ts'
+import { learnNamespace } from '../host-calls/namespace.ts'
+import { wasAttempted } from '../required.ts'
 
 /**
  * Marks the failures that the object already had before an UPDATE without a new image: scaling it,

@@ -12,7 +12,7 @@ import {
 } from '../../policy/digest-reads.ts'
 import { describeFailedValidation, evaluate } from '../../policy/evaluate.ts'
 import type { PartialExemption } from '../../policy/exemption.ts'
-import { mayMatchImage, getImages } from '../../policy/images.ts'
+import { getImages, mayMatchImage } from '../../policy/images.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
 import type { RequestView } from '../../policy/request-view.ts'
 import { findTags } from '../../policy/tags.ts'
@@ -22,11 +22,11 @@ import { type Finding, finding as toFinding, withExceptions } from '../finding.t
 import { IMAGE_CALLS } from '../host-calls/call-parts.ts'
 import { withLookups } from '../host-calls/lookups.ts'
 import type { Resolver } from '../host-calls/resolver.ts'
-import { patchView } from '../pinning.ts'
 import type { DenialContext } from '../messages/default-deny.ts'
-import { selectSigners } from '../signers.ts'
 import { exemptOthers, MAX_REEVALUATED_IMAGES } from '../messages/reevaluate.ts'
 import { withFailures } from '../messages/summary.ts'
+import { patchView } from '../pinning.ts'
+import { selectSigners } from '../signers.ts'
 
 type Validation = PreparedPolicy['validations'][number]
 

@@ -10,8 +10,6 @@ import type { IncomingSeal } from '../../seal/incoming.ts'
 import { withRecords } from '../../seal/record.ts'
 import type { Finding } from '../finding.ts'
 import type { EngineOptions, EngineRun } from '../instance.ts'
-import type { PinningFailure } from '../pinning.ts'
-import { withRecordedFailure } from './recorded.ts'
 import { withEndedExceptions } from '../messages/ended-exceptions.ts'
 import { withFailingImages } from '../messages/failing-images.ts'
 import { withOtherImages } from '../messages/other-images.ts'
@@ -19,6 +17,8 @@ import { describeUnpinned, NO_SEALING_KEY } from '../messages/outage.ts'
 import type { Evaluated } from '../messages/reevaluate.ts'
 import { recordKey } from '../messages/reporting.ts'
 import { withFailures } from '../messages/summary.ts'
+import type { PinningFailure } from '../pinning.ts'
+import { withRecordedFailure } from './recorded.ts'
 
 /** In the mutate phase, replaces "does not have a digest" by the reason why pinning failed. */
 export function withPinningFailures(

@@ -8,7 +8,7 @@ import {
 import { counted } from '#shared/numbers.ts'
 import { namesSigner } from '#shared/policy/analysis/signers.ts'
 import { annotateProvenance } from '#shared/policy/compile/signer-annotation.ts'
-import { isProvenance, isDefaultDeny, type SignerSetting } from '#shared/policy/default-deny.ts'
+import { isDefaultDeny, isProvenance, type SignerSetting } from '#shared/policy/default-deny.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { takeName } from '#shared/tools/fleet/signers/names.ts'
 import { type DraftPolicy, isTrusted } from '#shared/tools/fleet/signers/policies.ts'
