@@ -71,9 +71,12 @@ export async function evaluateWithEvidence(
     }
     const exempt = selectExceptedSigners([...findings, ...ofSigners], findings, scope)
     ofExempt.push(...(await steps.evaluateWithoutExceptions(exempt, scope.view)))
-    // A sealed signature can end a validation before it has read the time or the cluster, and
-    // those may decide whether the policy requires that signature.
-    await withLookups(run, (lookups) => lacksEvidence(findings, { ...scope, lookups }, true))
+    // A sealed result can end a validation before it has read the time or the cluster, or has asked
+    // for a signature. The verdict must be the same as without a seal.
+    const open = findings.map((each) => ({ ...each, images: listUnverified(each, scope) }))
+    await withLookups(run, (lookups) =>
+      open.map((each) => listUnverified(each, { ...scope, lookups })),
+    )
   }
   const required = findings.map((each) => requireEvidence(each, scope))
   return { findings: required, view: scope.view, ofSigners, ofExempt, exemptions }

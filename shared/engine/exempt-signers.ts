@@ -11,7 +11,7 @@ import { findTags } from '../policy/tags.ts'
 import type { CompiledPolicy } from '../policy/types.ts'
 import { type Applied, applyPolicies } from './apply-policies.ts'
 import { ofAllWebhooks } from './existing/unchanged.ts'
-import { acceptTags, type Finding, isExcepted } from './finding.ts'
+import { acceptTags, type Finding, isExcepted, splitValidations } from './finding.ts'
 import type { EngineRun } from './instance.ts'
 import { sealsExemptTags } from './on-missing.ts'
 
@@ -81,6 +81,7 @@ export async function selectSignersToSeal(
     .filter(({ prepared }) => listImages(prepared, view).some((image) => needed.includes(image)))
     .filter(({ prepared }) => namesSigner(prepared.policy, run.call))
     .map(acceptTags)
+    .flatMap(splitValidations)
 }
 
 async function selectDefaultDeny(

@@ -115,6 +115,12 @@ export function acceptTags({ prepared }: Finding): PreparedPolicy {
   return { ...prepared, acceptsTags: true }
 }
 
+/** Lists the policy, and a copy for each later validation, which a failing one would otherwise hide. */
+export function splitValidations(prepared: PreparedPolicy): PreparedPolicy[] {
+  const later = prepared.validations.slice(1)
+  return [prepared, ...later.map((each) => ({ ...prepared, validations: [each] }))]
+}
+
 /** Names the exceptions that had an effect; one that matches but exempts no image is left out. */
 export function withExceptions(found: Finding, exemption: PartialExemption | undefined): Finding {
   if (exemption === undefined) return found

@@ -20,7 +20,7 @@ export interface EvidenceScope {
   sent?: RequestView
   callCache: CallCache
   call: EngineCall
-  /** Asks for what a signer's policy reads besides images. Without it, only known answers are used. */
+  /** Asks for what a signer's policy has not needed so far. Without it, only known answers are used. */
   lookups?: Lookups
 }
 
@@ -92,6 +92,7 @@ export function isSignedFor(
       lookups === undefined || IMAGE_CALLS.has(call.name)
         ? callCache.peek(policy, call, createPass('low'))
         : lookups(policy)(call),
+    verify: lookups?.(policy),
   })
 }
 

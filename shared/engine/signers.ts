@@ -5,7 +5,7 @@ import { mayMatchImage } from '../policy/images.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { RequestView } from '../policy/request-view.ts'
 import { type Applied, type CachedRun, mergeApplied } from './apply-policies.ts'
-import { acceptTags, type Finding, isExcepted } from './finding.ts'
+import { acceptTags, type Finding, isExcepted, splitValidations } from './finding.ts'
 import { createPass } from './host-calls/call-cache.ts'
 import type { EngineRun } from './instance.ts'
 import { selectMatching } from './policies-to-evaluate.ts'
@@ -81,7 +81,7 @@ export function selectExceptedSigners(
 ): PreparedPolicy[] {
   const excepted = all.filter(isExcepted).map(acceptTags).filter(createNeedTest(findings, scope))
   readSeal(excepted, scope)
-  return excepted.filter(createNeedTest(findings, scope))
+  return excepted.filter(createNeedTest(findings, scope)).flatMap(splitValidations)
 }
 
 /** The cluster's signers' policies whose rules match the request, in any webhook. */
@@ -122,10 +122,7 @@ function readSeal(policies: readonly PreparedPolicy[], { view, callCache }: Evid
   for (const prepared of policies) {
     callCache.noteEvaluated(prepared)
     const pass = createPass('low')
-    // Each validation runs alone, since a failing one hides those after it.
-    for (const validation of prepared.validations) {
-      const alone = { ...prepared, acceptsTags: true, validations: [validation] }
-      evaluate(alone, view, (call) => callCache.peek(prepared.policy, call, pass))
-    }
+    for (const each of splitValidations({ ...prepared, acceptsTags: true }))
+      evaluate(each, view, (call) => callCache.peek(prepared.policy, call, pass))
   }
 }

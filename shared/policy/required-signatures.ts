@@ -57,6 +57,11 @@ export interface Verified extends SignerSetting {
   listVerified(image: string): Signatures
   /** Answers the policy's other calls from what is known. */
   lookUp: Host
+  /**
+   * If given, it gets each verification that the policy would try on an unsigned image. A sealed
+   * attestation ends `attested || signed` before the signature is asked for.
+   */
+  verify?: Host | undefined
 }
 
 /**
@@ -68,10 +73,13 @@ export function hasVerifiedSigner(
   prepared: PreparedPolicy,
   view: RequestView,
   image: string,
-  { listVerified, lookUp, ...setting }: Verified,
+  { listVerified, lookUp, verify, ...setting }: Verified,
 ): boolean {
+  if (listVerified(image).length === 0) return false
+  const unsigned =
+    verify && assumeSignatures(prepared, view, image, { lookUp, verify, ofOther: () => [] })
+  if (unsigned) for (const each of prepared.validations) unsigned.holds(each, [])
   const verified = listVerified(image)
-  if (verified.length === 0) return false
   const assumed = assumeSignatures(prepared, view, image, {
     lookUp,
     ofOther: (other, own) => [...own, ...verified, ...listVerified(other)],
@@ -145,8 +153,7 @@ interface Assumed {
   askingForSignature: ReadonlySet<Validation>
 }
 
-interface Assumptions {
-  lookUp: Host
+interface Assumptions extends Pick<Verified, 'lookUp' | 'verify'> {
   /** A policy that reads the object's images by itself still sees the others, which must not fail it. */
   ofOther(image: string, own: Signatures): Signatures
 }
@@ -158,7 +165,7 @@ function assumeSignatures(
   prepared: PreparedPolicy,
   view: RequestView,
   image: string,
-  { lookUp, ofOther }: Assumptions,
+  { lookUp, verify, ofOther }: Assumptions,
 ): Assumed | undefined {
   const found = getImages(prepared, view)
   if (found.status === 'error') return undefined
@@ -173,6 +180,7 @@ function assumeSignatures(
       readsPayload ||= name === 'extractPayload'
       if (!COUNTS.has(name)) return name === 'extractPayload' ? NOT_ASKED : lookUp(call)
       const attestation = name === 'verifyImageSignatures' ? undefined : String(args[1])
+      if (args[0] === image) verify?.(call)
       if (args[0] === image && attestation === undefined) askingForSignature.add(validation)
       const has = args[0] === image ? own : ofOther(String(args[0]), own)
       // An attestor with expressions is a list that starts with its name.

@@ -12,6 +12,7 @@ import { policyKey } from '../../policy/types.ts'
 import type { Exemptions } from '../exemptions.ts'
 import type { Finding } from '../finding.ts'
 import type { CallCache } from '../host-calls/call-cache.ts'
+import { isGood } from '../host-calls/call-parts.ts'
 import type { EngineRun } from '../instance.ts'
 import { countsFor, getSettingFor, isSignedFor, sharesWebhook } from '../required.ts'
 import { selectSigners } from '../signers.ts'
@@ -132,6 +133,12 @@ function describeSigners(
         `, but exception ${exception} keeps its tag from being pinned: add the digest to the image, or remove the exception`,
       ]
     }
+    if (isSignedInVain(prepared, image, context)) {
+      return [
+        `policy ${prepared.policy.name} has verified a signature of`,
+        `, but the validation that asks for it fails for another reason: to let exception ${exception} lift only that check, give the signature a validation of its own`,
+      ]
+    }
     // That exception may cover any image, so naming default deny in it could admit every stranger.
     return [
       `exception ${exception} exempts`,
@@ -166,6 +173,18 @@ function describeSigners(
     `policy ${undecided.policy.name} names a signer for`,
     `, but selects namespaces by labels, which the functions cannot read: give the cluster an api login, or let that policy select the same namespaces by ${NAMESPACE_NAME_LABEL}`,
   ]
+}
+
+/** True if the image has each signature that the policy asks for, and none that it blocks. */
+function isSignedInVain(
+  { policy }: PreparedPolicy,
+  image: string,
+  { callCache }: DenialContext,
+): boolean {
+  const asked = callCache
+    .learned(policy, image)
+    .filter(({ query }) => query.attestation === undefined)
+  return policy.moreNeverHurts && asked.length > 0 && asked.every(({ settled }) => isGood(settled))
 }
 
 function listImages(images: readonly string[]): string {

@@ -75,6 +75,7 @@ afterAll(() => world.close())
 describe('only a signer adds trust', () => {
   const exempt = exception(['shop'], { images: [`${host}/shop/*`] })
   const ANNOTATE = 'add the annotation countersign.dev/signer: provenance'
+  const OWN_VALIDATION = 'give the signature a validation of its own'
   const scanOnly = { attestations: attestations.slice(0, 1) }
 
   // The columns are the denial under the newest defaults, and under older ones.
@@ -120,6 +121,27 @@ describe('only a signer adds trust', () => {
       'a signature and a scan',
       [requiring([`${SIGNED} && ${has('scan')}`])],
       signedAndScanned.tagged,
+      undefined,
+      undefined,
+    ],
+    [
+      'a signature that the policy asks for only if there is no scan',
+      [requiring([`${has('scan')} || ${SIGNED}`])],
+      signedAndScanned.tagged,
+      undefined,
+      undefined,
+    ],
+    [
+      'a signature in one validation with a check that fails, under an exception',
+      [requiring([`${SIGNED} && !i.contains('signed')`]), exempt],
+      signed.tagged,
+      OWN_VALIDATION,
+      OWN_VALIDATION,
+    ],
+    [
+      'that signature in a validation of its own',
+      [requiring(["!i.contains('signed')", SIGNED]), exempt],
+      signed.tagged,
       undefined,
       undefined,
     ],
