@@ -23,6 +23,7 @@ ${WORKLOAD_MATCH}
   matchImageReferences:
     - glob: "*"
 ${VOLUME_IMAGES}
+  # A policy that verifies anything itself is no default-deny policy. Put such checks into another file.
   attestors: []
   validationConfigurations:
     # This is the whole check: an image fails unless another policy has verified it.

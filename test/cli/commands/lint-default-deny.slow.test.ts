@@ -311,6 +311,15 @@ describe.each<[string, Advice]>([
     },
   ],
   [
+    'a scan that was added to the default-deny policy itself',
+    {
+      before: { policies: [vendor(), attesting('default-deny', SCANNED, globs('*'))] },
+      says: /warning: .* is no default-deny policy, .* a policy of their own, with required: false$/,
+      after: { policies: [vendor(), scanned({ ...globs('*'), ...OPTIONAL })] },
+      harm: 'admits',
+    },
+  ],
+  [
     'a scan that vouches in an older config',
     {
       before: { policies: [vendor(), scanned({ ...globs('*'), ...OPTIONAL })], config: OLDER },
