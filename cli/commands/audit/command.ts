@@ -190,7 +190,7 @@ A cluster is reached by the kubeconfig context in clusters[].context, or else by
 
 Findings are listed by top owner, such as a Deployment or a CronJob:
   fail            it fails a policy, even one that only audits
-  cannot-restart  a new Pod or a restart would fail, for a moved tag, a deleted digest or its template
+  cannot-restart  a new Pod or a restart would fail: a moved tag, a deleted digest or the template
   not-covered     the webhooks exclude it
   unknown         the result could not be determined
   skip            it is admitted only because of an exception
