@@ -2,11 +2,11 @@ import { afterAll, describe, expect, test } from 'vitest'
 import { objectsAt, withMetadata } from '#shared/json/fields.ts'
 import { workload } from '#test/cluster/parts/objects.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
-import { createWorld } from '#test/fakes/world.ts'
-import { createDocuments, exception, start } from './setup.ts'
+import { createWorld, podWith } from '#test/fakes/world.ts'
+import { by, createDocuments, exception, start } from './setup.ts'
 
 const world = await createWorld()
-const { signer, defaultDeny } = createDocuments(world)
+const { signer, shopWith, defaultDeny } = createDocuments(world)
 const [signed, unsigned] = [
   await world.push('shop/api', ['release']),
   await world.push('shop/x', []),
@@ -36,5 +36,16 @@ describe("under onMissing: deny, a workload's tag that is exempt from its signer
     const [stored] = objectsAt(object, 'spec', 'template', 'spec', 'containers')
     expect([denial, stored?.image]).toEqual([undefined, signed.tagged])
     expect((await create(unsigned.tagged)).denial).toContain('Policy default-deny failed')
+  })
+})
+
+describe('default deny, if a sealed signature ends a validation before it reads the time', () => {
+  test.each([
+    ['has begun to require it', '2020', true],
+    ['will require it one day', '2100', false],
+  ])('decides by whether the policy %s', async (_, year, isAdmitted) => {
+    const check = `${by('release')} > 0 || time.now() < timestamp('${year}-01-01T00:00:00Z')`
+    const { admit } = await start(world, [shopWith([check]), defaultDeny()])
+    expect((await admit(podWith([signed.tagged]))).isAdmitted).toBe(isAdmitted)
   })
 })
