@@ -24,16 +24,17 @@ const BLOCKED = 'an image is blocked'
 
 /** Deploys the edited project. Afterwards every workload can get a Pod and no stranger can, with the functions up and down. */
 async function expectEditHolds(story: Story): Promise<void> {
-  succeeded(await story.project.run('lint --strict'))
+  const lint = await story.project.run('lint --strict')
+  expect.soft(lint.code, lint.stdout + lint.stderr).toBe(0)
   if (IS_FULL) {
     const whatIf = await story.whatIf()
     expect([whatIf.exitCode, listFailing(whatIf)], 'the what-if').toEqual([0, []])
   }
   await deployInFullRun(story, {})
-  expect(await tryNextPods(story)).toEqual({ refused: [], warned: [] })
+  expect.soft(await tryNextPods(story)).toEqual({ refused: [], warned: [] })
   await expectStrangersOut(story, { isUp: true })
   await story.stage.functions.while(DOWN, async () => {
-    expect(await listRefused(story), 'the workloads that an outage stops').toEqual([])
+    expect.soft(await listRefused(story), 'the workloads that an outage stops').toEqual([])
     await expectStrangersOut(story, { isUp: false })
   })
   if (IS_FULL) await expectCommandsAgree(story)
@@ -88,12 +89,14 @@ export async function requireScan(story: Story): Promise<void> {
     attestations: [
       { name: 'scan', intoto: { type: 'https://cosign.sigstore.dev/attestation/vuln/v1' } },
     ],
+    // This tells `lint` that the images without a signer are meant to stay out.
+    validationConfigurations: { required: false },
     validations: forEveryImage(isClean.join(' && '), NO_CLEAN_SCAN),
   })
   await expectEditHolds(story)
-  expect(await tryUpAndDown(story, ownedPod(unscanned.pinned), OWN)).toEqual(
-    refusedFor(NO_CLEAN_SCAN),
-  )
+  expect
+    .soft(await tryUpAndDown(story, ownedPod(unscanned.pinned), OWN))
+    .toEqual(refusedFor(NO_CLEAN_SCAN))
 }
 
 /** The functions have no login to read the label. */
@@ -107,10 +110,10 @@ export async function limitToNamespaces(story: Story): Promise<void> {
     }),
   )
   await expectEditHolds(story)
-  expect((await story.tryCreating(pod(nameStranger(story)), 'lab')).refusal).toBeUndefined()
-  expect(await tryUpAndDown(story, ownedPod(nameIntruder(story)), 'lab')).toEqual(
-    refusedFor(NOT_SIGNED),
-  )
+  expect.soft((await story.tryCreating(pod(nameStranger(story)), 'lab')).refusal).toBeUndefined()
+  expect
+    .soft(await tryUpAndDown(story, ownedPod(nameIntruder(story)), 'lab'))
+    .toEqual(refusedFor(NOT_SIGNED))
 }
 
 /** The mesh's sidecar runs beside the company's images, so one Pod needs the signers of two webhooks. */
@@ -135,5 +138,5 @@ export async function blockDigest(story: Story): Promise<void> {
     validations: forEveryImage(`!image.endsWith('@${bad.digest}')`, BLOCKED),
   })
   await expectEditHolds(story)
-  expect(await tryUpAndDown(story, ownedPod(bad.pinned), VENDORS)).toEqual(refusedFor(BLOCKED))
+  expect.soft(await tryUpAndDown(story, ownedPod(bad.pinned), VENDORS)).toEqual(refusedFor(BLOCKED))
 }
