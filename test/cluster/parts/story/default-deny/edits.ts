@@ -103,10 +103,12 @@ export async function requireScan(story: Story): Promise<void> {
 export async function limitToNamespaces(story: Story): Promise<void> {
   const { project, stage } = story
   await stage.namespace('lab')
-  succeeded(await stage.plane.kubectl(`label namespace ${OWN} ${VENDORS} ${DENYING_LABEL}=on`))
+  succeeded(
+    await stage.plane.kubectl(`label namespace ${OWN} ${VENDORS} ${DENYING_LABEL}=enforced`),
+  )
   project.edit(DEFAULT_DENY, (policy) =>
     policy.setIn(['spec', 'matchConstraints', 'namespaceSelector'], {
-      matchLabels: { [DENYING_LABEL]: 'on' },
+      matchLabels: { [DENYING_LABEL]: 'enforced' },
     }),
   )
   await expectEditHolds(story)

@@ -29,7 +29,7 @@ export async function exemptRewritten(story: Story): Promise<void> {
   succeeded(await kubectl('apply -f -', manifest))
   await story.settle()
 
-  succeeded(await kubectl(`label namespace ${NAME} ${DENYING_LABEL}=on`))
+  succeeded(await kubectl(`label namespace ${NAME} ${DENYING_LABEL}=enforced`))
   await printExceptionsTo(story, `policies/${NAME}.yaml`, [OWN, VENDORS, NAME])
   succeeded(await project.run('lint --strict'))
   const whatIf = await story.whatIf()
