@@ -22,9 +22,10 @@ import type { KmsPort } from '#shared/ports.ts'
 import { type Result, tryKeys, trySealingKey, trySecrets } from './keys.ts'
 import {
   deniesPod,
+  listOtherSigners,
   listOwnPolicies,
   listPolicyResults,
-  selectForQuestion,
+  selectWithSigners,
   toPodRequest,
   watchSignatures,
 } from './policies.ts'
@@ -104,13 +105,15 @@ async function runCheck(
   const tried = question.keys
     ? [...tryKeys(used, check), ...(isImages ? [trySealingKey(check)] : []), ...trySecrets(check)]
     : []
-  const results = (await Promise.all([evaluatePod(used, create, check), ...tried])).flat()
+  const others = listOtherSigners(deployment.policies, used, call)
+  const results = (await Promise.all([evaluatePod(used, others, create, check), ...tried])).flat()
   await close(deadline.signal)
   return limit.isMet === false ? limited : [{ type: 'call', name: '', state: 'ok' }, ...results]
 }
 
 async function evaluatePod(
   own: readonly CompiledPolicy[],
+  others: readonly CompiledPolicy[],
   create: CreatePhase,
   { c, question, config, platform, openLive, permit }: Check,
 ): Promise<Result[]> {
@@ -118,10 +121,11 @@ async function evaluatePod(
   const request = toPodRequest(asking, question)
   const isForeign = request.namespace !== asking.namespace
   const isSelected = call.policies.length > 0 || c.env.trustedCaller === true
-  const { policies, withheld } = selectForQuestion(own, question, { isForeign, isSelected })
+  const asker = { isForeign, isSelected }
+  const { policies, withheld, signers } = selectWithSigners(own, others, question, asker)
   const signed = new Set<string>()
   const instance = createInstanceState({
-    policies,
+    policies: [...policies, ...signers],
     live: once(async () => {
       permit()
       const live = watchSignatures(await openLive(config, platform, createKms(platform)), signed)

@@ -4,7 +4,9 @@ import type { Live } from '#shared/engine/host-calls/types.ts'
 import type { PolicyRecord } from '#shared/engine/messages/policy-record.ts'
 import type { AppliedPolicy, EngineCall, EngineDecision } from '#shared/engine/types.ts'
 import { getName, stringAt } from '#shared/json/fields.ts'
+import { countsFromOtherWebhook } from '#shared/policy/analysis/signers.ts'
 import { denies } from '#shared/policy/decide.ts'
+import { isDefaultDeny } from '#shared/policy/default-deny.ts'
 import { outsideNeeds } from '#shared/policy/outside.ts'
 import { asksLabels, labelsIn, matchesLabels } from '#shared/policy/selector.ts'
 import {
@@ -32,6 +34,20 @@ export function listOwnPolicies(
       (policy.namespace ?? namespace) === namespace &&
       (names.length === 0 || names.includes(policy.name)) &&
       (granted?.has(policyKey(policy)) ?? true),
+  )
+}
+
+/** The signers' policies of other webhooks, from which a default-deny policy among `own` takes evidence. */
+export function listOtherSigners(
+  all: readonly CompiledPolicy[],
+  own: readonly CompiledPolicy[],
+  call: EngineCall,
+): CompiledPolicy[] {
+  if (!own.some(isDefaultDeny)) return []
+  return listOwnPolicies(all, { ...call, policies: [] }, undefined).filter(
+    (policy) =>
+      !own.includes(policy) &&
+      (call.signers?.includes(policy.name) || countsFromOtherWebhook(policy, call)),
   )
 }
 
@@ -75,6 +91,26 @@ export function selectForQuestion(
       return asksLabels(namespaceSelector) ? { ...policy, matchConstraints: rest } : policy
     })
   return { policies, withheld }
+}
+
+/**
+ * Adds the signers of other webhooks, whose selectors the API server has not applied. Without one
+ * that is withheld, default deny would reject its images, so default deny is withheld too.
+ */
+export function selectWithSigners(
+  own: readonly CompiledPolicy[],
+  others: readonly CompiledPolicy[],
+  question: CheckQuestion,
+  asker: Asker,
+): ReturnType<typeof selectForQuestion> & { signers: CompiledPolicy[] } {
+  const { policies, withheld } = selectForQuestion(own, question, asker)
+  const signers = selectForQuestion(others, question, { ...asker, isSelected: false })
+  const undecided = signers.withheld.length > 0 ? policies.filter(isDefaultDeny) : []
+  return {
+    policies: policies.filter((each) => !undecided.includes(each)),
+    withheld: [...withheld, ...undecided],
+    signers: signers.policies,
+  }
 }
 
 function isPrivate(policy: CompiledPolicy): boolean {
