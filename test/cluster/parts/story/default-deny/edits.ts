@@ -126,9 +126,9 @@ export async function giveSignerTimeout(story: Story): Promise<void> {
   await expectEditHolds(story)
 }
 
-/** The block list covers signed images and an exempt one, whose exception also matches the blocked build. */
+/** The block list covers signed images and an exempt one, whose tag is then moved to the blocked build. */
 export async function blockDigest(story: Story): Promise<void> {
-  const { builds, stage } = story
+  const { builds, project, stage } = story
   const good = builds.find(story.find('ingress').image)
   const bad = await builds.push(good.tag)
   await builds.setTag(good)
@@ -140,5 +140,9 @@ export async function blockDigest(story: Story): Promise<void> {
     validations: forEveryImage(`!image.endsWith('@${bad.digest}')`, BLOCKED),
   })
   await expectEditHolds(story)
+  await builds.setTag(bad)
+  await project.recycle()
   expect.soft(await tryUpAndDown(story, ownedPod(bad.pinned), VENDORS)).toEqual(refusedFor(BLOCKED))
+  await builds.setTag(good)
+  await project.recycle()
 }

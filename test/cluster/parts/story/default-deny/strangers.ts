@@ -12,7 +12,9 @@ const MISTYPED_REGISTRY = '127.0.0.1:1'
 const ADMITTED = /^admitted $/
 const UNANSWERED = /^500 .*failed calling webhook "\S*countersign\.dev"/
 const NO_SIGNER = /^403 .*Policy default-deny failed: .*no policy names a signer for/
-const WRONG_KEY = /^403 .*Policy signed-[\w-]+ failed: not signed by/
+/** Once default deny has a webhook of its own, the API server shows whichever denial comes first. */
+const WRONG_KEY =
+  /^403 .*(Policy signed-[\w-]+ failed: not signed by|failed: policy signed-[\w-]+ has not verified)/
 
 /** A Pod, and what the API server has to answer while the functions are up. */
 interface Attempt {
