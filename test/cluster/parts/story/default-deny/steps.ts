@@ -180,7 +180,7 @@ async function expectUpkeepWorks(story: Story): Promise<void> {
         await api('PATCH', where, { metadata })
   }
   const growing = story.find('ledger')
-  story.ask(growing)
+  story.asked.push(growing.name)
   await api('PATCH', locate(growing), { spec: { replicas: ++growing.replicas } })
 }
 
