@@ -71,7 +71,12 @@ export async function classifyMissingSigner(
   const [image] = images
   if (image === undefined) return errors[0] ?? finding
   const failed = { ...finding, image, images }
-  return { ...failed, message: await describeDefaultDeny(failed, context) }
+  // The API server shows the denial of only one webhook, which may not be the signer's.
+  const reasons = context.ofSigners
+    .filter((each) => each.status === 'fail' && each.images.some((one) => images.includes(one)))
+    .flatMap(({ summary }) => summary ?? [])
+  const message = await describeDefaultDeny(failed, context)
+  return { ...failed, message, ...(reasons.length > 0 && { summary: reasons.join('; ') }) }
 }
 
 /** The finding with the error that kept this signer's policy from deciding about the image, if any did. */

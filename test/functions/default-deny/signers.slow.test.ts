@@ -7,7 +7,7 @@ import { workload } from '#test/cluster/parts/objects.ts'
 import { TOKEN } from '#test/contract/deploy.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
 import { createWorld, type KeyName, podWith } from '#test/fakes/world.ts'
-import { by, createDocuments, exception, forEvery, type Settings, start } from './setup.ts'
+import { AUDIT, by, createDocuments, exception, forEvery, type Settings, start } from './setup.ts'
 
 // Which policies count as signers for default deny, and that their webhook plays no part in it.
 
@@ -238,6 +238,14 @@ describe('webhooks only save calls', () => {
       expect(own).toMatchObject({ cause: 'inconclusive', policies: [{ policy: 'default-deny' }] })
     },
   )
+
+  test("gives the signer's reason, since the API server may show no other denial", async () => {
+    const { admit } = await start(world, [requiring([SIGNED], TIMEOUT), defaultDeny(AUDIT)], NEW)
+    const { warnings } = await admit(podWith([unsigned.tagged]))
+    expect(warnings).toEqual([
+      expect.stringMatching(/policy shop has not verified image \S+ \(.*attestor release: /),
+    ])
+  })
 
   test("a signer of another webhook satisfies no other policy's required", async () => {
     const spec = { matchConditions: [] }
