@@ -216,8 +216,13 @@ const TABLES: Record<string, Row[]> = {
       `unknown validationConfigurations.required ${IMAGE}`,
     ],
     [
-      'one of another webhook does not help',
+      'and so might one of another webhook',
       [REQUIRING, checking(SIGNED, { failurePolicy: 'Ignore' }, 'q')],
+      `unknown validationConfigurations.required ${IMAGE}`,
+    ],
+    [
+      'one that does not deny does not help',
+      [REQUIRING, checking(SIGNED, { validationActions: ['Audit'] }, 'q')],
       `fail validationConfigurations.required ${IMAGE}`,
     ],
   ],
