@@ -156,6 +156,8 @@ function toConfig(document: ConfigDocument): Config {
       ...(hasDefault(document.defaults, 'needsSignerAnnotation') && {
         needsSignerAnnotation: true,
       }),
+      ...(hasDefault(document.defaults, 'reportsOwnImages') && { reportsOwnImages: true }),
+      ...(hasDefault(document.defaults, 'shortUrls') && { shortUrls: true }),
       ...toCluster(cluster),
     })),
   }

@@ -165,6 +165,7 @@ function engineCall(
     pin: getPinScope(cluster),
     hasPinPods: cluster.pin === 'pods',
     dropsSuppliedDigests: cluster.dropsSuppliedDigests,
+    reportsOwnImages: cluster.reportsOwnImages,
     pinsOldTags: cluster.replacements !== undefined,
     trialUntilDeny: cluster.trialUntilDeny,
     signal,

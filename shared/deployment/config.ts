@@ -98,6 +98,10 @@ export interface ClusterConfig {
   dropsSuppliedDigests?: true
   /** From `defaults`: an attestation counts for default deny only if its policy's annotation says so. */
   needsSignerAnnotation?: true
+  /** From `defaults`: a policy that matches none of a request's images is reported only if it fails. */
+  reportsOwnImages?: true
+  /** From `defaults`: a webhook's URL has one name for all of its image policies. */
+  shortUrls?: true
   /** `api` is that of a simulation, and the deployed functions have none. No config file has this key. */
   isApiSimulated?: true
   limits?: { bodyBytes?: number; concurrentReviews?: number }

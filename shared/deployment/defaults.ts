@@ -32,6 +32,10 @@ const SINCE = {
   needsSignerAnnotation: '0.9',
   /** An exception is refused if it has `images` or `allowedValues`, and an item in neither. */
   refuseEmptiedExceptions: '0.9',
+  /** A request's annotations, log lines and reports leave out policies that match none of its images. */
+  reportsOwnImages: '0.9',
+  /** A webhook's URL has one name for all of its image policies. */
+  shortUrls: '0.9',
 } as const satisfies Record<string, DefaultsVersion>
 
 type Default = keyof typeof SINCE

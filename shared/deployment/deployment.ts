@@ -1,7 +1,13 @@
 import { toHex, utf8 } from '../bytes.ts'
 import type { EngineCall } from '../engine/types.ts'
 import { JsonDouble, type JsonValue, parseJson, stringifyJson } from '../json.ts'
-import { type CompiledPolicy, POLICY_SCOPES, policyId, policyKey } from '../policy/types.ts'
+import {
+  type CompiledPolicy,
+  POLICY_SCOPES,
+  type PolicyOutline,
+  policyId,
+  policyKey,
+} from '../policy/types.ts'
 import type { HashPort } from '../ports.ts'
 import type { AttestorDraft } from '../signature/types.ts'
 import type { ClusterConfig, Config } from './config.ts'
@@ -14,6 +20,11 @@ export interface Deployment {
   background?: readonly CompiledPolicy[]
   /** The SHA-256 hex of the fields above. It identifies the deployment in log lines. */
   hash: string
+}
+
+/** Every policy and variant. Unlike reading `policies`, this loads none of them in a function. */
+export function listOutlines(deployment: Pick<Deployment, 'policies'>): readonly PolicyOutline[] {
+  return deployment.policies
 }
 
 /** The JSON text that is embedded in function bundles. */

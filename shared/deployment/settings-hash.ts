@@ -23,6 +23,7 @@ const UNCOMPARED: ReadonlySet<string> = new Set([
     'clusters.kubernetes',
     'clusters.webhooks',
     'clusters.sharedWebhooks',
+    'clusters.shortUrls',
     'clusters.replacements',
   ],
   ...['clusters.imageReview.allowTTLSeconds', 'clusters.imageReview.denyTTLSeconds'],
@@ -72,6 +73,7 @@ const FORMERLY_WITHOUT_VERDICT: ReadonlySet<string> = new Set([
   ...['clusters.limits', 'clusters.timeouts', 'clusters.imageReview'],
   // These say how a verdict is handed on or reported, and where policies and secrets are kept.
   ...['outcomes', 'events', 'metrics', 'clusters.events', 'policyBundle', 'secrets'],
+  'clusters.reportsOwnImages',
   // An image on the verified list already has a digest, and the policies that the list covers do
   // not read from the cluster.
   ...[

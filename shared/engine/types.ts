@@ -50,6 +50,8 @@ export interface EngineCall extends TrialSetting, SignerSetting {
   hasPinPods?: boolean
   /** Under `pin: pods`, a digest that somebody has supplied is not written back. */
   dropsSuppliedDigests?: boolean | undefined
+  /** An image policy that matches none of the request's images is reported only if it fails. */
+  reportsOwnImages?: boolean | undefined
   /** The cluster has `replacements`, so an update that changes a Pod template also pins its old tags. */
   pinsOldTags?: boolean
   /** No mutate phase has run, so tags are resolved as mutate resolves those that it would pin. */

@@ -28,6 +28,16 @@ export function compileGlob(pattern: string): Glob {
   return plainGlob(pattern) ?? { pattern, matches: (text) => run(program, text) }
 }
 
+/**
+ * The text that every match of a valid glob starts with.
+ *
+ * @example getFixedStart('ghcr.io/acme/*') // 'ghcr.io/acme/'
+ */
+export function getFixedStart(pattern: string): string {
+  const [literal = ''] = /^(?:[^*?[{\\]|\\.)*/su.exec(pattern) ?? []
+  return literal.replaceAll(/\\(.)/gsu, '$1')
+}
+
 /** One step of the matcher. Steps are numbered; a step without an explicit target goes on with the next one. */
 type Step =
   | { op: 'one'; accepts: (character: string) => boolean }

@@ -210,6 +210,23 @@ export interface CompiledPolicy {
   severity?: string
 }
 
+/** What is known about a policy before it is loaded: all but its images, signers and checks. */
+export type PolicyOutline = Omit<CompiledPolicy, (typeof LOADED_MEMBERS)[number]>
+
+export const LOADED_MEMBERS = [
+  'source',
+  'matchImageReferences',
+  'variables',
+  'attestors',
+  'attestations',
+  'signerAttestations',
+  'validations',
+  'auditAnnotations',
+  'credentials',
+  'moreNeverHurts',
+  'hasNotaryIdentities',
+] as const
+
 /** An expression of a policy that is ready to run. */
 export type PlannedExpression = Pick<Program, 'checked' | 'evaluate'>
 
