@@ -14,12 +14,14 @@ import { printRegex, regexReport } from './regex.ts'
 import { printScan } from './scan.ts'
 import { signatureError, signatureRows } from './signature.ts'
 import { printStatus } from './status.ts'
+import { benchVendors } from './vendors/vendors.ts'
 
 // Speed as ratios within one run; absolute figures depend on the machine and on what else it does. Exit 1 when a target is missed.
 console.log(`Node ${process.versions.node}`)
 const args = process.argv.slice(2)
 if (args.includes('--peers')) process.exitCode = await benchPeers(args)
 else if (args.includes('--large')) process.exitCode = await benchLarge(args)
+else if (args.includes('--vendors')) process.exitCode = await benchVendors(args)
 else if (args[0] === '--beside') process.exitCode = await benchBeside(args[1])
 else if (args[0] === '--cold-pod') process.exitCode = (await printColdPod()) ? 0 : 1
 else if (args[0] === '--audit') process.exitCode = (await printAudit()) ? 0 : 1

@@ -14,12 +14,14 @@ export type Webhooks = Record<Phase, LambdaFunction & { path: string }>
 
 const NAMESPACE = 'shop'
 
-/** Finds the path that a phase is called at, in the output of `countersign webhooks`. */
+/** Finds the path that a phase is called at, in the output of `countersign webhooks`. Throws unless there is just one. */
 export function findPath(configurations: string, phase: Phase): string {
-  return parseAllDocuments(configurations)
+  const paths = parseAllDocuments(configurations)
     .flatMap((document) => document.toJS().webhooks ?? [])
     .map(({ clientConfig }) => new URL(clientConfig.url).pathname)
-    .find((path) => path.includes(`/${phase}/`))!
+    .filter((path) => path.includes(`/ivpol/${phase}/`))
+  if (paths.length !== 1) throw new Error(`There are ${paths.length} ${phase} webhooks, not one`)
+  return paths[0]!
 }
 
 /** Sends a ReplicaSet's Pod to a new instance of each function. Throws unless it is pinned and admitted. */

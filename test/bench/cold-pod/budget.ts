@@ -4,7 +4,7 @@ import { startAwsServices } from '../aws-project/services.ts'
 import { median } from '../measure.ts'
 import { CLI, nodeProgram } from '../peers/programs.ts'
 import { admitCold, createEvent, findPath, type Webhooks } from './admit.ts'
-import { type CpuTimes, invokeCold } from './instance.ts'
+import { type CpuTimes, invokeCold, sumCpu } from './instance.ts'
 
 /** The CPU that a cold Pod is to take, as a multiple of that of two empty handlers. */
 const TARGET_RATIO = 5.7
@@ -42,7 +42,7 @@ export async function printColdPod(): Promise<boolean> {
     const webhooks = { mutate: describe('mutate'), validate: describe('validate') }
     const entry = workspace.write('empty.mjs', 'export const handler = async () => ({})')
     const runEmpty = async () =>
-      sum((await invokeCold({ node, env, entry }, createEvent('/', {}))).cpu)
+      sumCpu((await invokeCold({ node, env, entry }, createEvent('/', {}))).cpu)
     const { tag } = await push({ isSigned: true })
     const rounds: Round[] = []
     while (rounds.length < (getRatio(rounds) > MAX_RATIO ? MAX_ROUNDS : ROUNDS)) {
@@ -76,9 +76,5 @@ function printRounds(rounds: readonly Round[], version: string): boolean {
 }
 
 function getRatio(rounds: readonly Round[]): number {
-  return median(rounds.map((each) => (sum(each.mutate) + sum(each.validate)) / each.emptyMs))
-}
-
-function sum({ boot, init, review }: CpuTimes): number {
-  return boot + init + review
+  return median(rounds.map((each) => (sumCpu(each.mutate) + sumCpu(each.validate)) / each.emptyMs))
 }

@@ -17,6 +17,10 @@ export interface CpuTimes {
   review: number
 }
 
+export function sumCpu({ boot, init, review }: CpuTimes): number {
+  return boot + init + review
+}
+
 const SCRIPT = `
 const readCpuMs = () => (process.cpuUsage().user + process.cpuUsage().system) / 1000
 const { stdout } = process

@@ -11,7 +11,7 @@ export const LISTED = 'listed'
 const TIMEOUTS = { mutateSeconds: 25, validateSeconds: 25 }
 
 interface Place {
-  endpoint: Changes['endpoint']
+  endpoint: NonNullable<Changes['endpoint']>
   /** The CA of the endpoint, which is not a public one. */
   caFile: string
   /** The contenders share an API server, so each has a namespace of its own. */
