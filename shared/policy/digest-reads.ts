@@ -21,15 +21,17 @@ export function listDigests(texts: readonly string[]): string[] {
 const DIGEST = /sha256:[0-9a-f]|[0-9a-f]{64}/
 const IMAGE_FIELD = /"image":"[^"]*"/g
 
-const known = new WeakMap<CheckedExpression, string>()
+/** Policies share equal expressions, and the same validation may read other variables in each. */
+const known = new WeakMap<CompiledPolicy, string[]>()
 
 /** The source of a validation, followed by those of the variables that it may read. */
-export function getSource({ validations, variables }: CompiledPolicy, index: number): string {
-  const root = validations[index]?.expression
+export function getSource(policy: CompiledPolicy, index: number): string {
+  const root = policy.validations[index]?.expression
   if (root === undefined) return ''
-  const source = known.get(root) ?? withVariables(root, variables)
-  known.set(root, source)
-  return source
+  const sources = known.get(policy) ?? []
+  known.set(policy, sources)
+  sources[index] ??= withVariables(root, policy.variables)
+  return sources[index]
 }
 
 function withVariables(root: CheckedExpression, variables: CompiledPolicy['variables']): string {

@@ -73,6 +73,12 @@ function parseYamlPart(text: string, repeats: Repeats): ParsedPart {
   return { text, value: root.value, getRoot: () => root, ...notes }
 }
 
+/** The document, if the text is a single one that the fast parser reads. */
+export function parseIfCommon(text: string, maxValues: number): SourceNode | undefined {
+  const isPlain = !text.includes('\r') && REFUSED.every(([pattern]) => !pattern.test(text))
+  return isPlain ? readCommonYaml(text, maxValues)?.root : undefined
+}
+
 /** An escape. Only half a surrogate pair is captured. */
 const JSON_ESCAPE = /\\(?:ud[89ab][\da-f]{2}\\ud[c-f][\da-f]{2}|(ud[89a-f][\da-f]{2})|.)/gi
 

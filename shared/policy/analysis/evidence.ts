@@ -1,6 +1,7 @@
 import type { CallNode, Node } from '../../cel/ast.ts'
 import { findAllChains } from '../../cel/chains.ts'
 import { walk } from '../../cel/tree.ts'
+import type { Input } from '../../remember.ts'
 import type { Attestation } from '../../signature/types.ts'
 import { COUNTS } from '../image-library.ts'
 import type { CompiledPolicy } from '../types.ts'
@@ -42,6 +43,14 @@ export function findCounts(policy: CompiledPolicy, attestor: Named): CallNode[] 
     const nodes = [call.args.at(-1) ?? whole, whole]
     return selectNamed([attestor], 'attestors', nodes, policy).length > 0 ? [call] : []
   })
+}
+
+/** A policy's variables and validations, for `remember`. Many policies have the same. */
+export function listLogic(policy: Pick<CompiledPolicy, 'variables' | 'validations'>): Input[] {
+  return [
+    ...policy.variables.flatMap(({ name, expression }) => [name, expression]),
+    ...policy.validations.map(({ expression }) => expression),
+  ]
 }
 
 interface Named {

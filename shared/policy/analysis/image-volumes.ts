@@ -3,8 +3,10 @@ import type { Node } from '../../cel/ast.ts'
 import { findAllChains } from '../../cel/chains.ts'
 import { walk } from '../../cel/tree.ts'
 import type { CheckedExpression } from '../../cel/types.ts'
+import { remember } from '../../remember.ts'
 import { COUNTS } from '../image-library.ts'
 import type { CompiledPolicy } from '../types.ts'
+import { listLogic } from './evidence.ts'
 
 /**
  * CEL for the image volumes of a Pod or of a workload's Pod template. It names the three paths in
@@ -64,7 +66,13 @@ export function listVerifiedContainers(policy: CompiledPolicy): string[] {
  * Finds the fields and image lists that the validations read, directly or through variables and
  * extractors, and whether they verify anything.
  */
-function findImageReads(policy: CompiledPolicy) {
+const findImageReads = remember(followImageReads, (policy) => [
+  ...listLogic(policy),
+  policy.images.length,
+  ...policy.images.flatMap(({ name, expression }) => [name, expression]),
+])
+
+function followImageReads(policy: CompiledPolicy) {
   const reached = new Set(policy.validations.map(({ expression }) => expression.ast))
   const lists = new Set<string | undefined>()
   for (const ast of reached) {

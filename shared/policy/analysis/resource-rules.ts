@@ -1,5 +1,6 @@
 import { type RuleTarget, ruleMismatch } from '../../admission/rule.ts'
 import { didYouMean } from '../../edit-distance.ts'
+import { remember } from '../../remember.ts'
 import { BUILT_IN_RESOURCES, type BuiltInResource, isBuiltInGroup } from '../../schema/built-in.ts'
 import type { ResourceRule } from '../types.ts'
 
@@ -37,12 +38,15 @@ const TARGETS = [...BUILT_IN_RESOURCES, ...DYNAMIC_PODS].map((resource) => ({
 }))
 
 /** The built-in resources that an entry of a rule names, in the rule's groups and in any version. */
-export function listNamedResources(apiGroups: readonly string[], entry: string): BuiltInResource[] {
-  const rule = { apiGroups, apiVersions: ['*'], operations: ['*'], resources: [entry] }
-  return TARGETS.filter(({ target }) => ruleMismatch(rule, target) === undefined).map(
-    ({ resource }) => resource,
-  )
-}
+export const listNamedResources = remember(
+  (apiGroups: readonly string[], entry: string): readonly BuiltInResource[] => {
+    const rule = { apiGroups, apiVersions: ['*'], operations: ['*'], resources: [entry] }
+    return TARGETS.filter(({ target }) => ruleMismatch(rule, target) === undefined).map(
+      ({ resource }) => resource,
+    )
+  },
+  (apiGroups, entry) => [...apiGroups, entry],
+)
 
 /**
  * True if an entry that names a built-in resource may name a custom one too. With a wildcard for

@@ -1,6 +1,7 @@
+import { remember } from '../../remember.ts'
 import { COUNTS } from '../image-library.ts'
 import type { CompiledPolicy } from '../types.ts'
-import { findCounts } from './evidence.ts'
+import { findCounts, listLogic } from './evidence.ts'
 import { COUNT } from './forms.ts'
 import { Monotonicity } from './monotonicity.ts'
 import { CONSTANT, isMonotone, type Summary } from './summary.ts'
@@ -16,19 +17,25 @@ const functions = new Map([...COUNTS].map((name) => [name, LOWER_BOUND]))
  * `extractPayload`: it is an error while a count is uncertain, and whatever absorbs that error
  * would absorb any value.
  */
-export function moreNeverHurts(policy: Pick<CompiledPolicy, 'variables' | 'validations'>): boolean {
-  const analysis = new Monotonicity(policy.variables, { functions })
-  return policy.validations.every(({ expression }) =>
-    isMonotone(analysis.of(expression.ast), 'increasing'),
-  )
-}
+export const moreNeverHurts = remember(
+  (policy: Pick<CompiledPolicy, 'variables' | 'validations'>): boolean => {
+    const analysis = new Monotonicity(policy.variables, { functions })
+    return policy.validations.every(({ expression }) =>
+      isMonotone(analysis.of(expression.ast), 'increasing'),
+    )
+  },
+  listLogic,
+)
 
 /** True if the policy is a block list for this attestor: its signature can only make validations fail. */
-export function isBlocked(policy: CompiledPolicy, attestor: { name: string }): boolean {
-  const calls = new Set(findCounts(policy, attestor))
-  const analysis = new Monotonicity(policy.variables, { functions, calls })
-  const directions = policy.validations.map(
-    ({ expression }) => analysis.of(expression.ast).direction,
-  )
-  return directions.includes('decreasing') && !directions.includes('increasing')
-}
+export const isBlocked = remember(
+  (policy: CompiledPolicy, attestor: { name: string }): boolean => {
+    const calls = new Set(findCounts(policy, attestor))
+    const analysis = new Monotonicity(policy.variables, { functions, calls })
+    const directions = policy.validations.map(
+      ({ expression }) => analysis.of(expression.ast).direction,
+    )
+    return directions.includes('decreasing') && !directions.includes('increasing')
+  },
+  (policy, { name }) => [...listLogic(policy), name],
+)

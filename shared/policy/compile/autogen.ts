@@ -4,6 +4,7 @@ import type { MacroTable } from '../../cel/compile/parse/parse.ts'
 import { parse } from '../../cel/compile/parse/parse.ts'
 import { rewritePrefix } from '../../cel/compile/rewrite.ts'
 import { isRecord } from '../../json.ts'
+import { remember } from '../../remember.ts'
 import { listExpressions } from '../document/expressions.ts'
 import { own, type Path } from '../document/shape.ts'
 import { type AutogenConfig, compareTexts } from '../types.ts'
@@ -135,10 +136,12 @@ function specFor(
     resourceRules: rulesFor(targets, operations),
   }
   for (const { path, source } of listExpressions(spec, [])) {
-    setAt(copy, path, rewriteForPods(source, config, macros))
+    setAt(copy, path, rewriteOnce(source, config, macros))
   }
   return copy
 }
+
+const rewriteOnce = remember(rewriteForPods, (source, config, macros) => [source, config, macros])
 
 /** Replaces the string at a path. */
 function setAt(value: unknown, [step, ...rest]: Path, text: string): void {

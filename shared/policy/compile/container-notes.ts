@@ -21,15 +21,18 @@ export function addContainerNotes(
   notes: Diagnostics,
 ): void {
   if (!isImagePolicy(policy) || policy.autogen || !denies(policy)) return
-  if (!listVerifiedContainers(policy).includes('containers')) return
-  const verified = all.filter((each) => mayVerifyFor(each, policy)).flatMap(listVerifiedContainers)
+  const own = listVerifiedContainers(policy)
+  if (!own.includes('containers')) return
+  const isVerified = (list: string) =>
+    own.includes(list) ||
+    all.some((each) => listVerifiedContainers(each).includes(list) && mayVerifyFor(each, policy))
   const missing = [
     matchesPodSpecs(policy) && { list: 'initContainers', noun: 'init' },
     policy.matchConstraints.resourceRules.some((rule) => !ruleMismatch(rule, DEBUG)) && {
       list: 'ephemeralContainers',
       noun: 'debug',
     },
-  ].flatMap((each) => (each && !verified.includes(each.list) ? each : []))
+  ].flatMap((each) => (each && !isVerified(each.list) ? each : []))
   if (missing.length === 0) return
   const lists = missing.map(({ list }) => `images.${list}`)
   const nouns = missing.map(({ noun }) => noun).join(' or ')

@@ -1,4 +1,5 @@
 import { fromBase64, fromUtf8, sha256, toHex } from '../../bytes.ts'
+import { Cache } from '../../cache.ts'
 import { AdmissionError } from '../../errors.ts'
 import { parseReference } from '../../image/reference.ts'
 import { type CosignOptions, createCosignKeyAttestor } from '../../signature/attestor.ts'
@@ -8,6 +9,7 @@ import {
 } from '../../signature/sigstore/attestor.ts'
 import { createTrust } from '../../signature/sigstore/trust.ts'
 import { TrustError, type TrustField } from '../../signature/sigstore/trust-error.ts'
+import type { Trust } from '../../signature/sigstore/types.ts'
 import type {
   AttestorDraft,
   CosignAttestor,
@@ -19,6 +21,9 @@ import type { Path } from '../document/shape.ts'
 
 /** The rest of a tag, `sha256-<64 hex>.sig`, takes 75 of its 128 characters. */
 const TAG_PREFIX = /^[A-Za-z0-9_][A-Za-z0-9_.-]{0,52}$/
+
+/** Parsed trust settings that are kept. A project has a few, and each may take a megabyte. */
+const MAX_KEPT_TRUSTS = 16
 
 /** Look-ups for trust material from outside the policy. See `LoadOptions`. */
 export interface TrustSources {
@@ -62,7 +67,9 @@ export async function checkedCosign(draft: CosignDraft): Promise<CosignAttestor>
       return at(path, () => createCosignKeyAttestor({ ...fields, ...key }))
     }
     case 'cosign-keyless':
-      return at(['keyless', 'identities'], () => createKeylessAttestor(draft))
+      return at(['keyless', 'identities'], async () =>
+        createKeylessAttestor(draft, await createTrustOnce(draft.trust)),
+      )
     case 'cosign-certificate':
       return at(['certificate'], () => createCertificateAttestor(draft))
   }
@@ -180,12 +187,22 @@ async function trustOf(
   await at(['ctlog'], () =>
     isRootFromExpression
       ? createTrust({ ...trust, root: EMPTY_ROOT }, { times: 1 })
-      : createTrust(trust),
+      : createTrustOnce(trust),
   )
   const isPlainKey = keyless === undefined && !isGiven(cosign.certificate?.certChain)
   // A plain key needs no trust material unless a log or timestamp authority must attest the time.
   const isEnough = isPlainKey && insecureIgnoreTlog === true && tsaCertChain === undefined
   return isEnough && !isRootFromExpression ? undefined : trust
+}
+
+/** Parsing a trusted root verifies its certificates, and nearly all attestors have the same one. */
+const trusts = new Cache<readonly Trust[]>(MAX_KEPT_TRUSTS)
+
+async function createTrustOnce(trust: SigstoreTrust): Promise<readonly Trust[]> {
+  const key = JSON.stringify(trust)
+  const created = trusts.get(key, 0) ?? (await createTrust(trust))
+  trusts.set(key, created, Number.POSITIVE_INFINITY)
+  return created
 }
 
 /** The trusted root as JSON. Undefined if the policy supplies all trust material itself. */

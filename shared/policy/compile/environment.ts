@@ -15,6 +15,7 @@ import { createEnvironment, type Environment } from '../../cel/compile/environme
 import { KYVERNO } from '../../cel/library/kyverno-context.ts'
 import { LENIENT_OR_VALUE } from '../../cel/run/call.ts'
 import type { TypeName } from '../../cel/types.ts'
+import { remember } from '../../remember.ts'
 
 /**
  * CEL declarations for image policies, matching Kyverno's environments. Only the checker needs
@@ -192,7 +193,7 @@ export function policyEnvironment(
   isNamespaced = false,
 ): Environment {
   const base = isNamespaced ? namespacedEnvironment() : baseEnvironment()
-  return base.extend({ variables: VARIABLES }, { [VARIABLES]: Object.fromEntries(variables) })
+  return addVariables(base, variables)
 }
 
 /** The functions without host calls of a ValidatingPolicy, whose `orValue` takes any value. */
@@ -248,7 +249,7 @@ export function validatingEnvironment(
   isNamespaced = false,
 ): Environment {
   const base = validatingConditionEnvironment(isNamespaced)
-  return base.extend({ variables: VARIABLES }, { [VARIABLES]: Object.fromEntries(variables) })
+  return addVariables(base, variables)
 }
 
 /** For every expression of a MutatingPolicy: the same, with `Object` and `JSONPatch`. */
@@ -257,8 +258,15 @@ export function mutatingEnvironment(
   isNamespaced = false,
 ): Environment {
   const base = isNamespaced ? namespacedMutatingBase() : mutatingBase()
-  return base.extend({ variables: VARIABLES }, { [VARIABLES]: Object.fromEntries(variables) })
+  return addVariables(base, variables)
 }
+
+/** Policies whose variables have the same names and types get the same environment. */
+const addVariables = remember(
+  (base: Environment, variables: ReadonlyMap<string, TypeName>) =>
+    base.extend({ variables: VARIABLES }, { [VARIABLES]: Object.fromEntries(variables) }),
+  (base, variables) => [base, ...[...variables].flat()],
+)
 
 /** Memoizes an environment. They are immutable, so all policies share them. */
 function once(make: () => Environment): () => Environment {

@@ -5,8 +5,9 @@ import type { Environment } from '../../cel/compile/environment.ts'
 import { parse } from '../../cel/compile/parse/parse.ts'
 import { planWith } from '../../cel/run/plan/planner.ts'
 import { walk } from '../../cel/tree.ts'
-import type { CheckedExpression, Issue, TypeName } from '../../cel/types.ts'
+import type { CheckedExpression, CompileResult, Issue, TypeName } from '../../cel/types.ts'
 import { isRecord } from '../../json.ts'
+import { remember } from '../../remember.ts'
 import { Dependencies } from '../dependencies.ts'
 import {
   type ExpressionRole,
@@ -108,14 +109,12 @@ function addForbidden(
   return errors.count > before
 }
 
-/** Compiles one expression and also plans it, which detects invalid constants and patterns. */
 async function compileOne(
   { path, role, source }: SourceExpression,
   environment: Environment,
   errors: Diagnostics,
 ): Promise<CheckedExpression | undefined> {
-  const allowedTypes = ALLOWED_TYPES[role]
-  const result = compile(source, environment, allowedTypes === undefined ? {} : { allowedTypes })
+  const result = compileOnce(source, role, environment)
   if (!result.ok) {
     const primary = result.issues.filter(({ kind }) => kind !== 'follow-up')
     for (const issue of primary.length > 0 ? primary : result.issues) {
@@ -124,10 +123,28 @@ async function compileOne(
     return undefined
   }
   const { checked } = result
+  if (plannable.has(checked)) return checked
+  // Planning detects invalid constants and patterns.
   const planned = planWith(checked, planOptions(await createRuntime([checked])))
-  if (planned.ok) return withNamespaceNeed(checked)
-  return errors.add(path, planned.message, 'CEL_PROGRAM')
+  if (!planned.ok) return errors.add(path, planned.message, 'CEL_PROGRAM')
+  plannable.add(checked)
+  return checked
 }
+
+const plannable = new WeakSet<CheckedExpression>()
+
+/**
+ * The policies of many vendors differ in little but their globs and signers. They get the same
+ * object for the same expression, by which each analysis knows that it has seen it before.
+ */
+const compileOnce = remember(
+  (source: string, role: ExpressionRole, environment: Environment): CompileResult => {
+    const allowedTypes = ALLOWED_TYPES[role]
+    const result = compile(source, environment, allowedTypes === undefined ? {} : { allowedTypes })
+    return result.ok ? { ok: true, checked: withNamespaceNeed(result.checked) } : result
+  },
+  (source, role, environment) => [source, role, environment],
+)
 
 /** Marks an expression that reads `namespaceObject`, so that the Namespace is fetched first. */
 function withNamespaceNeed(checked: CheckedExpression): CheckedExpression {

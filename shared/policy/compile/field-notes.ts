@@ -1,5 +1,6 @@
 import type { CheckedExpression } from '../../cel/types.ts'
 import { didYouMean } from '../../edit-distance.ts'
+import { remember } from '../../remember.ts'
 import type { BuiltInResource } from '../../schema/built-in.ts'
 import {
   findUnknownReads,
@@ -39,7 +40,7 @@ export function addFieldNotes(
   const resources = listMatchedResources(rules)
   if (resources === undefined) return
   const asts = expressions.map(([, { ast }]) => ast)
-  const reads = findUnknownReads(asts, variables, resources)
+  const reads = findUnknownReadsOnce(asts, variables, resources)
   // The value of a JSON patch may be a literal too, and may have any field.
   const isApplied = mutations.every(({ patchType }) => patchType === 'ApplyConfiguration')
   for (const [index, [path, { ast }]] of expressions.entries()) {
@@ -53,6 +54,12 @@ export function addFieldNotes(
       notes.report({ code: 'POLICY_NOTE', path, message, offset })
   }
 }
+
+const findUnknownReadsOnce = remember(findUnknownReads, (asts, variables, resources) => [
+  ...asts,
+  ...variables.flatMap(({ name, expression }) => [name, expression]),
+  ...resources,
+])
 
 function describeRead(field: UnknownField, resources: readonly BuiltInResource[]): string {
   const newer = `correct the name, or read a field of a newer Kubernetes in brackets, as [?'${field.path.at(-1)}']`

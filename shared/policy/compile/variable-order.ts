@@ -1,5 +1,6 @@
 import { findChains } from '../../cel/chains.ts'
 import { parse } from '../../cel/compile/parse/parse.ts'
+import { remember } from '../../remember.ts'
 import type { SourceExpression } from '../document/expressions.ts'
 import type { Diagnostics } from '../document/shape.ts'
 import { requestEnvironment } from './environment.ts'
@@ -19,7 +20,7 @@ export class VariableOrder {
 
   constructor(expressions: readonly SourceExpression[]) {
     for (const { name, source } of expressions) {
-      if (name !== undefined && !this.#uses.has(name)) this.#uses.set(name, usesIn(source))
+      if (name !== undefined && !this.#uses.has(name)) this.#uses.set(name, findUsesOnce(source))
     }
   }
 
@@ -54,8 +55,10 @@ export class VariableOrder {
   }
 }
 
+const findUsesOnce = remember(findUses, (source) => [source])
+
 /** The first use of each variable. */
-function usesIn(source: string): Use[] {
+function findUses(source: string): readonly Use[] {
   const parsed = parse(source, requestEnvironment().macros)
   if (!parsed.ok) return []
   const uses = new Map<string, Use>()

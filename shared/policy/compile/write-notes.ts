@@ -17,12 +17,14 @@ export function addWriteNotes(
   { value, path }: SourceObject,
   notes: Diagnostics,
 ): void {
+  const writes = findUnmatchedWrites(policy, all)
+  if (writes.length === 0) return
   const spec = own(value, 'spec')
   const autogen = {
     hasVariants: all.some((each) => each.autogen && policyId(each) === policyId(policy)),
     isWritten: isRecord(spec) && own(spec, 'autogen') !== undefined,
   }
-  for (const write of findUnmatchedWrites(policy, all)) {
+  for (const write of writes) {
     const { request, ruleIndex, missing, field } = write
     const sent = `${request.subresource === '' ? 'UPDATE of ' : ''}${missing.resources.join(', ')}`
     addNote(

@@ -3,6 +3,7 @@ import { utf8 } from '../../bytes.ts'
 import { isRecord, JsonDouble, type JsonValue } from '../../json.ts'
 import { MAX_POLICY_BYTES } from '../../limits/inputs.ts'
 import { MAX_LISTED_ERRORS } from '../../limits/review.ts'
+import { parseIfCommon } from '../../yaml/document.ts'
 import { findLookalikes, lookalikeErrors, replaceLookalikes } from '../../yaml/lookalikes.ts'
 import { withLineFeeds } from '../../yaml/parts.ts'
 import { getProblems, parseNodes, readNodes } from '../../yaml/reader.ts'
@@ -67,6 +68,8 @@ function normalize(text: string): string {
 
 /** Like `readDocuments`, but keeps bigints and JsonDoubles. The caller bounds the text's size. */
 function readExactDocuments(text: string, maxValues: number): FileContents<JsonValue> {
+  const root = parseIfCommon(text, maxValues)
+  if (root?.value) return { documents: [sourceDocument(new Source(text), root)], errors: [] }
   let parsed: readonly Document.Parsed[]
   try {
     parsed = parseNodes(text)

@@ -27,15 +27,17 @@ export interface SignerAndTrust {
 /**
  * The attestor a policy's keyless fields describe, with its hash. Everything is checked here, when
  * the policy loads: throws `CONFIG_INVALID` for the trust and `POLICY_INVALID` for the identities.
+ * `loaded` is the trust, if the caller has parsed it already.
  */
 export async function createKeylessAttestor(
   fields: Omit<CosignOptions, 'trust'> & {
     identities: readonly Identity[]
     trust: SigstoreTrust
   },
+  loaded?: readonly Trust[],
 ): Promise<CosignKeylessAttestor> {
   const attestor = await withHash({ ...fields, kind: 'cosign-keyless' as const })
-  await loadSignerAndTrust(attestor)
+  await loadSignerAndTrust(attestor, loaded)
   return attestor
 }
 

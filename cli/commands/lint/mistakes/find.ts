@@ -60,10 +60,19 @@ function createLocator(files: readonly TextFile[]) {
     return objects
   }
 
-  return (policy: CompiledPolicy, { at, message }: Mistake): Diagnostic[] => {
+  return (policy: CompiledPolicy, mistake: Mistake): Diagnostic[] => {
+    const { at } = mistake
     const isOwner = ({ matchConditions }: Pick<CompiledPolicy, 'matchConditions'>) =>
       'expression' in at && matchConditions.some(({ expression }) => expression === at.expression)
-    const { source, name } = policy.exceptions.find(isOwner) ?? policy
+    // Exceptions with the same condition share its expression.
+    const owners = policy.exceptions.filter(isOwner)
+    return (owners.length > 0 ? owners : [policy]).flatMap((owner) => locateIn(owner, mistake))
+  }
+
+  function locateIn(
+    { source, name }: Pick<CompiledPolicy, 'source' | 'name'>,
+    { at, message }: Mistake,
+  ): Diagnostic[] {
     const file = source.replace(/:\d+$/, '')
     // The items of a list in JSON may share a line.
     const objects = readObjects(file).filter(
