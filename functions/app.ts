@@ -114,9 +114,9 @@ function servicesFactory(config: Config, platform: Platform, live: LiveLoader) {
     openLive: async (...call: Parameters<typeof openLive>) => (await live()).openLive(...call),
   }
   return (deployment: Deployment): Services => {
-    const { config, policies } = deployment
+    const { config } = deployment
     const instance = createInstanceState({
-      policies,
+      policies: deployment.index ?? deployment.policies,
       live: async () => {
         const known = loaded.get(config.kms)
         if (known !== undefined) return known

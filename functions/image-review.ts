@@ -53,6 +53,7 @@ export function createImageReviewApp(services: Services) {
         signal,
         memory: slot,
         granted,
+        reportsOwnImages: cluster.reportsOwnImages,
         ...getSignerSetting(cluster),
         ...(exceptions && { exceptions }),
       }

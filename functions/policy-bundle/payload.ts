@@ -1,6 +1,6 @@
 import type { Config, PinnedKeys } from '#shared/deployment/config.ts'
-import { type PackedPolicies, unpackPolicies } from '#shared/deployment/deployment.ts'
 import { expandEndpoint } from '#shared/deployment/endpoints.ts'
+import { type PackedPolicies, unpackPolicies } from '#shared/deployment/unpacking.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { decodeJson, isJsonObject, type JsonValue } from '#shared/json.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'

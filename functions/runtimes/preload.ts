@@ -21,10 +21,12 @@ type Chunk = [isWanted: boolean, load: () => Promise<unknown>]
  * time: whatever is missed here is loaded when it is first needed.
  */
 export function preload(
-  { config, policies }: Deployment,
+  deployment: Deployment,
   platform: Platform,
   phases: Phases,
 ): Promise<unknown> {
+  const { config } = deployment
+  const policies = listSamples(deployment)
   const { events, outcomes, policyBundle } = config
   const seals = phases.mutate !== undefined || phases.validate !== undefined
   const verifies = phases.mutate !== undefined || phases['image-review'] !== undefined
@@ -95,6 +97,12 @@ export function preload(
       )
       .map(loadRuntime),
   ])
+}
+
+/** Policies that together need the code that all need, or nearly so. */
+export function listSamples(deployment: Deployment): readonly CompiledPolicy[] {
+  const { index } = deployment
+  return index ? [...index.samples, ...index.always] : deployment.policies
 }
 
 function toVerify({ kms, registries }: Config, policies: readonly CompiledPolicy[]): Chunk[] {

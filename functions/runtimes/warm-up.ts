@@ -8,7 +8,7 @@ import type { Config } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { isImagePolicy } from '#shared/policy/types.ts'
-import { preload } from './preload.ts'
+import { listSamples, preload } from './preload.ts'
 
 const NAME = 'warm-up'
 
@@ -36,12 +36,15 @@ export function reviewEmptyPod(
   phases: Phases,
   phase: Phase,
 ): Promise<Reply> {
-  const images = deployment.policies.filter(isImagePolicy)
+  const { config, hash } = deployment
+  const samples = listSamples(deployment)
+  const images = samples.filter(isImagePolicy)
   const scope = images.length === 0 && phase === 'validate' ? 'vpol' : 'ivpol'
-  const policies = (
-    scope === 'vpol' ? deployment.policies.filter((each) => !each.mutations) : images
-  ).slice(0, 1)
-  const review = createThrowaway({ ...deployment, policies }, platform, phases)
+  const policies = (scope === 'vpol' ? samples.filter((each) => !each.mutations) : images).slice(
+    0,
+    1,
+  )
+  const review = createThrowaway({ config, hash, policies }, platform, phases)
   // The shortest deadline there is, so that no policy can hold up the start.
   return review(`${scope}/${phase}?timeout=1ms`, POD)
 }

@@ -9,6 +9,7 @@ import { applyPolicies } from './apply-policies.ts'
 import { type Finding, finding } from './finding.ts'
 import type { EngineRun } from './instance.ts'
 import { isOnlyOutage } from './messages/causes.ts'
+import { listReported } from './reported.ts'
 import type { EngineCall } from './types.ts'
 
 /** Pod templates of one workload. Each costs as much as a Pod, and real workloads have a handful. */
@@ -123,7 +124,7 @@ async function refuse(
   const bare = policies.map(({ exceptions, ...rest }) => ({ ...rest, matchConditions: [] }))
   const applied = await applyPolicies(bare, view, run)
   const errors = applied.policies.map((prepared) => finding(prepared, 'error', reason))
-  return [...applied.findings, ...errors]
+  return [...listReported([...applied.findings, ...errors], view, run.call)]
 }
 
 /**

@@ -14,6 +14,7 @@ import type { Resolver } from './host-calls/resolver.ts'
 import type { InstanceState } from './instance.ts'
 import { withFailingImages } from './messages/failing-images.ts'
 import { withoutDigests } from './messages/reporting.ts'
+import { listReported } from './reported.ts'
 import type { EngineCall, EngineDecision } from './types.ts'
 import { toDecision, unvalidated } from './verdict.ts'
 
@@ -45,9 +46,16 @@ const MAX_REASON_WARNINGS = 5
  */
 export function createImageReview(instance: InstanceState): DecideImageReview {
   const needs = new KnownNeeds()
+  // Only the answer that a review can be decided is kept, for each cluster's set of policies.
+  const decidable = new WeakSet<ReadonlySet<string>>()
   return async (review, uid, call) => {
     try {
-      const undecidable = whyUndecidable(review, instance.options.policies, call, needs)
+      const granted = review.namespace === undefined ? undefined : call.granted
+      const undecidable =
+        granted && decidable.has(granted)
+          ? undefined
+          : whyUndecidable(review, instance.loadPolicies(), call, needs)
+      if (granted && undecidable === undefined) decidable.add(granted)
       return undecidable === undefined
         ? await decideReview(review, uid, call, instance, needs)
         : { ...denied(undecidable), record: { error: 'POLICY_UNSUPPORTED' } }
@@ -125,9 +133,10 @@ async function findingsOf(
     callCache,
     ...(await evaluateWithEvidence(applied, view, { ...run, callCache })),
   }
-  if (known.findings.every(isPass)) return known.findings
+  if (known.findings.every(isPass)) return listReported(known.findings, view, call)
   const { classifyFailures } = await import('./failures/classify.ts')
-  return classifyFailures({ ...known, findings: withFailingImages(known.findings, known) })
+  const findings = withFailingImages(known.findings, known)
+  return listReported(await classifyFailures({ ...known, findings }), view, call)
 }
 
 /** Why the review cannot be decided; undefined when it can. */

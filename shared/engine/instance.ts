@@ -1,13 +1,13 @@
 import type { AdmissionRequest } from '../admission/types.ts'
 import { Cache } from '../cache.ts'
 import type { ContextPorts } from '../cluster/types.ts'
-import type { PreparedPolicy } from '../policy/prepare.ts'
-import type { CompiledPolicy } from '../policy/types.ts'
+import { listIndexOutlines, loadIndexed, type PolicyIndex } from '../policy/policy-index.ts'
+import type { CompiledPolicy, PolicyOutline } from '../policy/types.ts'
 import type { KeyRing } from '../seal/types.ts'
 import type { Attestor } from '../signature/types.ts'
 import { Resolver } from './host-calls/resolver.ts'
 import type { Live } from './host-calls/types.ts'
-import { createPolicySelector } from './selection.ts'
+import { createPolicySelector, type SelectPolicies } from './selection.ts'
 import type { EngineCall } from './types.ts'
 
 /**
@@ -18,7 +18,8 @@ const MAX_RESOLVED_ATTESTORS = 100
 
 /** The policies and ports of an engine. */
 export interface EngineOptions {
-  policies: readonly CompiledPolicy[]
+  /** A list is indexed when the first request comes. */
+  policies: readonly CompiledPolicy[] | PolicyIndex
   /** Registry client and verifier, loaded with the first live verification. */
   live: () => Promise<Live>
   /** Cluster and HTTP access, loaded when a policy first uses it. Without it such calls fail. */
@@ -32,9 +33,10 @@ export interface EngineOptions {
 
 /** State shared by the requests of one instance: settled values only, nothing in flight. */
 export interface InstanceState {
-  options: EngineOptions
-  /** The prepared policies whose `matchConstraints` match the request. */
-  select(request: AdmissionRequest, call: EngineCall): Promise<PreparedPolicy[]>
+  options: Omit<EngineOptions, 'policies'> & { policies: readonly PolicyOutline[] }
+  /** Loads every policy, which an ordinary request must not need. */
+  loadPolicies(): readonly CompiledPolicy[]
+  select: SelectPolicies
   /** A new resolver for one request. */
   createResolver(
     call: Pick<EngineCall, 'cluster' | 'signal' | 'timeMs' | 'memory'>,
@@ -53,12 +55,27 @@ const NO_CONTEXT = async (): Promise<ContextPorts> => ({})
 
 /** The state that both phases of an engine share. */
 export function createInstanceState(options: EngineOptions): InstanceState {
-  const { live, now, context = NO_CONTEXT } = options
+  const { policies, live, now, context = NO_CONTEXT } = options
   const resolved = new Cache<Attestor>(MAX_RESOLVED_ATTESTORS)
+  const isIndexed = 'groups' in policies
   return {
-    options,
-    select: createPolicySelector(options.policies),
+    options: { ...options, policies: isIndexed ? listIndexOutlines(policies) : policies },
+    loadPolicies: () => (isIndexed ? loadIndexed(policies) : policies),
+    select: isIndexed ? createPolicySelector(policies) : selectFromList(policies),
     createResolver: ({ cluster, signal, timeMs, memory }, request) =>
       new Resolver({ cluster, request, signal, timeMs, memory, live, resolved, context, now }),
+  }
+}
+
+function selectFromList(policies: readonly CompiledPolicy[]): SelectPolicies {
+  let select: SelectPolicies | undefined
+  return async (...question) => {
+    if (select === undefined) {
+      const index = await (await import('../policy/analysis/create-index.ts')).createPolicyIndex(
+        policies,
+      )
+      select ??= createPolicySelector(index)
+    }
+    return select(...question)
   }
 }

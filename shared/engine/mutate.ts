@@ -47,6 +47,7 @@ import {
   writePins,
 } from './pinning.ts'
 import { selectMatching } from './policies-to-evaluate.ts'
+import { isLeftOut, listReported } from './reported.ts'
 import { type Sealed, type SealingOptions, sealFindings } from './sealing.ts'
 import type { Engine, EngineDecision } from './types.ts'
 import { isFromTerraform, mustStayAsSent } from './unsealed-workloads.ts'
@@ -145,13 +146,14 @@ async function pinAndSeal(view: RequestView, run: EngineRun): Promise<EngineDeci
   const matched = await matchPolicies(view, run)
   if (matched === undefined) return withAnswer(admitted(), view.request)
   const incoming = await openEarlierSeal(view.request, run)
-  const key = startFetchingKey(matched, incoming, run)
+  const key = startFetchingKey(matched, view, incoming, run)
   const callCache = new CallCache(incoming.facts, { isSealed: () => false })
   const runWithCache = { callCache, ...run }
   const pinned = await pinTags(matched, view, incoming, runWithCache)
   const evaluation = await evaluateForSeal(matched, pinned, incoming, runWithCache)
-  const sealed = await sealFacts(evaluation, pinned, { incoming, key }, run)
-  const decision = respond({ pinned, findings: evaluation.findings, sealed, incoming }, run)
+  const reported = listReported(evaluation.findings, pinned.view, run.call)
+  const sealed = await sealFacts(evaluation, pinned, { incoming, key, reported }, run)
+  const decision = respond({ pinned, findings: reported, sealed, incoming }, run)
   return withAnswer(decision, view.request, pinned)
 }
 
@@ -191,10 +193,12 @@ async function openEarlierSeal(
 /** Asks for the sealing key beside the registry's calls. An open seal may be reused, and needs none. */
 function startFetchingKey(
   { policies }: Applied,
+  view: RequestView,
   { opened }: IncomingSeal,
   { call, instance: { options } }: EngineRun,
 ): SealingOptions['key'] {
-  if (policies.length === 0 || opened !== undefined) return undefined
+  if (opened !== undefined || policies.every((each) => isLeftOut(each, view, call)))
+    return undefined
   return options.keyRing && startEarly(options.keyRing.current(options.now(), call.signal))
 }
 
@@ -220,12 +224,13 @@ async function pinTags(
 function sealFacts(
   { findings, unreported, callCache }: Evaluation,
   { view, pins, digests }: Pinned,
-  { incoming, key }: Pick<SealingOptions, 'incoming' | 'key'>,
+  { incoming, key, reported }: Pick<SealingOptions, 'incoming' | 'key' | 'reported'>,
   { call, instance, resolver: { silent } }: EngineRun,
 ): Promise<Sealed> {
   const tags = toTagFacts(pins, digests)
   return sealFindings(findings, view.request, call, {
     callCache,
+    reported,
     unreported,
     incoming,
     key,

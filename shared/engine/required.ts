@@ -11,6 +11,7 @@ import type { Finding } from './finding.ts'
 import { type CallCache, createPass } from './host-calls/call-cache.ts'
 import { IMAGE_CALLS, isGood } from './host-calls/call-parts.ts'
 import type { Lookups } from './host-calls/lookups.ts'
+import { toNameSet } from './names.ts'
 import type { EngineCall } from './types.ts'
 
 /** What the evidence of one request is taken from. */
@@ -110,7 +111,7 @@ export function countsFor(policy: CompiledPolicy, signer: CompiledPolicy): boole
 
 /** True if the policy is in the webhook of the call's default-deny policy, or will be after its trial. */
 export function sharesWebhook({ name }: CompiledPolicy, call: EngineCall): boolean {
-  return selectsAll(call) || (call.signers ?? call.policies).includes(name)
+  return selectsAll(call) || toNameSet(call.signers ?? call.policies).has(name)
 }
 
 /** True for a call that names no policy, or comes from a stale webhook. */

@@ -2,7 +2,7 @@ import type { AdmissionRequest } from '../admission/types.ts'
 import { AdmissionError, toAdmissionError } from '../errors.ts'
 import { pinnedDigest } from '../image/pin.ts'
 import { TAG_CALL } from '../policy/image-library.ts'
-import { type CompiledPolicy, policyKey } from '../policy/types.ts'
+import { type PolicyOutline, policyKey } from '../policy/types.ts'
 import type { UnresponsiveTarget } from '../registry/circuit-breaker.ts'
 import type { OutcomeAnnotations } from '../seal/annotation.ts'
 import { sealContext } from '../seal/context.ts'
@@ -36,7 +36,9 @@ export interface SealingOptions {
   tags: readonly Fact[]
   /** The incoming seal, which is reused if it proves the same. */
   incoming: IncomingSeal
-  policies: readonly CompiledPolicy[]
+  policies: readonly PolicyOutline[]
+  /** The findings to record and to seal. */
+  reported: readonly Finding[]
   keyRing?: KeyRing
   /** The ring's current key, if it has been asked for already. */
   key: ReturnType<KeyRing['current']> | undefined
@@ -66,9 +68,10 @@ export async function sealFindings(
   const { keyRing, incoming } = options
   const others = ofOthers(incoming, findings)
   // A policy that failed open was not evaluated, so there is nothing to record.
-  const reported = findings.filter((finding) => !finding.failedOpen)
+  const reported = options.reported.filter((finding) => !finding.failedOpen)
   const records = new Map(incoming.records)
   for (const { prepared } of findings) records.delete(recordKey(prepared.policy, options.policies))
+  for (const key of records.keys()) if (isSkipped(key, findings)) records.delete(key)
   if (reported.length === 0 && records.size === 0 && isEmpty(others)) return { annotations: {} }
   for (const finding of reported)
     records.set(recordKey(finding.prepared.policy, options.policies), record(finding, options))
@@ -150,11 +153,15 @@ const NO_OUTCOMES: Outcomes = { policies: [], facts: [] }
 function ofOthers({ opened, facts }: IncomingSeal, findings: readonly Finding[]): Outcomes {
   if (opened === undefined) return NO_OUTCOMES
   const own = new Set(findings.map(({ prepared }) => policyKey(prepared.policy)))
+  const isOther = ({ policy }: { policy: string }) =>
+    !own.has(policy) && !isSkipped(policy, findings)
   const all = facts.outcomes()
-  return {
-    policies: all.policies.filter(({ policy }) => !own.has(policy)),
-    facts: all.facts.filter(({ policy }) => !own.has(policy)),
-  }
+  return { policies: all.policies.filter(isOther), facts: all.facts.filter(isOther) }
+}
+
+/** True for a policy of this call in whose place another was evaluated. */
+function isSkipped(key: string, findings: readonly Finding[]): boolean {
+  return findings.some(({ prepared }) => prepared.standsFor?.has(key))
 }
 
 function isEmpty({ policies, facts }: Outcomes): boolean {

@@ -8,6 +8,7 @@ import { type Applied, type CachedRun, mergeApplied } from './apply-policies.ts'
 import { acceptTags, type Finding, isExcepted, splitValidations } from './finding.ts'
 import { createPass } from './host-calls/call-cache.ts'
 import type { EngineRun } from './instance.ts'
+import { toNameSet } from './names.ts'
 import { selectMatching } from './policies-to-evaluate.ts'
 import {
   countsFor,
@@ -60,7 +61,7 @@ export async function findSigners(
   const matching = await selectMatching(sent, wider)
   const added = matching.filter(({ policy }) => !policy.namespace && names.includes(policy.name))
   for (const { policy } of added)
-    if (!selectsAll(call) && !call.policies.includes(policy.name))
+    if (!selectsAll(call) && !toNameSet(call.policies).has(policy.name))
       callCache.noteOtherWebhook(policy)
   const more = await apply(added, wider)
   const excepted = more.findings.filter(isExcepted).map(({ prepared }) => prepared)

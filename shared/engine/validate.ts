@@ -3,6 +3,7 @@ import { denied } from '../admission/response.ts'
 import { toAdmissionError } from '../errors.ts'
 import { lazy } from '../lazy.ts'
 import { getImages } from '../policy/images.ts'
+import type { PreparedPolicy } from '../policy/prepare.ts'
 import { createView, type RequestView } from '../policy/request-view.ts'
 import { isImageScope, isValidatingKind, type PolicyScope } from '../policy/types.ts'
 import { emptySeal, type IncomingSeal, openIncomingSeal } from '../seal/incoming.ts'
@@ -19,6 +20,7 @@ import {
   failUnevaluated,
 } from './on-missing.ts'
 import { type Selection, selectImagePolicies } from './policies-to-evaluate.ts'
+import { isLeftOut, listReported } from './reported.ts'
 import { isSignedFor } from './required.ts'
 import type { Engine, EngineDecision } from './types.ts'
 import { needsNoSeal } from './unsealed-workloads.ts'
@@ -31,7 +33,7 @@ async function validateImages(
   others: readonly Finding[],
 ): Promise<EngineDecision> {
   const matched = await matchPolicies(view, run)
-  const refusal = matched.needsSeal && checkOutcomesAnnotation(view.request, matched.policies)
+  const refusal = matched.needsSeal && checkOutcomesAnnotation(view.request, matched.sealed)
   if (refusal) return denied(refusal)
   const seal = await openSeal(matched, view, run)
   const findings = await evaluateMatched(matched, view, seal, run)
@@ -119,7 +121,7 @@ async function evaluateMatched(
   const found = run.call.listsSigned
     ? evaluation.findings.map((each) => withSigned(each, evaluation.view, { callCache, ...run }))
     : evaluation.findings
-  if (found.every(isPass)) return found
+  if (found.every(isPass)) return listReported(found, evaluation.view, run.call)
   const [{ explain }, { classifyFailures }] = await Promise.all([
     import('./failures/explain.ts'),
     import('./failures/classify.ts'),
@@ -131,12 +133,15 @@ async function evaluateMatched(
   ]
   // Excuses compare a finding with that of the old object, which is not classified.
   const findings = await excuseFailures(explained, { ...known, isNew: matched.isNew }, run)
-  return classifyFailures({ ...known, findings, ofSigners })
+  const classified = await classifyFailures({ ...known, findings, ofSigners })
+  return listReported(classified, evaluation.view, run.call)
 }
 
 interface Matched extends Applied, Selection {
   /** Only the seal may vouch for its images (`onMissing: deny`). */
   needsSeal: boolean
+  /** The policies that the seal has to list then. */
+  sealed: readonly PreparedPolicy[]
 }
 
 async function matchPolicies(view: RequestView, run: EngineRun): Promise<Matched> {
@@ -144,15 +149,20 @@ async function matchPolicies(view: RequestView, run: EngineRun): Promise<Matched
   const applied = await applyPolicies(selection.concerned, view, run)
   const { onMissing } = run.instance.options.outcomes
   const needsSeal = onMissing === 'deny' && selection.isNew && canCarrySeal(view.request)
-  return { needsSeal, ...selection, ...applied }
+  const sealed = applied.policies.filter(
+    (each) => each.standsFor === undefined && !isLeftOut(each, view, run.call),
+  )
+  return { needsSeal, sealed, ...selection, ...applied }
 }
 
 async function openSeal(
   { policies }: Matched,
-  { request }: RequestView,
+  view: RequestView,
   run: EngineRun,
 ): Promise<IncomingSeal> {
-  if (policies.length === 0) return emptySeal({ status: 'unused' })
+  const { request } = view
+  if (policies.every((each) => isLeftOut(each, view, run.call)))
+    return emptySeal({ status: 'unused' })
   const seal = await openIncomingSeal(request, run.call, run.instance.options)
   run.resolver.noteUnresponsive(seal.opened)
   // The metrics and alarms about seals are for requests that should have had one.
@@ -163,12 +173,12 @@ async function openSeal(
 const loadKeptTags = lazy(() => import('./kept-tags.ts'))
 
 function evaluatePolicies(
-  { policies, exemptions, findings, skipped, keepsTags, needsSeal }: Matched,
+  { policies, exemptions, findings, skipped, keepsTags, needsSeal, sealed }: Matched,
   sent: RequestView,
   seal: IncomingSeal,
   run: CachedRun,
 ): Promise<Evaluation> {
-  const missing = needsSeal ? failUnevaluated(policies, seal.facts) : []
+  const missing = needsSeal ? failUnevaluated(sealed, seal.facts) : []
   const covered = policies.filter((policy) => !missing.some(({ prepared }) => prepared === policy))
   const applied = { policies: covered, exemptions, findings: [...findings, ...missing] }
   const evaluate = async (some: Applied, on: CachedRun) =>

@@ -61,11 +61,22 @@ export interface PreparedPolicy {
   readonly exceptions?: Exceptions
   /** Set in a copy that is evaluated as if it had no `verifyDigest`. */
   readonly acceptsTags?: boolean
+  /**
+   * Present in the copy for one request that is evaluated in the place of other policies, which like
+   * itself match none of the request's images.
+   */
+  readonly standsFor?: SkippedPolicies
   /** Present in the copy for one request that only adds ephemeral containers. */
   readonly debug?: {
     /** Leaves out the images that run already, if the policy checks each image by itself. */
     selectImages(lists: ImageLists, view: RequestView): ImageLists
   }
+}
+
+/** The policies of an indexed group that match no image of a request, with the one that is evaluated. */
+export interface SkippedPolicies {
+  has(name: string): boolean
+  load(): CompiledPolicy[]
 }
 
 /** The images of a request by the name of their list, as in the CEL variable `images`. */

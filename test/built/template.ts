@@ -1,8 +1,9 @@
 import { link, mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import type { BundleName } from '#cli/common/build/compiled.ts'
+import { formatWithIndex } from '#cli/common/build/embed.ts'
 import { bundleFunctions } from '#cli/common/build/functions.ts'
-import { type Deployment, formatDeployment } from '#shared/deployment/deployment.ts'
+import type { Deployment } from '#shared/deployment/deployment.ts'
 import { deploymentOf } from '#test/contract/deploy.ts'
 
 /** Writes the bundles of a deployment into a folder. */
@@ -25,12 +26,12 @@ export async function buildTemplate(
       const chunks = (await readdir(from)).filter((file) => file !== 'index.mjs')
       await Promise.all(chunks.map((file) => link(path.join(from, file), path.join(to, file))))
       const entry = await readFile(path.join(from, 'index.mjs'), 'utf8')
-      const around = entry.split(`'${formatDeployment(empty)}'`)
+      const around = entry.split(`'${await formatWithIndex(empty)}'`)
       if (around.length !== 2)
         throw new TypeError(`${name} does not hold its deployment as one string`)
       await writeFile(
         path.join(to, 'index.mjs'),
-        around.join(JSON.stringify(formatDeployment(deployment))),
+        around.join(JSON.stringify(await formatWithIndex(deployment))),
       )
     }
   }

@@ -1,3 +1,4 @@
+import { formatWithIndex } from '#cli/common/build/embed.ts'
 import type { DevCertificates } from '#cli/emulators/tls.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import type { Platform } from '#functions/adapters/ports.ts'
@@ -7,11 +8,8 @@ import { createMutateApp } from '#functions/mutate.ts'
 import { startNodeServer } from '#functions/runtimes/node.ts'
 import { createValidateApp } from '#functions/validate.ts'
 import type { Phase } from '#shared/admission/response.ts'
-import {
-  type Deployment,
-  formatDeployment,
-  parseDeployment,
-} from '#shared/deployment/deployment.ts'
+import type { Deployment } from '#shared/deployment/deployment.ts'
+import { parseDeployment } from '#shared/deployment/embedded.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import type { FetchPort } from '#shared/ports.ts'
 
@@ -45,7 +43,7 @@ export const SOURCES: Runtime = {
   now: () => Date.parse('2026-03-01T12:00:00Z'),
   async start(given, { env, fetch, tls }) {
     // Round-trip through the serialised form that function bundles embed.
-    const deployment = parseDeployment(formatDeployment(given))
+    const deployment = parseDeployment(await formatWithIndex(given))
     const lines: string[] = []
     const platform: Platform = {
       env,

@@ -1,4 +1,6 @@
-import { type Deployment, formatDeployment } from '#shared/deployment/deployment.ts'
+import type { Deployment } from '#shared/deployment/deployment.ts'
+import { formatDeployment } from '#shared/deployment/embedded.ts'
+import { createPolicyIndex } from '#shared/policy/analysis/create-index.ts'
 import type { CompiledFile } from './compiled.ts'
 
 /**
@@ -7,15 +9,20 @@ import type { CompiledFile } from './compiled.ts'
  */
 export const PLACEHOLDER = '"countersign-deployment-placeholder"'
 
-/** Puts the deployment in the place of the placeholder, and tells by how much the files grew. */
+/** The text of a deployment as the functions get it, with the index of its policies. */
+export async function formatWithIndex(deployment: Deployment): Promise<string> {
+  return formatDeployment(deployment, await createPolicyIndex(deployment.policies))
+}
+
+/** Puts the text of a deployment in the place of the placeholder, and tells by how much the files grew. */
 export function embedDeployment(
   code: readonly CompiledFile[],
-  deployment: Deployment,
+  text: string,
 ): { files: CompiledFile[]; addedBytes: number } {
   const holders = code.filter(({ contents }) => contents.includes(PLACEHOLDER))
   const around = holders.flatMap(({ contents }) => contents.toString().split(PLACEHOLDER))
   if (around.length !== 2) throw new TypeError('the code must have one place for the deployment')
-  const literal = quote(formatDeployment(deployment))
+  const literal = quote(text)
   const contents = Buffer.from(around.join(literal))
   return {
     files: code.map((file) => (holders.includes(file) ? { name: file.name, contents } : file)),

@@ -10,7 +10,7 @@ import {
   readCompiledFiles,
   readCompiledSizes,
 } from './compiled.ts'
-import { embedDeployment } from './embed.ts'
+import { embedDeployment, formatWithIndex } from './embed.ts'
 import {
   assertReplaceable,
   assertRequirementsReplaceable,
@@ -97,7 +97,8 @@ export async function bundleFunctions(options: BundleOptions): Promise<BundleRep
   const workerFunctions = describeRequirements(deployment, inWorkers).functions
   const requirements = { ...describeRequirements(deployment, built), workerFunctions }
   const contents = `${JSON.stringify(requirements, null, 2)}\n`
-  const made = selected.map((name) => bundle(name, options))
+  const text = await formatWithIndex(deployment)
+  const made = selected.map((name) => bundle(name, text, options))
   await replaceBundles([...made, { file, contents }])
   for (const name of unmade) await removeBundle(path.resolve(outDir, name))
   // A stopped `deploy` leaves these files to keep its build from getting traffic. That build has
@@ -109,10 +110,11 @@ export async function bundleFunctions(options: BundleOptions): Promise<BundleRep
 
 function bundle(
   name: BundleName,
+  text: string,
   { deployment, outDir }: BundleOptions,
 ): NewBundle & { report: BundleReport } {
   const outdir = path.resolve(outDir, name)
-  const { files, addedBytes } = embedDeployment(readCompiledFiles(name), deployment)
+  const { files, addedBytes } = embedDeployment(readCompiledFiles(name), text)
   const sizes = readCompiledSizes(name)
   return {
     folder: outdir,

@@ -84,9 +84,10 @@ async function readWhatIsDue(
     renewVaultToken(renewing),
     ...stored.map((name) => readVariable(platform, name, signal)),
   ])
-  const options = app.getInstance?.()?.options
-  const policies = selectImagePolicies(options?.policies ?? [], config, seals)
-  if (options === undefined || policies.length === 0) return
+  const instance = app.getInstance?.()
+  const policies = selectImagePolicies(instance?.loadPolicies() ?? [], config, seals)
+  if (instance === undefined || policies.length === 0) return
+  const { options } = instance
   // Under `onMissing: deny`, validate takes everything from the seal.
   const verifies = phases.validate === undefined || config.outcomes.onMissing !== 'deny'
   await readAll([
@@ -104,7 +105,7 @@ async function renewVaultToken(app: App): Promise<void> {
 
 /** Starts a read for each signing key and each registry's login. It calls no registry. */
 async function readKeysAndLogins(
-  { live }: EngineOptions,
+  { live }: Pick<EngineOptions, 'live'>,
   policies: readonly CompiledPolicy[],
   config: Config,
   signal: AbortSignal,

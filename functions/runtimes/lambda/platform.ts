@@ -4,7 +4,7 @@ import { createJsonLog } from '#functions/adapters/log.ts'
 import { nodeNetwork } from '#functions/adapters/network-node.ts'
 import type { Platform } from '#functions/adapters/ports.ts'
 import { STAGE_VARIABLE, withStage } from '#functions/middleware/metrics.ts'
-import { parseDeployment } from '#shared/deployment/deployment.ts'
+import { parseDeployment } from '#shared/deployment/embedded.ts'
 import { LAMBDA_MAX_BODY_BYTES } from '#shared/limits/review.ts'
 
 /** The deployment embedded in this function bundle. */

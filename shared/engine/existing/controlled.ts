@@ -21,7 +21,10 @@ export async function withoutPoliciesLeftToPods(
   run: EngineRun,
 ): Promise<readonly PreparedPolicy[]> {
   if (policies.length === 0) return policies
-  return withoutMatching(policies, await matchPods(view, run, treatsAllCreatorsAlike(run)))
+  return withoutMatching(
+    policies,
+    await matchPods(policies, view, run, treatsAllCreatorsAlike(run)),
+  )
 }
 
 /**
@@ -37,7 +40,7 @@ export async function withoutMatchedPods(
   if (written.length === 0) return written
   const granted = new Set(written.map(({ policy }) => policyKey(policy)))
   const narrowed = { ...run, call: { ...run.call, granted } }
-  return withoutMatching(written, await matchPods(view, narrowed, () => true))
+  return withoutMatching(written, await matchPods(written, view, narrowed, () => true))
 }
 
 function withoutMatching(policies: readonly PreparedPolicy[], pods: readonly MatchedPod[]) {
@@ -52,7 +55,7 @@ export async function selectCoveringPodImages(
   view: RequestView,
   run: EngineRun,
 ): Promise<readonly PreparedPolicy[]> {
-  const pods = await matchPods(view, run, treatsAllCreatorsAlike(run))
+  const pods = await matchPods(policies, view, run, treatsAllCreatorsAlike(run))
   return policies.filter((prepared) => {
     const requested = getImages(prepared, view)
     return pods.every((pod) => {
@@ -91,16 +94,18 @@ function treatsAllCreatorsAlike({ call, instance }: EngineRun): PodFilter {
   }
 }
 
-/** Matches the workload's Pod once for each user that may create it. */
+/** Matches the workload's Pod once for each user that may create it. The result covers `policies`. */
 function matchPods(
+  policies: readonly PreparedPolicy[],
   workload: RequestView,
   run: EngineRun,
   filter: PodFilter,
 ): Promise<MatchedPod[]> {
   const { request } = workload
+  const needed = new Set(policies.map(({ policy }) => policy.name))
   return Promise.all(
     creatorsOf(request.kind.kind).map((creator) =>
-      matchPod(podOf(request, creator), workload, run, filter),
+      matchPod(podOf(request, creator), workload, run, { filter, needed }),
     ),
   )
 }
@@ -109,11 +114,11 @@ async function matchPod(
   pod: AdmissionRequest | undefined,
   workload: RequestView,
   { call, instance, resolver }: EngineRun,
-  filter: PodFilter,
+  { filter, needed }: { filter: PodFilter; needed: ReadonlySet<string> },
 ): Promise<MatchedPod> {
   if (pod === undefined) return { view: workload, matching: new Map() }
   const view = createView(pod, workload)
-  const selected = await instance.select(pod, call)
+  const selected = await instance.select(pod, call, needed)
   await learnNamespace(selected, view, resolver, 'match')
   const matching = await withLookups({ resolver }, (lookups) =>
     selected.filter(

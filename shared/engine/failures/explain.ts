@@ -9,7 +9,7 @@ import { getAnnotation, OUTCOMES_ANNOTATION } from '../../seal/annotation.ts'
 import type { IncomingSeal } from '../../seal/incoming.ts'
 import { withRecords } from '../../seal/record.ts'
 import type { Finding } from '../finding.ts'
-import type { EngineOptions, EngineRun } from '../instance.ts'
+import type { EngineRun, InstanceState } from '../instance.ts'
 import { withEndedExceptions } from '../messages/ended-exceptions.ts'
 import { withFailingImages } from '../messages/failing-images.ts'
 import { withOtherImages } from '../messages/other-images.ts'
@@ -45,7 +45,7 @@ function withUnresolved(finding: Finding, failure: Omit<PinningFailure, 'policy'
 export function withFirstOutageMessage(
   { opened, records }: IncomingSeal,
   findings: readonly Finding[],
-  options: EngineOptions,
+  options: InstanceState['options'],
 ): Finding[] {
   return findings.map((finding) => {
     const record = records.get(recordKey(finding.prepared.policy, options.policies))

@@ -1,6 +1,6 @@
 import { isPinned } from '../../image/pin.ts'
 import { MAX_LISTED_ERRORS } from '../../limits/review.ts'
-import { countsFromOtherWebhook } from '../../policy/analysis/signers.ts'
+import { countsFromOtherWebhook, namesSigner } from '../../policy/analysis/signers.ts'
 import { denies } from '../../policy/decide.ts'
 import { isProvenance, SIGNER_ANNOTATION } from '../../policy/default-deny.ts'
 import { shortenImages } from '../../policy/denial-message.ts'
@@ -14,8 +14,10 @@ import type { Finding } from '../finding.ts'
 import type { CallCache } from '../host-calls/call-cache.ts'
 import { isGood } from '../host-calls/call-parts.ts'
 import type { EngineRun } from '../instance.ts'
+import { comparePolicies } from '../reported.ts'
 import { countsFor, getSettingFor, isSignedFor, sharesWebhook } from '../required.ts'
 import { selectSigners } from '../signers.ts'
+import type { EngineCall } from '../types.ts'
 import { isOnlyOutage } from './causes.ts'
 import { findNearGlob } from './near-glob.ts'
 
@@ -48,7 +50,7 @@ export async function describeDefaultDeny(
     const cause =
       own.length > 0
         ? describeSigners(finding, image, own, context)
-        : (describeProvenance(all.filter(matches)) ?? describeStranger(finding, image, signers))
+        : (describeProvenance(all.filter(matches)) ?? describeStranger(finding, image, all, call))
     const images = [...(byCause.get(cause.join())?.images ?? []), image]
     byCause.set(cause.join(), { cause, images })
   }
@@ -96,12 +98,13 @@ function describeProvenance(policies: readonly PreparedPolicy[]): Cause | undefi
 function describeStranger(
   { prepared: { policy } }: Finding,
   image: string,
-  signers: readonly PreparedPolicy[],
+  all: readonly PreparedPolicy[],
+  call: EngineCall,
 ): Cause {
-  const near = findNearGlob(
-    image,
-    signers.map((each) => each.policy),
-  )
+  const signers = all
+    .flatMap((each) => each.standsFor?.load() ?? each.policy)
+    .filter((each) => namesSigner(each, getSettingFor(each, call)))
+  const near = findNearGlob(image, signers.sort(comparePolicies))
   const hint = near ? ` (the glob ${near.glob} of policy ${near.policy.name} nearly matches)` : ''
   return [
     'no policy names a signer for',

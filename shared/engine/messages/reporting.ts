@@ -1,7 +1,12 @@
 import { pinnedDigest } from '../../image/pin.ts'
 import { MAX_RECORDED } from '../../limits/events.ts'
 import type { FailedImage, PolicyResult } from '../../policy/denial-message.ts'
-import { type CompiledPolicy, isImagePolicy, policyKey } from '../../policy/types.ts'
+import {
+  type CompiledPolicy,
+  isImagePolicy,
+  type PolicyOutline,
+  policyKey,
+} from '../../policy/types.ts'
 import type { SealUse } from '../../seal/incoming.ts'
 import type { Finding } from '../finding.ts'
 import type { Resolver } from '../host-calls/resolver.ts'
@@ -139,7 +144,7 @@ function omitted(name: string, count: number): Record<string, number> {
  * A policy's key in the outcomes annotation: its name, as in Kyverno, or `namespace/name` if a
  * cluster-wide policy has the same name.
  */
-export function recordKey(policy: CompiledPolicy, all: readonly CompiledPolicy[]): string {
+export function recordKey(policy: CompiledPolicy, all: readonly PolicyOutline[]): string {
   const isTaken =
     policy.namespace !== undefined &&
     all.some(({ kind, name }) => kind === 'ImageValidatingPolicy' && name === policy.name)

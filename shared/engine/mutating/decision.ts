@@ -7,7 +7,7 @@ import { type JsonObject, stringifyJson } from '../../json.ts'
 import { MIB } from '../../limits/units.ts'
 import { AUDIT_FAILED_OPEN, AUDIT_MODE, failsOpen } from '../../policy/decide.ts'
 import { withRemarks } from '../../policy/denial-message.ts'
-import { type CompiledPolicy, POLICY_SCOPES, policyKey } from '../../policy/types.ts'
+import { POLICY_SCOPES, type PolicyOutline, policyKey } from '../../policy/types.ts'
 import { truncate } from '../../truncate.ts'
 import type { Finding } from '../finding.ts'
 import type { EngineRun } from '../instance.ts'
@@ -86,7 +86,7 @@ function describeErrors(
 export function decideUnfinished(
   error: AdmissionError,
   { call, request }: { call: EngineCall; request?: AdmissionRequest | undefined },
-  all: readonly CompiledPolicy[],
+  all: readonly PolicyOutline[],
 ): Decision {
   const { scope, policies: names, granted, stale } = call
   const own = all.filter(

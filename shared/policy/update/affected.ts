@@ -52,18 +52,18 @@ export function changes(paths: readonly Path[], { request }: RequestView): boole
 }
 
 /** Cached, so that a policy's expressions are walked once. */
-const known = new WeakMap<PreparedPolicy, Reads>()
+const known = new WeakMap<CompiledPolicy, Reads>()
 
-function readsOf(prepared: PreparedPolicy): Reads {
-  const { matchConditions, images, variables, validations, attestors } = prepared.policy
-  const reads = known.get(prepared) ?? {
+function readsOf({ policy }: PreparedPolicy): Reads {
+  const { matchConditions, images, variables, validations, attestors } = policy
+  const reads = known.get(policy) ?? {
     matching: [
-      ...(selectsObjects(prepared.policy) ? [['metadata', 'labels']] : []),
+      ...(selectsObjects(policy) ? [['metadata', 'labels']] : []),
       ...readBy(matchConditions),
     ],
     extracting: readBy(images),
     deciding: [
-      ...readByExceptions(prepared.policy),
+      ...readByExceptions(policy),
       ...readBy([
         ...variables,
         ...validations,
@@ -71,7 +71,7 @@ function readsOf(prepared: PreparedPolicy): Reads {
       ]),
     ],
   }
-  known.set(prepared, reads)
+  known.set(policy, reads)
   return reads
 }
 

@@ -1,10 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { createDeployment } from '#shared/deployment/create.ts'
-import {
-  type Deployment,
-  formatDeployment,
-  parseDeployment,
-} from '#shared/deployment/deployment.ts'
+import type { Deployment } from '#shared/deployment/deployment.ts'
+import { formatDeployment, parseDeployment } from '#shared/deployment/embedded.ts'
 import { JsonDouble } from '#shared/json.ts'
 import { SigstoreWorld } from '#test/fakes/sigstore.ts'
 import {

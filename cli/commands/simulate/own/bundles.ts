@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { runInNewContext } from 'node:vm'
+import { formatWithIndex } from '#cli/common/build/embed.ts'
 import { badInput } from '#cli/common/errors.ts'
 import { functionUrl } from '#cli/common/local/function-url.ts'
 import { patchProcess } from '#cli/common/local/lambda-process.ts'
@@ -12,11 +13,8 @@ import { overrideFetch } from '#functions/adapters/network-node.ts'
 import type { App } from '#functions/middleware/http.ts'
 import type { LambdaHandler } from '#functions/runtimes/lambda/handler.ts'
 import type { Phase } from '#shared/admission/response.ts'
-import {
-  type Deployment,
-  formatDeployment,
-  parseDeployment,
-} from '#shared/deployment/deployment.ts'
+import type { Deployment } from '#shared/deployment/deployment.ts'
+import { parseDeployment } from '#shared/deployment/embedded.ts'
 import type { FetchPort } from '#shared/ports.ts'
 
 export type PhaseApps = Record<Phase, App> & { close(): void }
@@ -81,7 +79,7 @@ export async function startBundles(
       recursive: true,
       dereference: true,
     })
-    await writeFile(entry, before + JSON.stringify(formatDeployment(deployment)) + after)
+    await writeFile(entry, before + JSON.stringify(await formatWithIndex(deployment)) + after)
     const { handler }: { handler: LambdaHandler } = await quietly(
       () => import(pathToFileURL(entry).href),
     )

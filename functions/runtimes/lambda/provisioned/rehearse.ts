@@ -6,6 +6,7 @@ import { applyPatch } from '#shared/admission/patch.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { type CompiledPolicy, isImagePolicy } from '#shared/policy/types.ts'
+import { listSamples } from '../../preload.ts'
 import { createThrowaway } from '../../warm-up.ts'
 import { createStandIns, IMAGES } from './stand-ins.ts'
 
@@ -23,11 +24,11 @@ export async function rehearse(
   platform: Platform,
   phases: Phases,
 ): Promise<Reply | undefined> {
-  const policy = deployment.policies.find(
+  const policy = listSamples(deployment).find(
     (each) => isImagePolicy(each) && each.attestors.length > 0 && !each.autogen && !each.namespace,
   )
   if (policy === undefined) return undefined
-  const own = { ...deployment, policies: [trustStandIn(policy)] }
+  const own = { config: deployment.config, hash: deployment.hash, policies: [trustStandIn(policy)] }
   const standIns = createStandIns()
   let reply: Reply | undefined
   for (let round = 0; round < ROUNDS; round++) {

@@ -2,6 +2,7 @@ import { createPolicySelector } from '../../../engine/selection.ts'
 import { denies } from '../../../policy/decide.ts'
 import { withoutStandIns } from '../../../policy/digest-reads.ts'
 import { isPolicyKind } from '../../../policy/document/kinds.ts'
+import { withoutIndex } from '../../../policy/policy-index.ts'
 import {
   type CompiledPolicy,
   isImagePolicy,
@@ -67,7 +68,8 @@ export async function createKyvernoJudge(
     prefix: 'mpol:',
     isLeftOut: (policy) => choice?.isSkipped(policy) === true,
   })
-  const select = createPolicySelector(families.flatMap(({ deployed }) => deployed))
+  // A scan reports each policy, and which fields of the manifest it has read.
+  const select = createPolicySelector(withoutIndex(families.flatMap(({ deployed }) => deployed)))
   const engine = { settings, select }
   const judgeImages = createJudge(images, engine, admitImages)
   const judgeOthers =

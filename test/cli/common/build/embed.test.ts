@@ -3,11 +3,7 @@ import vm from 'node:vm'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { embedDeployment, PLACEHOLDER } from '#cli/common/build/embed.ts'
-import { parseConfig } from '#cli/config/parse.ts'
-import { formatDeployment } from '#shared/deployment/deployment.ts'
-import { minimal } from '#test/cli/config/parse-setup.ts'
 
-const config = parseConfig(minimal)
 const toFiles = (...texts: string[]) =>
   texts.map((text, at) => ({ name: `${at}.mjs`, contents: Buffer.from(text) }))
 
@@ -18,10 +14,10 @@ test('no text of a deployment can leave its string, or is changed by it', () => 
   )
   fc.assert(
     fc.property(fc.array(part), (parts) => {
-      const deployment = { config, policies: [], hash: parts.join('') }
-      const { files, addedBytes } = embedDeployment(toFiles(PLACEHOLDER), deployment)
+      const text = parts.join('')
+      const { files, addedBytes } = embedDeployment(toFiles(PLACEHOLDER), text)
       const { contents } = files[0]!
-      expect(vm.runInThisContext(String(contents))).toBe(formatDeployment(deployment))
+      expect(vm.runInThisContext(String(contents))).toBe(text)
       expect([isAscii(contents), contents.length]).toEqual([true, PLACEHOLDER.length + addedBytes])
     }),
   )
@@ -32,6 +28,6 @@ test.each([
   ['two places in a file', [PLACEHOLDER + PLACEHOLDER]],
   ['a place in each of two files', [PLACEHOLDER, PLACEHOLDER]],
 ])('code with %s for the deployment is refused', (_, texts) => {
-  const embed = () => embedDeployment(toFiles(...texts), { config, policies: [], hash: '' })
+  const embed = () => embedDeployment(toFiles(...texts), '{}')
   expect(embed).toThrow('one place for the deployment')
 })

@@ -1,0 +1,72 @@
+import { type JsonValue, stringifyJson } from '../json.ts'
+import { type CompiledPolicy, policyId } from '../policy/types.ts'
+import { type PackedPolicies, type PackedPolicy, withRoots } from './unpacking.ts'
+
+/** Packs policies in the form that every release reads, in which only variants share members. */
+export function packPolicies(policies: readonly CompiledPolicy[]): PackedPolicies {
+  let base: CompiledPolicy | undefined
+  return pack(policies, (policy) => {
+    if (policy.autogen === undefined) base = policy
+    if (base === undefined || base === policy || policyId(base) !== policyId(policy)) return policy
+    return findDifference(policy, base) ?? policy
+  })
+}
+
+/** Packs policies so that similar ones share members, as the policies of vendors do. */
+export function packSimilarPolicies(policies: readonly CompiledPolicy[]): PackedPolicies {
+  const firsts = new Map<string, { policy: CompiledPolicy; like: number }>()
+  return pack(policies, (policy, at) => {
+    const differences = describeSimilar(policy).flatMap((key) => {
+      const first = firsts.get(key)
+      if (first === undefined) firsts.set(key, { policy, like: at })
+      const difference = first && findDifference(policy, first.policy)
+      return difference ? { ...difference, like: first.like } : []
+    })
+    const [shortest = policy] = differences.sort((a, b) => measure(a) - measure(b))
+    return shortest
+  })
+}
+
+/** Policies that have one of these texts in common are likely to have large members in common. */
+function describeSimilar(policy: CompiledPolicy): string[] {
+  const { matchConstraints, matchConditions, images, variables, validations } = policy
+  const names = Object.keys(policy).join()
+  const scope = [names, matchConstraints, matchConditions, images].map(toJson).join()
+  return [policyId(policy), scope, [scope, ...[variables, validations].map(toJson)].join()]
+}
+
+function measure(packed: PackedPolicy): number {
+  return Object.values(packed).reduce<number>((sum, value) => sum + toJson(value).length, 0)
+}
+
+function pack(
+  policies: readonly CompiledPolicy[],
+  shorten: (policy: CompiledPolicy, at: number) => PackedPolicy,
+): PackedPolicies {
+  const roots: string[] = []
+  const placed = policies.map((policy) =>
+    withRoots(policy, (root) => {
+      if (!roots.includes(root)) roots.push(root)
+      return String(roots.indexOf(root))
+    }),
+  )
+  return { policies: placed.map(shorten), roots }
+}
+
+/** Undefined if `other` has a member that the policy lacks. */
+function findDifference(policy: CompiledPolicy, other: CompiledPolicy): PackedPolicy | undefined {
+  if (!Object.keys(other).every((name) => Object.hasOwn(policy, name))) return undefined
+  const shared = new Map(Object.entries(other).map(([name, value]) => [name, toJson(value)]))
+  const own = Object.entries(policy).filter(([name, value]) => shared.get(name) !== toJson(value))
+  return Object.fromEntries(own)
+}
+
+const texts = new WeakMap<object, string>()
+
+function toJson(value: unknown): string {
+  // Policies are JSON by construction; interfaces just have no index signature.
+  if (typeof value !== 'object' || value === null) return stringifyJson(value as JsonValue)
+  const text = texts.get(value) ?? stringifyJson(value as JsonValue)
+  texts.set(value, text)
+  return text
+}

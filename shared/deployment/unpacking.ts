@@ -1,0 +1,68 @@
+import type { CompiledPolicy } from '../policy/types.ts'
+import type { AttestorDraft } from '../signature/types.ts'
+
+/**
+ * A policy, or the members in which it differs from an earlier one. That is the policy at the
+ * position `like`. Without `like` and `name`, it is the last policy that is no variant.
+ */
+export type PackedPolicy = Partial<CompiledPolicy> & { like?: number }
+
+/** Serialized policies. Trusted roots (7 KB each) and shared members are stored once. */
+export interface PackedPolicies {
+  policies: readonly PackedPolicy[]
+  roots: readonly string[]
+}
+
+/** Reverses both ways of packing. Throws TypeError for a policy that is like no earlier one. */
+export function unpackPolicies({ policies, roots }: PackedPolicies): CompiledPolicy[] {
+  let base: number | undefined
+  const explicit = policies.map((policy, at) => {
+    const isVariant = policy.like === undefined && policy.name === undefined
+    const whole = isVariant && base !== undefined ? { ...policy, like: base } : policy
+    if (policy.autogen === undefined) base = at
+    return whole
+  })
+  const load = createPolicyLoader((at) => explicit[at], roots)
+  return explicit.map((_, at) => load(at))
+}
+
+/** Returns the function that unpacks the policy at a position, once. */
+export function createPolicyLoader(
+  read: (at: number) => PackedPolicy | undefined,
+  roots: readonly string[],
+): (at: number) => CompiledPolicy {
+  const loaded = new Map<number, CompiledPolicy>()
+  const load = (at: number): CompiledPolicy => {
+    const known = loaded.get(at)
+    if (known !== undefined) return known
+    const packed = read(at)
+    if (packed === undefined || (packed.like !== undefined && !(packed.like < at)))
+      throw new TypeError(`no policy is packed at position ${at}`)
+    const { like, ...own } = packed
+    // Packing wrote either a whole policy or its difference from a whole one.
+    const whole = (like === undefined ? own : { ...load(like), ...own }) as CompiledPolicy
+    const hasOwnRoots = like === undefined || own.attestors !== undefined
+    const policy = hasOwnRoots ? withRoots(whole, (place) => roots[Number(place)] ?? '') : whole
+    loaded.set(at, policy)
+    return policy
+  }
+  return load
+}
+
+/** The policy with the trusted root of each attestor replaced. */
+export function withRoots(
+  policy: CompiledPolicy,
+  replace: (root: string) => string,
+): CompiledPolicy {
+  const attestors = policy.attestors.map((attestor) =>
+    attestor.kind === 'unresolved'
+      ? { ...attestor, draft: withRoot(attestor.draft, replace) }
+      : withRoot(attestor, replace),
+  )
+  return { ...policy, attestors }
+}
+
+function withRoot<A extends AttestorDraft>(attestor: A, replace: (root: string) => string): A {
+  if (attestor.kind === 'notary' || attestor.trust?.root === undefined) return attestor
+  return { ...attestor, trust: { ...attestor.trust, root: replace(attestor.trust.root) } }
+}

@@ -1,0 +1,60 @@
+import { getImages } from '../policy/images.ts'
+import type { PreparedPolicy } from '../policy/prepare.ts'
+import type { RequestView } from '../policy/request-view.ts'
+import { type CompiledPolicy, compareTexts, isImagePolicy, policyKey } from '../policy/types.ts'
+import type { Finding } from './finding.ts'
+import type { EngineCall } from './types.ts'
+
+type Setting = Pick<EngineCall, 'reportsOwnImages'>
+
+/**
+ * The findings that a request's response, annotations, log lines and events tell of. A policy that
+ * was skipped gets the finding of the one that was evaluated in its place.
+ */
+export function listReported(
+  findings: readonly Finding[],
+  view: RequestView,
+  setting: Setting,
+): readonly Finding[] {
+  const reported = findings.filter(
+    (each) => !isLeftOut(each.prepared, view, setting) || tells(each),
+  )
+  if (!reported.some(({ prepared }) => prepared.standsFor)) return reported
+  return reported.flatMap(copyForSkipped).sort(compareFindings)
+}
+
+/** True if the policy is reported and sealed only if it has something to tell. */
+export function isLeftOut(
+  prepared: PreparedPolicy,
+  view: RequestView,
+  { reportsOwnImages }: Setting,
+): boolean {
+  if (!reportsOwnImages || !isImagePolicy(prepared.policy)) return false
+  const images = getImages(prepared, view)
+  // Without any list, the policy's expressions may name the object's images themselves.
+  return images.status === 'ok' && images.all.length === 0 && Object.keys(images.map).length > 0
+}
+
+function tells({ status, failedOpen, auditAnnotations }: Finding): boolean {
+  const isBad = status === 'fail' || status === 'error' || failedOpen === true
+  return isBad || Object.keys(auditAnnotations).length > 0
+}
+
+function copyForSkipped(found: Finding): Finding[] {
+  const { standsFor, ...prepared } = found.prepared
+  if (standsFor === undefined) return [found]
+  return standsFor.load().map((policy) => ({ ...found, prepared: { ...prepared, policy } }))
+}
+
+function compareFindings({ prepared: a }: Finding, { prepared: b }: Finding): number {
+  return comparePolicies(a.policy, b.policy)
+}
+
+/** Cluster-wide policies come first. Then the order is that of the keys and autogen variants. */
+export function comparePolicies(a: CompiledPolicy, b: CompiledPolicy): number {
+  return (
+    Number(a.namespace !== undefined) - Number(b.namespace !== undefined) ||
+    compareTexts(policyKey(a), policyKey(b)) ||
+    compareTexts(a.autogen ?? '', b.autogen ?? '')
+  )
+}
