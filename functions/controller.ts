@@ -151,6 +151,7 @@ async function sync(job: Job): Promise<'outdated' | undefined> {
   const result = await syncCluster(deployment, cluster, client, {
     ...options,
     sequence: run.sequence,
+    code: CODE_VERSION,
     refresher: controller.replacements ? createRefresher(job) : undefined,
   })
   job.list = result.replacements

@@ -11,6 +11,7 @@ import type { AnswerDryRun } from './dry-run.ts'
 import { formatResponse } from './explanation.ts'
 import { type Env, jsonReply, respond } from './http.ts'
 import type { LogVariables, Outcome } from './log.ts'
+import type { CalledUrl } from './webhook-url.ts'
 
 const loadStaleWebhook = lazy(() => import('./stale-webhook.ts'))
 
@@ -19,8 +20,7 @@ export interface ReviewVariables extends ConcurrencyVariables, LogVariables {
   request: AdmissionRequest
   /** The engine's input from the route and the cluster's config. */
   call: EngineCall
-  /** The names in the URL that are not among the cluster's policies. */
-  unknownPolicies: readonly string[]
+  url: CalledUrl
   policySet: string
   phase: Phase
   /** Set for the dry run with which `countersign sync` tests the webhooks. */
@@ -73,7 +73,7 @@ export async function reportStaleWebhook(
   decision: EngineDecision,
   onAllowed?: (message: string) => Decision,
 ): Promise<EngineDecision> {
-  const unknown = c.get('unknownPolicies')
+  const { unknown } = c.get('url')
   const { stale } = c.get('call')
   if (stale === undefined && unknown.length === 0) return decision
   const { reportEvaluated, reportUnknownPolicies } = await loadStaleWebhook()
@@ -113,7 +113,7 @@ export function respondWithReview(
 function withDryRunAnswer(c: ReviewContext, decision: EngineDecision, error?: AdmissionError) {
   const answer = c.get('answerDryRun')
   if (answer === undefined) return decision
-  const unknown = c.get('call').stale ? undefined : c.get('unknownPolicies')[0]
+  const unknown = c.get('call').stale ? undefined : c.get('url').unknown[0]
   const problem = error?.code ?? (unknown && `policy ${unknown} is not deployed`)
   const warnings = [...answer(problem), ...decision.warnings]
   const { status } = decision
@@ -128,7 +128,7 @@ export function respondToUid(
   uid: string,
   details: Evaluation & Pick<Outcome, 'request' | 'operation' | 'username'>,
 ): Response {
-  const { scope, policies } = c.get('call')
+  const { scope, asked: policies } = c.get('url')
   const policySet = c.get('policySet')
   const reached = finalizeDecision(details.decision, c.get('cluster'), policySet)
   const decision = (!reached.allowed && c.get('onDenied')?.(reached)) || reached

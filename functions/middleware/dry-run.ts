@@ -20,7 +20,8 @@ import type { HashPort } from '#shared/ports.ts'
 import { BUILD, VERSION } from '../adapters/build.ts'
 import type { DeadlineVariables } from './deadline.ts'
 import type { Bindings } from './http.ts'
-import { hasTrialEnded } from './trial.ts'
+import { describeTrial } from './trial.ts'
+import type { CalledUrl } from './webhook-url.ts'
 
 /** Gives the warnings for the dry-run Pod. `problem` is what kept the policies from running. */
 export type AnswerDryRun = (problem: string | undefined) => string[]
@@ -35,12 +36,13 @@ export type TryLogins = (
 interface DryRunRequest extends Pick<FunctionReport, 'phase' | 'policySet'>, DeadlineVariables {
   request: AdmissionRequest
   call: EngineCall
+  url: CalledUrl
 }
 
 /** Prepares the answer to the dry-run Pod. Older commands compare the first warning exactly. */
 export async function prepareDryRunAnswer(
   path: string,
-  { phase, policySet, cluster, request, deadline, call }: DryRunRequest,
+  { phase, policySet, cluster, request, deadline, call, url }: DryRunRequest,
   bindings: Bindings,
   {
     deployment,
@@ -65,7 +67,7 @@ export async function prepareDryRunAnswer(
     settings: hashSettings(config, configured ?? cluster, hash),
     expires:
       bindings.expiresAt === undefined ? undefined : new Date(bindings.expiresAt).toISOString(),
-    trial: hasTrialEnded(path, call, deployment) ? 'ended' : undefined,
+    trial: describeTrial({ call, url }, deployment),
     keys: phase === 'validate' ? describePinnedKeys(config, hash) : undefined,
     replacements: cluster.replacements && 'on',
     baseName: cluster.webhooks?.baseName ?? DEFAULT_BASE_NAME,

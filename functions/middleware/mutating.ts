@@ -1,10 +1,16 @@
 import { denied } from '#shared/admission/response.ts'
 import { toHex, utf8 } from '#shared/bytes.ts'
+import { type Deployment, listOutlines } from '#shared/deployment/deployment.ts'
 import { decideUnfinished } from '#shared/engine/mutating/decision.ts'
 import type { Engine, StaleWebhook, WebhookShare } from '#shared/engine/types.ts'
 import type { AdmissionError } from '#shared/errors.ts'
 import { describeNames, parseUrlRange } from '#shared/policy/mutation/url-range.ts'
-import { POLICY_SCOPES, policyKey } from '#shared/policy/types.ts'
+import {
+  isMutatingKind,
+  POLICY_SCOPES,
+  type PolicyOutline,
+  policyKey,
+} from '#shared/policy/types.ts'
 import type { HashPort } from '#shared/ports.ts'
 import {
   denyUnchecked,
@@ -14,7 +20,7 @@ import {
   respondWithReview,
 } from './decision.ts'
 import { EXPLAIN_PARAMETER } from './explanation.ts'
-import { parseWebhookPath, type ReviewOptions } from './review.ts'
+import type { ReviewOptions } from './review.ts'
 
 /** Answers the routes of MutatingPolicies. A function that is never called there does not load this. */
 export async function answerMutating(
@@ -37,7 +43,19 @@ export function followFailurePolicy(
   c: ReviewContext,
   { deployment }: ReviewOptions,
 ) {
-  return c.env.refused ? denyUnchecked(error) : decideUnfinished(error, c.var, deployment.policies)
+  return c.env.refused
+    ? denyUnchecked(error)
+    : decideUnfinished(error, c.var, listMutating(deployment))
+}
+
+const mutatingPolicies = new WeakMap<Deployment, PolicyOutline[]>()
+
+function listMutating(deployment: Deployment): PolicyOutline[] {
+  const policies =
+    mutatingPolicies.get(deployment) ??
+    listOutlines(deployment).filter(({ kind }) => isMutatingKind(kind))
+  mutatingPolicies.set(deployment, policies)
+  return policies
 }
 
 /** Undefined for a URL without a range, which runs the policies that it names, as under `deny`. */
@@ -46,9 +64,9 @@ function readShare(
   { selector }: StaleWebhook,
   { deployment, hash }: ReviewOptions,
 ): StaleWebhook | undefined {
-  const { scope, policies: named, granted } = c.get('call')
+  const { scope, granted } = c.get('call')
   const { namespace } = c.get('request')
-  const names = deployment.policies
+  const names = listMutating(deployment)
     .filter(
       (each) =>
         POLICY_SCOPES[each.kind] === scope &&
@@ -56,11 +74,7 @@ function readShare(
         granted?.has(policyKey(each)),
     )
     .map(({ name }) => name)
-  const share = findShare(
-    { policies: named, hashes: parseWebhookPath(c.req.path).hashes },
-    names,
-    hash,
-  )
+  const share = findShare(c.get('url'), names, hash)
   return share && { selector, hasOtherSelectors: false, share }
 }
 

@@ -9,20 +9,20 @@ import {
   type Deployment,
   getClusterPolicies,
 } from '#shared/deployment/deployment.ts'
+import { createNameExpander } from '#shared/deployment/url-names.ts'
 import { type EngineCall, getPinScope } from '#shared/engine/types.ts'
 import { type AdmissionError, type ErrorCode, toAdmissionError } from '#shared/errors.ts'
 import { type JsonValue, parseJson } from '#shared/json.ts'
 import { lazy } from '#shared/lazy.ts'
 import { getSignerSetting } from '#shared/policy/default-deny.ts'
 import { isMutatingScope, type PolicyScope } from '#shared/policy/types.ts'
-import { parseUrlSegments, type UrlSegments } from '#shared/policy/url-segments.ts'
 import type { HashPort } from '#shared/ports.ts'
 import { type Body, readBody } from './body.ts'
 import type { ConcurrencyVariables } from './concurrency.ts'
 import { type ReviewContext, type ReviewVariables, respondToUid } from './decision.ts'
 import type { TryLogins } from './dry-run.ts'
 import { type Bindings, type Env, respond, textReply } from './http.ts'
-import type { StaleUrl } from './stale-webhook.ts'
+import { type CalledUrl, createUrlReader } from './webhook-url.ts'
 
 const loadDryRun = lazy(() => import('./dry-run.ts'))
 const loadStaleWebhook = lazy(() => import('./stale-webhook.ts'))
@@ -52,23 +52,27 @@ export function review(
   onUnreadable: (error: AdmissionError, c: ReviewContext) => Decision | Promise<Decision>,
 ): MiddlewareHandler<Env<ReviewVariables>> {
   const { deployment, hash, maxBodyBytes } = options
-  const clusterPolicies = perCluster((cluster) => getClusterPolicies(deployment, cluster, hash))
+  const clusterPolicies = perCluster((cluster) => {
+    const granted = getClusterPolicies(deployment, cluster, hash)
+    const expand = createNameExpander(deployment, cluster, hash)
+    return { granted, readUrl: createUrlReader(granted, expand) }
+  })
   const evaluatesStale = deployment.config.staleWebhooks === 'evaluate'
   return async (c, next) => {
     const parsed = parseBody(await readReviewBody(c, maxBodyBytes))
-    const granted = clusterPolicies(c.get('cluster'))
-    const { policies, signers, hashes } = parseWebhookPath(c.req.path)
-    const call = engineCall(c, granted, { policies, signers })
-    const { scope } = call
+    const { granted, readUrl } = clusterPolicies(c.get('cluster'))
+    // The routes match no other scope.
+    const scope = c.req.param('scope') as PolicyScope
+    const url = readUrl(scope, c.req.path)
+    const call = engineCall(c, granted, url)
+    c.set('url', url)
     c.set('call', call)
     c.set('phase', phase)
     c.set('policySet', granted.policySet)
-    const unknown = policies.filter((name) => !granted.names[scope].has(name))
-    const url = { scope, policies, hashes, hasUnknownPolicies: unknown.length > 0 }
     const isStale = evaluatesStale && isStaleUrl(url, granted, c.env)
     if (call.trialUntilDeny && !isMutatingScope(scope)) {
       const { admitOnTrial, isTrialCall } = await loadTrial()
-      const webhook = { call, path: c.req.path, isStale }
+      const webhook = { call, url, isStale }
       c.set('onDenied', (denial) =>
         isTrialCall(webhook, deployment, c.env) ? admitOnTrial(denial) : denial,
       )
@@ -79,7 +83,6 @@ export function review(
         const { prepareDryRunAnswer } = await loadDryRun()
         c.set('answerDryRun', await prepareDryRunAnswer(c.req.path, c.var, c.env, options))
       }
-      c.set('unknownPolicies', unknown)
       if (isStale) {
         const { readStaleUrl, refuseFallback } = await loadStaleWebhook()
         call.stale = readStaleUrl(url, deployment, granted, hash)
@@ -91,7 +94,13 @@ export function review(
     if (uid !== undefined)
       return respondToUid(c, uid, { decision: await onUnreadable(error, c), error })
     const httpStatus = TEXT_STATUS[error.code] ?? 400
-    c.set('outcome', { scope, policies, policySet: granted.policySet, httpStatus, error })
+    c.set('outcome', {
+      scope,
+      policies: url.asked,
+      policySet: granted.policySet,
+      httpStatus,
+      error,
+    })
     return respond(textReply(httpStatus, `${error.message}\n`))
   }
 }
@@ -102,11 +111,11 @@ export function review(
  * answer it as they did then.
  */
 function isStaleUrl(
-  { policies, hashes, hasUnknownPolicies }: StaleUrl,
+  { policies, hashes, unknown }: CalledUrl,
   { policySet }: ClusterPolicies,
   { isFallback }: Bindings,
 ): boolean {
-  if (hasUnknownPolicies) return true
+  if (unknown.length > 0) return true
   return hashes === undefined
     ? policies.length > 0 && !isFallback
     : !hashes.startsWith(`${policySet}-`)
@@ -151,14 +160,13 @@ function parseBody(
 function engineCall(
   c: ReviewContext,
   { granted, exceptions }: ClusterPolicies,
-  { policies, signers }: Pick<EngineCall, 'policies' | 'signers'>,
+  { scope, policies, signers }: CalledUrl,
 ): EngineCall {
   const cluster = c.get('cluster')
   const { signal, timeMs } = c.get('deadline')
   return {
     cluster: cluster.name,
-    // The routes match no other scope.
-    scope: c.req.param('scope') as PolicyScope,
+    scope,
     policies,
     signers,
     webhookSelects: cluster.api === undefined,
@@ -174,24 +182,5 @@ function engineCall(
     granted,
     ...getSignerSetting(cluster),
     ...(exceptions && { exceptions }),
-  }
-}
-
-/**
- * The policy names in `/v1/<cluster>/<token>/<scope>/<phase>/<policy>…`, ignoring empty segments. A
- * path without names selects every policy. In Kyverno a trailing slash would select none and admit
- * everything.
- */
-export function parseWebhookPath(path: string): UrlSegments {
-  const segments = path.split('/').slice(6)
-  return parseUrlSegments(segments.filter((segment) => segment !== '').map(decodeSegment))
-}
-
-function decodeSegment(segment: string): string {
-  try {
-    return decodeURIComponent(segment)
-  } catch {
-    // No policy is named like this, so it is reported as not loaded.
-    return segment
   }
 }

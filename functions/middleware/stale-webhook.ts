@@ -1,20 +1,26 @@
 import type { Decision } from '#shared/admission/types.ts'
 import { toHex, utf8 } from '#shared/bytes.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
-import type { ClusterPolicies, Deployment } from '#shared/deployment/deployment.ts'
-import type { EngineCall, EngineDecision, StaleWebhook } from '#shared/engine/types.ts'
+import {
+  type ClusterPolicies,
+  type Deployment,
+  listOutlines,
+} from '#shared/deployment/deployment.ts'
+import type { EngineDecision, StaleWebhook } from '#shared/engine/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { AUDIT_NOT_LOADED, AUDIT_STALE_WEBHOOK } from '#shared/policy/decide.ts'
 import { selectorKey } from '#shared/policy/selector.ts'
-import { type CompiledPolicy, POLICY_SCOPES, policyKey } from '#shared/policy/types.ts'
+import { POLICY_SCOPES, type PolicyOutline, policyKey } from '#shared/policy/types.ts'
 import {
   describeLabelWebhooks,
   parseUrlHashes,
   selectsByLabels,
   URL_HASH_CHARS,
 } from '#shared/policy/url-hashes.ts'
+import { isShortName } from '#shared/policy/url-short-name.ts'
 import type { HashPort } from '#shared/ports.ts'
 import { quote } from '#shared/truncate.ts'
+import type { CalledUrl } from './webhook-url.ts'
 
 /** No sync writes static webhooks. */
 function adviseUpdate({ webhooks }: ClusterConfig): string {
@@ -23,20 +29,13 @@ function adviseUpdate({ webhooks }: ClusterConfig): string {
     : 'run `countersign sync`'
 }
 
-/** What the URL of a stale webhook says. */
-export interface StaleUrl extends Pick<EngineCall, 'scope' | 'policies'> {
-  /** The segment with the hashes. Webhooks from before `staleWebhooks: evaluate` have none. */
-  hashes: string | undefined
-  hasUnknownPolicies: boolean
-}
-
-type ReadStaleUrl = (url: StaleUrl) => StaleWebhook
+type ReadStaleUrl = (url: CalledUrl) => StaleWebhook
 
 const readers = new WeakMap<ClusterPolicies, ReadStaleUrl>()
 
 /** Tells from a stale webhook's URL what the API server has found out about the namespace. */
 export function readStaleUrl(
-  url: StaleUrl,
+  url: CalledUrl,
   deployment: Deployment,
   granted: ClusterPolicies,
   hash: HashPort,
@@ -52,18 +51,24 @@ function createStaleUrlReader(
   hash: HashPort,
 ): ReadStaleUrl {
   const digest = (text: string) => toHex(hash.sha256(utf8(text))).slice(0, URL_HASH_CHARS)
-  const policies = deployment.policies.filter(
+  const policies = listOutlines(deployment).filter(
     (policy) => granted.has(policyKey(policy)) && selectsByLabels(policy),
   )
   const bySelectorHash = new Map(policies.map(getSelector).map((key) => [digest(key), key]))
   const ownLabelWebhooks = digest(describeLabelWebhooks(policies))
-  return (url) => {
+  const read: ReadStaleUrl = (url) => {
     if (url.hashes === undefined) return trustNames(url, policies)
     const { selector, labelWebhooks } = parseUrlHashes(url.hashes)
     return {
       selector: bySelectorHash.get(selector),
       hasOtherSelectors: labelWebhooks === ownLabelWebhooks,
     }
+  }
+  const known = new WeakMap<CalledUrl, StaleWebhook>()
+  return (url) => {
+    const stale = known.get(url) ?? read(url)
+    known.set(url, stale)
+    return stale
   }
 }
 
@@ -72,18 +77,18 @@ function createStaleUrlReader(
  * nothing new: while all its names are known, each policy is taken to have its webhook.
  */
 function trustNames(
-  { scope, policies: names, hasUnknownPolicies }: StaleUrl,
-  policies: readonly CompiledPolicy[],
+  { scope, policies: names, unknown }: CalledUrl,
+  policies: readonly PolicyOutline[],
 ): StaleWebhook {
   const named = policies.filter(
     ({ kind, name }) => scope === POLICY_SCOPES[kind] && names.includes(name),
   )
   const [selector, ...others] = new Set(named.map(getSelector))
-  const isTrusted = !hasUnknownPolicies && others.length === 0
+  const isTrusted = unknown.length === 0 && others.length === 0
   return { selector: isTrusted ? selector : undefined, hasOtherSelectors: isTrusted }
 }
 
-function getSelector({ matchConstraints }: CompiledPolicy): string {
+function getSelector({ matchConstraints }: PolicyOutline): string {
   return selectorKey(matchConstraints.namespaceSelector)
 }
 
@@ -124,7 +129,10 @@ export function reportUnknownPolicies(
   if (names.length === 0) return decision
   const listed = names.slice(0, 5).map((name) => quote(name))
   const list = listed.join(', ') + (names.length > 5 ? ` and ${names.length - 5} more` : '')
-  const text = `not evaluated: the webhook URL names ${list}, but this cluster has no such policy loaded; an operator has to deploy the policy, or ${adviseUpdate(cluster)}`
+  const lack = names.every(isShortName)
+    ? 'which stands for other policies than this cluster has loaded; an operator has to deploy those'
+    : 'but this cluster has no such policy loaded; an operator has to deploy the policy'
+  const text = `not evaluated: the webhook URL names ${list}, ${lack}, or ${adviseUpdate(cluster)}`
   const { allowed, status } = (decision.allowed && onAllowed?.(text)) || decision
   return {
     ...decision,

@@ -1,54 +1,81 @@
-import type { Deployment } from '#shared/deployment/deployment.ts'
+import { type Deployment, listOutlines } from '#shared/deployment/deployment.ts'
 import type { EngineCall, EngineDecision } from '#shared/engine/types.ts'
 import { AUDIT_FAILED_OPEN } from '#shared/policy/decide.ts'
 import { isOnTrial } from '#shared/policy/trial.ts'
-import { type CompiledPolicy, POLICY_SCOPES, policyKey } from '#shared/policy/types.ts'
+import {
+  isMutatingKind,
+  POLICY_SCOPES,
+  type PolicyOutline,
+  policyKey,
+} from '#shared/policy/types.ts'
 import { hasTrialMark } from '#shared/policy/url-hashes.ts'
+import { isShortName } from '#shared/policy/url-short-name.ts'
 import type { Bindings } from './http.ts'
+import type { CalledUrl } from './webhook-url.ts'
 
 // The API server fails open only if a function gives no answer. A function that is overloaded, late
 // or without its policies answers with a denial, which would stop a Pod during a trial.
 
 interface WebhookCall {
   call: EngineCall
-  path: string
+  url: CalledUrl
   /** True if the webhook is stale, so that all of the cluster's policies are evaluated for it. */
   isStale: boolean
 }
 
+function listGranted(deployment: Deployment, { granted }: EngineCall): PolicyOutline[] {
+  return listOutlines(deployment).filter((policy) => granted?.has(policyKey(policy)))
+}
+
 /** The deployed policies that a webhook's URL names. */
-function listNamed({ policies }: Deployment, call: EngineCall): CompiledPolicy[] {
-  return policies.filter(
-    (policy) =>
-      call.granted?.has(policyKey(policy)) &&
-      POLICY_SCOPES[policy.kind] === call.scope &&
-      (call.policies.length === 0 || call.policies.includes(policy.name)),
+function listNamed(deployment: Deployment, call: EngineCall): PolicyOutline[] {
+  const names = new Set(call.policies)
+  return listGranted(deployment, call).filter(
+    ({ kind, name }) => POLICY_SCOPES[kind] === call.scope && (names.size === 0 || names.has(name)),
   )
 }
 
+/** A `CalledUrl` belongs to one cluster of one deployment, so these answers never change. */
+const known = { stale: new WeakMap<CalledUrl, boolean>(), named: new WeakMap<CalledUrl, boolean>() }
+
 /** True if nothing that the call would evaluate can deny. */
 export function isTrialCall(
-  { call, path, isStale }: WebhookCall,
+  webhook: WebhookCall,
   deployment: Deployment,
   { refused }: Bindings,
 ): boolean {
+  const { url, isStale } = webhook
   // Without the policy bundle its policies are unknown, so only the webhook's URL can tell whether
   // they are on trial.
-  if (refused !== undefined) return hasTrialMark(path)
-  const named = listNamed(deployment, call)
-  if (!isStale && call.policies.some((name) => !named.some((each) => each.name === name)))
-    return false
+  if (refused !== undefined) return hasTrialMark(url.hashes)
+  const answers = isStale ? known.stale : known.named
+  const isTrial = answers.get(url) ?? areAllOnTrial(webhook, deployment)
+  answers.set(url, isTrial)
+  return isTrial
+}
+
+function areAllOnTrial({ call, url, isStale }: WebhookCall, deployment: Deployment): boolean {
+  if (!isStale && url.unknown.length > 0) return false
   const evaluated = isStale
-    ? deployment.policies.filter((each) => call.granted?.has(policyKey(each)) && !each.mutations)
-    : named
+    ? listGranted(deployment, call).filter(({ kind }) => !isMutatingKind(kind))
+    : listNamed(deployment, call)
   return evaluated.every((policy) => isOnTrial(policy, call))
 }
 
-/** True if the webhook fails open for a trial, and names a policy that now has to fail closed. */
-export function hasTrialEnded(path: string, call: EngineCall, deployment: Deployment): boolean {
-  const failsClosed = (policy: CompiledPolicy) =>
+/**
+ * `ended` if the webhook fails open for a trial, and names a policy that now has to fail closed.
+ * `unknown` if it has a short name of other policies, among which such a policy may be.
+ */
+export function describeTrial(
+  { call, url }: Omit<WebhookCall, 'isStale'>,
+  deployment: Deployment,
+): 'ended' | 'unknown' | undefined {
+  if (!hasTrialMark(url.hashes)) return undefined
+  const failsClosed = (policy: PolicyOutline) =>
     policy.failurePolicy === 'Fail' && !isOnTrial(policy, call)
-  return hasTrialMark(path) && listNamed(deployment, call).some(failsClosed)
+  if (!url.unknown.some(isShortName))
+    return listNamed(deployment, call).some(failsClosed) ? 'ended' : undefined
+  return listNamed(deployment, { ...call, policies: [] }).some(failsClosed) ? 'unknown' : undefined
 }
 
 /** Turns a denial into a warning and an audit annotation. */

@@ -2,7 +2,7 @@ import { hasCustomController } from '../admission/owner.ts'
 import type { AdmissionRequest } from '../admission/types.ts'
 import { isPod } from '../admission/workloads.ts'
 import { denies } from './decide.ts'
-import { type CompiledPolicy, isMutatingKind } from './types.ts'
+import { isMutatingKind, type PolicyOutline } from './types.ts'
 
 /** The setting of a cluster, as its config, its calls and its webhook options have it. */
 export interface TrialSetting {
@@ -15,7 +15,7 @@ export interface TrialSetting {
  * webhooks fail open, and its failures are warnings. A MutatingPolicy has no actions, and is never
  * on trial.
  */
-export function isOnTrial(policy: CompiledPolicy, { trialUntilDeny }: TrialSetting): boolean {
+export function isOnTrial(policy: PolicyOutline, { trialUntilDeny }: TrialSetting): boolean {
   return trialUntilDeny === true && !isMutatingKind(policy.kind) && !denies(policy)
 }
 

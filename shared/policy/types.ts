@@ -392,3 +392,6 @@ export interface EvaluationError extends Faulted {
  * Service, and so any segment could be a name. Policies may not end in this one.
  */
 export const URL_HASH_SUFFIX = '.hash.countersign.dev'
+
+/** Ends the one name that stands for all names in a webhook URL. Policies may not end in it either. */
+export const SHORT_NAME_SUFFIX = '.short.countersign.dev'

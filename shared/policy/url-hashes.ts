@@ -1,6 +1,6 @@
 import { goJson, type JsonValue } from '../json.ts'
 import { asksLabels } from './selector.ts'
-import { type CompiledPolicy, isImagePolicy, URL_HASH_SUFFIX } from './types.ts'
+import { isImagePolicy, type PolicyOutline, URL_HASH_SUFFIX } from './types.ts'
 
 /** What a webhook's URL says about the policies that it was generated from: prefixes of SHA-256 hex. */
 export interface UrlHashes {
@@ -41,7 +41,7 @@ export function hasTrialMark(path: string | undefined): boolean {
 }
 
 /** True for a cluster-wide policy whose webhook selects namespaces by more than their name. */
-export function selectsByLabels({ namespace, matchConstraints }: CompiledPolicy): boolean {
+export function selectsByLabels({ namespace, matchConstraints }: PolicyOutline): boolean {
   return namespace === undefined && asksLabels(matchConstraints.namespaceSelector ?? {})
 }
 
@@ -50,7 +50,7 @@ export function selectsByLabels({ namespace, matchConstraints }: CompiledPolicy)
  * same, webhooks generated from other policies still send each of them all that it needs. No
  * webhook leaves a MutatingPolicy to another on that ground, so those do not count.
  */
-export function describeLabelWebhooks(policies: readonly CompiledPolicy[]): string {
+export function describeLabelWebhooks(policies: readonly PolicyOutline[]): string {
   const needs = policies
     .filter((each) => selectsByLabels(each) && !each.mutations)
     .map((policy) => {

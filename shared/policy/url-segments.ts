@@ -1,10 +1,14 @@
 import { URL_HASH_SUFFIX } from './types.ts'
 
-/** What a webhook's URL has after its phase. */
-export interface UrlSegments {
+/** The names in a webhook's URL. */
+export interface UrlNames {
   policies: string[]
   /** The signers' policies that count for a default-deny policy that does not deny. */
   signers?: string[] | undefined
+}
+
+/** What a webhook's URL has after its phase. */
+export interface UrlSegments extends UrlNames {
   /** The segment with the hashes of the policies that the webhook was generated from. */
   hashes: string | undefined
 }

@@ -46,6 +46,7 @@ export interface ReleaseOptions {
   /** Whether the functions can look namespaces up. */
   api?: 'up' | 'down'
   trialUntilDeny?: true
+  shortUrls?: true
   /** Members of the cluster in the config. */
   cluster?: object
 }
@@ -56,7 +57,7 @@ export type Release = Awaited<ReturnType<typeof createRelease>>
 export async function createRelease(
   world: World,
   documents: readonly object[],
-  { staleWebhooks = 'evaluate', api, trialUntilDeny, cluster }: ReleaseOptions = {},
+  { staleWebhooks = 'evaluate', api, trialUntilDeny, shortUrls, cluster }: ReleaseOptions = {},
 ) {
   const server = 'https://kubernetes.example'
   const deployment = await deploymentOf(
@@ -88,12 +89,14 @@ export async function createRelease(
     target: { kind: 'url', base: `https://admission.example.com/v1/prod/${TOKEN}` },
     policySet: getUrlPolicySet(deployment, {}, nodeHash),
     trialUntilDeny,
+    shortUrls,
   })
   const { mutating, validating }: Record<'mutating' | 'validating', JsonObject> = JSON.parse(
     JSON.stringify(generated),
   )
   const { config } = deployment
-  return { app: createApp(deployment, platform, ALL_PHASES), config, mutating, validating, lines }
+  const app = createApp(deployment, platform, ALL_PHASES)
+  return { app, deployment, config, mutating, validating, lines }
 }
 
 /** The release that each of the four parts is from. */

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { DRY_RUN_POD } from '#shared/admission/dry-run/pod.ts'
 import { listFunctionReports } from '#shared/admission/dry-run/report.ts'
 import { AdmissionError } from '#shared/errors.ts'
@@ -359,7 +360,12 @@ describe('status', () => {
       applied,
       [files.validating],
       { changes: [], unstated: [] },
-      { cluster: files.config.clusters[0]!, commands },
+      {
+        deployment: files.deployment,
+        cluster: files.config.clusters[0]!,
+        hash: nodeHash,
+        commands,
+      },
     )
     return problems
       .filter(({ type }) => type === 'failing-open')

@@ -1,9 +1,10 @@
 import { getDefaultNeeds } from '#cli/common/webhooks/setup.ts'
 import { readText } from '#cli/files/read.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
-import { parseWebhookPath } from '#functions/middleware/review.ts'
+import { parseWebhookPath } from '#functions/middleware/webhook-url.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
+import { createNameExpander } from '#shared/deployment/url-names.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import { fieldAt, getName, objectAt, stringAt } from '#shared/json/fields.ts'
 import type { JsonObject, JsonValue } from '#shared/json.ts'
@@ -66,14 +67,17 @@ export async function describeApplied(
 ): Promise<AppliedWebhooks> {
   // The API server calls them by name.
   const configurations = objects.toSorted((a, b) => compareTexts(getName(a), getName(b)))
+  const expand = createNameExpander(deployment, cluster, nodeHash)
   const webhooks = configurations.flatMap((configuration) =>
     getWebhooks(configuration).flatMap((webhook) => {
       const url = parseWebhookUrl(webhook)
       if (url?.cluster !== cluster.name) return []
       const { path, scope, phase } = url
-      const { policies: names, hashes } = parseWebhookPath(path)
+      const written = parseWebhookPath(path)
+      const { policies: names } = expand(scope, written)
       const isCalled = (phase === 'mutate') === (getKind(configuration) === MUTATING)
-      return { scope, phase, names, hashes, ...(isCalled && { reach: readReach(webhook) }) }
+      const named = { names, written: written.policies, hashes: written.hashes }
+      return { scope, phase, ...named, ...(isCalled && { reach: readReach(webhook) }) }
     }),
   )
   const isSafe = webhooks.some(({ reach }) => hasSafeSelector(reach?.namespaceSelector))

@@ -1,16 +1,24 @@
 import { type Diagnosis, fail, ok, skip, warn } from '#cli/common/webhooks/diagnosis.ts'
+import { generateDefaultWebhooks } from '#cli/common/webhooks/setup.ts'
 import type { Phase } from '#shared/admission/response.ts'
+import { objectsAt } from '#shared/json/fields.ts'
+import { parseJson } from '#shared/json.ts'
 import { AUDIT_NOT_LOADED } from '#shared/policy/decide.ts'
+import { isShortName } from '#shared/policy/url-short-name.ts'
+import { listUrls } from '#shared/tools/fleet/inspect/cluster/installation.ts'
 import {
   type Ask,
+  adviseShortName,
   findUndeployed,
   getDecidingPhase,
   listNamedPolicies,
+  listShortUrls,
   type NamedPolicies,
   POLICIES_UNKNOWN,
   tryRoutes,
 } from '#shared/tools/fleet/inspect/functions/routes.ts'
 import { adviseUpdate } from '#shared/tools/fleet/inspect/static-webhooks.ts'
+import { resolveTarget } from '#shared/tools/webhook/target.ts'
 import { createTestPod } from './pods.ts'
 import { excerpt, type Probe } from './probe.ts'
 import { review, withLocalHashes } from './reviews.ts'
@@ -50,6 +58,15 @@ export async function checkUrlHashes(probe: Probe): Promise<Diagnosis[]> {
 /** Checks that webhooks generated from the local files name only policies that are deployed. */
 export async function checkNames(probe: Probe): Promise<Diagnosis> {
   const check = 'names'
+  const unknown = await askForUndeployed(probe, await listLocalShortUrls(probe.target))
+  if (unknown === undefined) return skip(check, POLICIES_UNKNOWN)
+  if (unknown.length > 0) {
+    return fail(
+      check,
+      'the functions do not know the short name of the local policies; webhooks generated from the local files would deny everything',
+      adviseShortName(probe.target.config),
+    )
+  }
   const local = listNamedPolicies(probe.target.names).map((named) =>
     withLocalHashes(probe.target, named),
   )
@@ -67,6 +84,14 @@ export async function checkNames(probe: Probe): Promise<Diagnosis> {
   )
 }
 
+async function listLocalShortUrls({ config, cluster, policies, endpoints, token }: ProbeTarget) {
+  const target = resolveTarget(cluster.webhooks ?? {}, endpoints, `/v1/${cluster.name}/${token}`)
+  const deployment = { config, policies, hash: '' }
+  const { configurations } = await generateDefaultWebhooks(deployment, cluster, { target })
+  const urls = listUrls(objectsAt(parseJson(JSON.stringify(configurations))))
+  return listShortUrls(urls).filter(({ phase }) => phase === 'validate')
+}
+
 /** Checks the cluster's applied webhooks against both the deployed and the local policies. */
 export async function checkApplied(
   probe: Probe,
@@ -75,7 +100,15 @@ export async function checkApplied(
   const check = 'applied'
   const update = adviseUpdateOf(probe.target)
   const deciding = applied.filter(({ phase, scope }) => phase === getDecidingPhase(scope))
-  const lacking = await askForUndeployed(probe, deciding)
+  const asWritten = deciding.map((each) => ({ ...each, names: each.written }))
+  const lacking = await askForUndeployed(probe, asWritten)
+  if (lacking?.some(isShortName)) {
+    return fail(
+      check,
+      'the webhooks have a short name that the functions do not know, so they deny everything',
+      `deploy the local files with \`staleWebhooks: evaluate\`, then ${update}`,
+    )
+  }
   if (lacking !== undefined && lacking.length > 0) {
     return fail(
       check,
@@ -97,6 +130,13 @@ export async function checkApplied(
   const removed = applied.flatMap(({ scope, names }) =>
     names.filter((name) => !probe.target.names[scope].has(name)),
   )
+  if (removed.some(isShortName)) {
+    return fail(
+      check,
+      'the webhooks have a short name that stands for other policies than the local ones, so they would deny everything once those are deployed',
+      `set \`staleWebhooks: evaluate\` in the config, deploy, then ${update}`,
+    )
+  }
   if (removed.length > 0) {
     return fail(
       check,
@@ -124,8 +164,8 @@ function findUncovered(
   { scope, names }: NamedPolicies,
   webhooks: readonly NamedPolicies[],
 ): string[] {
-  const asked = webhooks.filter((each) => each.scope === scope).map((each) => each.names)
-  return names.filter((name) => !asked.some((each) => each.length === 0 || each.includes(name)))
+  const asked = webhooks.filter((each) => each.scope === scope).map((each) => new Set(each.names))
+  return names.filter((name) => !asked.some((each) => each.size === 0 || each.has(name)))
 }
 
 /** The names for which the functions deny. Those that evaluate a stale webhook deny for none. */

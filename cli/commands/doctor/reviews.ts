@@ -16,6 +16,7 @@ import { type NamedPolicies, withHashes } from '#shared/tools/fleet/inspect/func
 import { listPolicyProblems } from '#shared/tools/fleet/inspect/functions/through-cluster.ts'
 import type { Problem } from '#shared/tools/fleet/inspect/problems.ts'
 import { adviseUpdate } from '#shared/tools/fleet/inspect/static-webhooks.ts'
+import { createShortener, mayOverfillUrl } from '#shared/tools/webhook/short-names.ts'
 import { createUrlSegments } from '#shared/tools/webhook/url-segment.ts'
 import type { TimedResponse } from './caller.ts'
 import { buildRouteUrl } from './endpoints.ts'
@@ -40,6 +41,17 @@ export async function withLocalHashes(
   return withHashes(named, await getSegment(first))
 }
 
+/** Gives the URL a short name if its names would not fit. */
+async function shortenIfLong(
+  { policies }: ProbeTarget,
+  named: NamedPolicies,
+): Promise<NamedPolicies> {
+  if (!mayOverfillUrl(named.names, { allDeny: true })) return named
+  const names = new Set(named.names)
+  const own = policies.filter(({ name }) => names.has(name))
+  return { ...named, names: [await createShortener(policies)(named.scope, own)] }
+}
+
 /** Sends a dry-run AdmissionReview of an object. Rejects on connection failure. */
 export async function review(
   { caller, target }: Probe,
@@ -48,7 +60,8 @@ export async function review(
   given?: NamedPolicies,
 ): Promise<Reviewed> {
   const [group] = target.groups
-  const named = given ?? (group && (await withLocalHashes(target, group)))
+  const named =
+    given ?? (group && (await shortenIfLong(target, await withLocalHashes(target, group))))
   const { uid, body } = createDryRunReview(object, textAt(object, 'metadata', 'name'))
   const url = `${buildRouteUrl(target, phase, named)}?timeout=${getTimeout(target.cluster, phase)}s`
   const answered = await caller.post(askForExplanation(url), body)

@@ -13,6 +13,8 @@ import type { WebhookPhase } from '#shared/tools/webhook/types.ts'
 
 export interface AppliedWebhook extends NamedPolicies {
   phase: WebhookPhase
+  /** The names as the URL has them. In `names`, a short name of the local policies is expanded. */
+  written: readonly string[]
   /** Absent if the webhook is in the wrong kind of configuration, where it has no effect. */
   reach?: WebhookReach
 }

@@ -7,6 +7,7 @@ import { connectCluster, KUBECONFIG_OPTION } from '#cli/common/kubeconfig.ts'
 import { chooseWaitForLag } from '#cli/common/lag.ts'
 import { confirm } from '#cli/common/output/confirm.ts'
 import { formatOption, print } from '#cli/common/output/print.ts'
+import { packageBuild, packageVersion } from '#cli/common/package.ts'
 import { findPlaceholders } from '#cli/common/placeholder.ts'
 import { getCaFile, readCaBundle } from '#cli/common/webhooks/ca.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
@@ -164,6 +165,7 @@ async function syncOne(io: Io, flags: Flags, job: Job): Promise<SyncResult> {
         ...options,
         ...tokens,
         waitForLag,
+        code: { version: packageVersion(), build: packageBuild() },
         takesBack: flags.takeBack,
         caBundle: ca?.base64,
         fetch: nodeFetch,

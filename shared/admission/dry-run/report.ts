@@ -31,7 +31,10 @@ export interface FunctionReport {
   settings?: string | undefined
   /** When the policy bundle in use expires, RFC 3339. */
   expires?: string | undefined
-  /** `ended` if the calling webhook still fails open for the trial of a policy that now denies. */
+  /**
+   * `ended` if the calling webhook still fails open for the trial of a policy that now denies, and
+   * `unknown` if it has a short name of other policies, so that it may.
+   */
   trial?: string | undefined
   /** `stale` if the calling webhook was generated from other policies. Only validate sends it. */
   webhook?: string | undefined

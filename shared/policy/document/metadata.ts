@@ -1,5 +1,5 @@
 import { isRecord } from '../../json.ts'
-import { URL_HASH_SUFFIX } from '../types.ts'
+import { SHORT_NAME_SUFFIX, URL_HASH_SUFFIX } from '../types.ts'
 import { isNamespace, isSubdomain } from './names.ts'
 import type { LoadOptions } from './options.ts'
 import {
@@ -31,8 +31,13 @@ const unreserved = named(
   `names that end in ${URL_HASH_SUFFIX} are reserved for the hashes in webhook URLs`,
 )
 
+const notShort = named(
+  (name) => !name.endsWith(SHORT_NAME_SUFFIX),
+  `names that end in ${SHORT_NAME_SUFFIX} are reserved for the short names in webhook URLs`,
+)
+
 const objectName: Shape<string> = (value, path, errors) =>
-  subdomain(value, path, errors) && unreserved(value, path, errors)
+  subdomain(value, path, errors) && unreserved(value, path, errors) && notShort(value, path, errors)
 
 const fields = {
   name: required(objectName),

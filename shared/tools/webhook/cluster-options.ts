@@ -93,6 +93,7 @@ export function toWebhookOptions(
     timeouts,
     trialUntilDeny: cluster.trialUntilDeny,
     sharedWebhooks: cluster.sharedWebhooks,
+    shortUrls: cluster.shortUrls,
     ...getSignerSetting(cluster),
     pin: cluster.pin,
     platform: cluster.platform,

@@ -16,6 +16,7 @@ import { findUnselected, splitOffUnlabelled } from './object-selector.ts'
 import { preparePolicies } from './prepare.ts'
 import { acceptsMutating, findRejected } from './rejected.ts'
 import { sharePlans } from './shared-plans.ts'
+import { createShortener, findShortNameRisks } from './short-names.ts'
 import {
   checksImages,
   getForms,
@@ -41,7 +42,7 @@ import { type PassingList, planPassing, splitByLists } from './verified-list/pas
 import { splitOffPinning } from './verified-list/pinning.ts'
 import { planTwins } from './verified-list/plan-twins.ts'
 import { buildTwins, isTwin } from './verified-list/twin.ts'
-import { buildWebhook, type Run } from './webhook.ts'
+import { buildWebhook, buildWithShortName, type Run } from './webhook.ts'
 
 /**
  * Generates a cluster's webhook configurations, following Kyverno's webhook controller. The output
@@ -53,7 +54,8 @@ export async function generateWebhooks(
   options: WebhookOptions,
 ): Promise<GeneratedWebhooks> {
   const { sources, prepared, plan, notes, errors, compiled } = await prepare(policies, options)
-  const run = { ...plan, options, hashes: await hashUrls(sources, options) }
+  const hashes = await hashUrls(sources, options)
+  const run = { ...plan, options, hashes, shorten: createShortener(policies) }
   const whole = await buildConfiguration('mutate', inMutate(prepared, options), run)
   const { mutating, pinning } = splitOffPinning(whole, options)
   const validating = await buildConfiguration('validate', inValidate(prepared), run)
@@ -85,6 +87,7 @@ export async function generateWebhooks(
     sources.some(mutates) ||
     options.isStatic
   const configurations = hasMutating && acceptsMutating(options) ? all : [validating]
+  risks.push(...findShortNameRisks(configurations, options))
   return { mutating, ...(pinning && { pinning }), validating, configurations, notes, risks, errors }
 }
 
@@ -178,8 +181,8 @@ async function hashUrls(
 
 function inMutate(policies: readonly Prepared[], { onMissing }: WebhookOptions): Prepared[] {
   const sources = policies.map(({ source }) => source).filter(checksImages)
-  const needing = onMissing === 'deny' ? sources : ivpolsNeedingMutation(sources)
-  return policies.filter(({ source }) => mutates(source) || needing.includes(source))
+  const needing = new Set(onMissing === 'deny' ? sources : ivpolsNeedingMutation(sources))
+  return policies.filter(({ source }) => mutates(source) || needing.has(source))
 }
 
 function inValidate(policies: readonly Prepared[]): Prepared[] {
@@ -209,15 +212,18 @@ async function buildConfiguration(
     phase,
     baseName,
   )
-  const built = entries
-    .map((entry, index) => {
+  const all = await Promise.all(
+    entries.map(async (entry, index) => {
       // The policies of one entry have the same selector, and so the same segment.
       const own = entry.sources[0] && hashes?.get(entry.sources[0])
       const isTrial = entry.sources.every(({ base }) => isOnTrial(base, options))
       const segment = own && isTrial ? markTrial(own) : own
-      const webhook = buildWebhook(entry, { name: names[index] ?? '', segment }, phase, run)
+      const address = { name: names[index] ?? '', segment }
+      const webhook = await buildWithShortName(entry, address, phase, run)
       return { webhook, list: findList(run.lists, entry.sources) }
-    })
+    }),
+  )
+  const built = all
     .filter(({ webhook }) => webhook.rules.length > 0)
     .sort((a, b) => compareTexts(a.webhook.name, b.webhook.name))
   const webhooks = built.map(({ webhook }) => webhook)

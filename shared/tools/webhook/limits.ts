@@ -4,6 +4,7 @@ import { KIB } from '../../limits/units.ts'
 import { MAX_WEBHOOK_URL_CHARS } from '../../limits/webhook.ts'
 import { NOT_PASSING } from '../apiserver/verified-list.ts'
 import { estimateCompileMs, MAX_COMPILE_MS } from './compile-time.ts'
+import { appliesMutations } from './mutating.ts'
 import type { WebhookConfiguration, WebhookNote } from './types.ts'
 
 /**
@@ -14,10 +15,15 @@ const WEBHOOK_CLIENTS = 200
 
 /** URLs that gateways in front of functions would refuse. */
 export function checkUrlLengths({ kind, webhooks }: WebhookConfiguration): WebhookNote[] {
-  return webhooks.flatMap(({ name, clientConfig }, index) => {
+  return webhooks.flatMap((webhook, index) => {
+    const { name, clientConfig } = webhook
     const { length } = clientConfig.url ?? clientConfig.service?.path ?? ''
     if (length <= MAX_WEBHOOK_URL_CHARS) return []
-    const message = `the URL of ${name} has ${length} characters, and gateways allow about ${MAX_WEBHOOK_URL_CHARS}: give some of its policies a webhookConfiguration.timeoutSeconds, and so a webhook of their own`
+    // Any other webhook has a short name by now, which is long only if it has a thousand ranges.
+    const advice = appliesMutations(webhook)
+      ? 'give some of its MutatingPolicies a webhookConfiguration.timeoutSeconds, and so a webhook of their own'
+      : 'use a shorter endpoint, or start the names of its policies alike, so that they sort together'
+    const message = `the URL of ${name} has ${length} characters, and gateways allow about ${MAX_WEBHOOK_URL_CHARS}: ${advice}`
     return [{ path: `${kind} webhooks[${index}].clientConfig`, message }]
   })
 }

@@ -71,6 +71,8 @@ export interface WebhookOptions extends TrialSetting, SignerSetting {
   policySet?: string | undefined
   /** Image policies and ValidatingPolicies with the same match conditions share a webhook. */
   sharedWebhooks?: boolean | undefined
+  /** A URL with many image policies has a short name, even if their names would fit. */
+  shortUrls?: boolean | undefined
   /** The suffix of generated names. `kyverno.svc` selects Kyverno's naming scheme. */
   baseName?: string
   /** Base64 of PEM. If absent, the system roots are trusted. */

@@ -1,7 +1,8 @@
+import type { ExpandNames } from '../../deployment/url-names.ts'
 import { stringAt } from '../../json/fields.ts'
 import type { JsonObject } from '../../json.ts'
 import { POLICY_SCOPES, type PolicyScope } from '../../policy/types.ts'
-import { parseUrlSegments } from '../../policy/url-segments.ts'
+import { parseUrlSegments, type UrlSegments } from '../../policy/url-segments.ts'
 import type { WebhookPhase } from './types.ts'
 
 /** Matches the end of a Countersign webhook URL; the endpoint may add a path prefix. */
@@ -42,8 +43,18 @@ export function isUrlToken(text: string): boolean {
   return /^(?!\.{1,2}$)[A-Za-z0-9._~-]+$/.test(text)
 }
 
-/** The scope, the phase and the policy names in a webhook's URL. */
-export function getRoute(webhook: JsonObject): string[] {
-  const segments = parseWebhookUrl(webhook)?.path.split('/').slice(4) ?? []
-  return parseUrlSegments(segments).policies
+/**
+ * The scope, the phase and the policy names in a webhook's URL. A short name stays among them unless
+ * `expand` knows it, and may then stand for any policies.
+ */
+export function getRoute(webhook: JsonObject, expand?: ExpandNames): string[] {
+  const url = parseWebhookUrl(webhook)
+  if (url === undefined) return []
+  const names = readSegments(url)
+  return [url.scope, url.phase, ...(expand?.(url.scope, names) ?? names).policies]
+}
+
+/** What the URL has after its phase. */
+export function readSegments({ path }: WebhookUrl): UrlSegments {
+  return parseUrlSegments(path.split('/').slice(6))
 }

@@ -1,11 +1,12 @@
 import type { CompiledPolicy } from '../../policy/types.ts'
-import { formatUrlSegments } from '../../policy/url-segments.ts'
+import { formatUrlSegments, type UrlSegments } from '../../policy/url-segments.ts'
 import { bootstrapCondition } from './bootstrap.ts'
 import { NOT_MARKED_CONDITION } from './digest-map/conditions.ts'
 import type { Entry } from './entries.ts'
 import { ownRequestsCondition } from './own-requests.ts'
 import { ownedCondition } from './owned.ts'
 import { mutatingRules, toWebhookRules } from './rules.ts'
+import { needsShortName, type Shorten } from './short-names.ts'
 import type { PolicySource } from './sources.ts'
 import { getTimeout, type Shortened } from './timeout.ts'
 import type {
@@ -30,6 +31,8 @@ export interface Run {
   passing: readonly PassingList[]
   shortened?: Shortened | undefined
   hashes?: ReadonlyMap<PolicySource, string>
+  /** Without it, URLs have all names. */
+  shorten?: Shorten
 }
 
 export function buildWebhook(
@@ -39,7 +42,8 @@ export function buildWebhook(
   run: Run,
 ): Webhook {
   const { options } = run
-  const { identity, matchPolicy, selectors } = entry
+  const { identity, matchPolicy, selectors, policies, signers } = entry
+  const segments = { policies, signers: signers?.map(({ key }) => key), hashes: segment }
   const rules =
     phase === 'mutate'
       ? mutatingRules(toWebhookRules(entry.sources.flatMap(listMutatedForms)))
@@ -47,7 +51,7 @@ export function buildWebhook(
   const conditions = getConditions({ ...entry, rules }, phase, run)
   return {
     name,
-    clientConfig: getClientConfig(entry, segment, phase, options),
+    clientConfig: getClientConfig(entry, segments, phase, options),
     rules,
     failurePolicy: identity.failure === 'fail' ? 'Fail' : 'Ignore',
     matchPolicy,
@@ -63,18 +67,33 @@ export function buildWebhook(
   }
 }
 
+/** Like `buildWebhook`, with a short name in the URL where the entry needs one. */
+export async function buildWithShortName(
+  ...[entry, address, phase, run]: Parameters<typeof buildWebhook>
+): Promise<Webhook> {
+  const webhook = buildWebhook(entry, address, phase, run)
+  if (run.shorten === undefined || !needsShortName(entry, webhook, run.options)) return webhook
+  const [policies, signers] = [entry.sources.map(getBase), entry.signers?.map(getBase)]
+  const name = await run.shorten(entry.identity.route, policies, signers)
+  const segments = { policies: [name], hashes: address.segment }
+  return { ...webhook, clientConfig: getClientConfig(entry, segments, phase, run.options) }
+}
+
+function getBase({ base }: PolicySource): CompiledPolicy {
+  return base
+}
+
 /** Custom workloads are neither pinned nor sealed, so they need no mutating webhook. */
 function listMutatedForms({ base, variants }: PolicySource): CompiledPolicy[] {
   return [base, ...variants.filter(({ autogen }) => autogen !== 'extract')]
 }
 
 function getClientConfig(
-  { identity, policies, signers }: Entry,
-  segment: string | undefined,
+  { identity }: Entry,
+  names: UrlSegments,
   phase: WebhookPhase,
   { target, caBundle }: WebhookOptions,
 ): ClientConfig {
-  const names = { policies, signers: signers?.map(({ key }) => key), hashes: segment }
   const path = `/${identity.route}/${phase}/${formatUrlSegments(names)}`
   const ca = caBundle === undefined ? {} : { caBundle }
   const below = (base: ByPhase) => {

@@ -1,9 +1,10 @@
 import { findShare } from '#functions/middleware/mutating.ts'
-import { parseWebhookPath } from '#functions/middleware/review.ts'
-import { readStaleUrl, type StaleUrl } from '#functions/middleware/stale-webhook.ts'
+import { readStaleUrl } from '#functions/middleware/stale-webhook.ts'
+import { type CalledUrl, createUrlReader } from '#functions/middleware/webhook-url.ts'
 import { findCluster, listEnforced, listPolicies } from '#shared/deployment/changes.ts'
 import { getClusterPolicies } from '#shared/deployment/deployment.ts'
 import type { DescribedPolicy, Description } from '#shared/deployment/description.ts'
+import { createNameExpander } from '#shared/deployment/url-names.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { denies } from '#shared/policy/decide.ts'
 import { isDefaultDeny } from '#shared/policy/default-deny.ts'
@@ -18,6 +19,7 @@ import {
   policyKeys,
 } from '#shared/policy/types.ts'
 import { selectsByLabels } from '#shared/policy/url-hashes.ts'
+import { isShortName } from '#shared/policy/url-short-name.ts'
 import { listPodPolicies } from '#shared/tools/fleet/inspect/check/sampled-pod.ts'
 import { findGitOpsToolOfAny } from '#shared/tools/fleet/inspect/cluster/gitops-tool.ts'
 import { listUrls } from '#shared/tools/fleet/inspect/cluster/installation.ts'
@@ -30,7 +32,7 @@ import {
 } from '#shared/tools/fleet/inspect/static-webhooks.ts'
 import type { Subject } from '#shared/tools/fleet/inspect/wanted.ts'
 import { selectPolicies } from '#shared/tools/webhook/cluster-options.ts'
-import { parseWebhookUrl } from '#shared/tools/webhook/url.ts'
+import { mayOverfillUrl } from '#shared/tools/webhook/short-names.ts'
 import type { ReadCluster } from './clusters.ts'
 import type { Fault } from './faults.ts'
 
@@ -38,6 +40,9 @@ import type { Fault } from './faults.ts'
 // docs/guides/clusters.md#changing-policies says what it denies then.
 
 const GUIDE = 'docs/guides/clusters.md#changing-policies'
+
+const EVALUATE =
+  'Set `staleWebhooks: evaluate` in the config, and deploy again (docs/guides/upgrading.md#stalewebhooks)'
 
 /** Finds what the new version would deny only because the applied webhooks are not synced yet. */
 export function checkAppliedWebhooks(
@@ -51,6 +56,8 @@ export function checkAppliedWebhooks(
   if (deployment.config.policyBundle !== undefined || cluster.mode === 'audit') return []
   const toFault = (kind: Fault['kind'], names: readonly string[], say: (list: string) => string) =>
     names.length > 0 ? [{ kind, cluster: cluster.name, message: say(names.join(', ')) }] : []
+  const toShortNameFault = (kind: Fault['kind'], isFound: boolean, text: string) =>
+    isFound ? [{ kind, cluster: cluster.name, message: `${text}. ${EVALUATE}` }] : []
   const old = findCluster(before, cluster.name)
   const was = before && old && listPolicies(before, old)
   const enforced = before && old ? listEnforced(before, old) : []
@@ -65,7 +72,13 @@ export function checkAppliedWebhooks(
       deployment.config.staleWebhooks === 'evaluate' && !cluster.api && was && !hasSameLabels
     const byLabels =
       isAtRisk && own ? listEnforced(after, own).filter((each) => each.labelWebhook) : []
+    const mayLose = was && own && mayLoseShortName(subject, was, listPolicies(after, own))
     return [
+      ...toShortNameFault(
+        'unknown',
+        mayLose === true,
+        `its webhooks may have a short name that the new version does not know, and ${unread}`,
+      ),
       ...toFault(
         'unknown',
         listRemoved(subject, was ?? []),
@@ -103,15 +116,21 @@ export function checkAppliedWebhooks(
     : `${syncFirst}, or set clusters[].api`
   const webhooks = listDenyingWebhooks(applied)
   const stale = selectForStale(subject, webhooks)
+  const missing = listMissingPolicies(subject, webhooks)
   const undecidable = stale.flatMap((url) => listUndecidable(subject, url))
   // Default deny would deny every image of a signer that is on trial by itself.
   const defaultDeny = policyKeys(listPodPolicies(subject).filter(isDefaultDeny).filter(denies))
   const onTrial = ['it', ...defaultDeny.map((key) => `policy ${key}`)].join(' and ')
   return [
     ...ofStatic,
+    ...toShortNameFault(
+      'broken',
+      missing.some(isShortName),
+      'the webhooks have a short name that stands for other policies than those of the new version, so it would deny every request from those webhooks',
+    ),
     ...toFault(
       'broken',
-      listMissingPolicies(subject, webhooks),
+      missing.filter((name) => !isShortName(name)),
       (list) =>
         `the webhooks name ${list}, which the new version does not have, so it would deny every request from those webhooks. ${syncFirst}. If you also add a policy, keep the old one for one deployment (docs/guides/upgrading.md#stalewebhooks)`,
     ),
@@ -144,25 +163,42 @@ export function checkAppliedWebhooks(
  */
 function listRemoved({ deployment, cluster, hash }: Subject, was: readonly DescribedPolicy[]) {
   if (deployment.config.staleWebhooks === 'evaluate') return []
-  const kept = selectPolicies(deployment, cluster, hash).map(policyId)
-  return was.flatMap(({ id, key }) => (kept.includes(id) ? [] : key))
+  const kept = new Set(selectPolicies(deployment, cluster, hash).map(policyId))
+  return was.flatMap(({ id, key }) => (kept.has(id) ? [] : key))
 }
 
-function readUrl({ deployment, cluster, hash }: Subject, webhook: JsonObject) {
-  const url = parseWebhookUrl(webhook)
-  if (url === undefined) return undefined
-  const { scope } = url
-  const { policies, hashes } = parseWebhookPath(url.path)
-  const { names } = getClusterPolicies(deployment, cluster, hash)
-  const unknown = policies.filter((name) => !names[scope].has(name))
-  return { scope, policies, hashes, unknown, hasUnknownPolicies: unknown.length > 0 }
+/** Reads the URLs as the new version would. */
+function readUrls({ deployment, cluster, hash }: Subject, webhooks: readonly JsonObject[]) {
+  const expand = createNameExpander(deployment, cluster, hash)
+  const read = createUrlReader(getClusterPolicies(deployment, cluster, hash), expand)
+  return listUrls([{ webhooks: [...webhooks] }]).map(({ scope, path }) => read(scope, path))
+}
+
+/**
+ * True if, under `staleWebhooks: deny`, the webhooks of the serving version may have a short name that
+ * the new one does not know.
+ */
+function mayLoseShortName(
+  { deployment }: Subject,
+  was: readonly DescribedPolicy[],
+  is: readonly DescribedPolicy[],
+): boolean {
+  const format = (policies: readonly DescribedPolicy[]) =>
+    policies
+      .map(({ id, hash }) => `${id} ${hash}`)
+      .sort()
+      .join()
+  const allDeny = was.every(({ effect }) => effect !== 'audit')
+  const isLong = mayOverfillUrl(
+    was.map(({ key }) => key),
+    { allDeny },
+  )
+  return deployment.config.staleWebhooks !== 'evaluate' && isLong && format(was) !== format(is)
 }
 
 function listMissingPolicies(subject: Subject, webhooks: readonly JsonObject[]): string[] {
   const evaluates = subject.deployment.config.staleWebhooks === 'evaluate'
-  const lost = webhooks.flatMap((webhook) => {
-    const url = readUrl(subject, webhook)
-    if (url === undefined) return []
+  const lost = readUrls(subject, webhooks).flatMap((url) => {
     // If the URL of a webhook for MutatingPolicies has no hashes, the functions run exactly the
     // policies that it names, as under `staleWebhooks: deny`.
     const isEvaluated = !isMutatingScope(url.scope) || url.hashes !== undefined
@@ -175,18 +211,16 @@ function listMissingPolicies(subject: Subject, webhooks: readonly JsonObject[]):
  * Returns the URLs of the Pod webhooks that were generated for another set of policies. Under
  * `staleWebhooks: evaluate`, the new version evaluates its own policies for their calls.
  */
-function selectForStale(subject: Subject, webhooks: readonly JsonObject[]): StaleUrl[] {
+function selectForStale(subject: Subject, webhooks: readonly JsonObject[]): CalledUrl[] {
   const { deployment, cluster, hash } = subject
   if (deployment.config.staleWebhooks !== 'evaluate') return []
   const { policySet } = getClusterPolicies(deployment, cluster, hash)
-  return webhooks
-    .filter((webhook) => selectForPods([webhook]).length > 0)
-    .flatMap((webhook) => readUrl(subject, webhook) ?? [])
-    .filter(({ hashes }) => !hashes?.startsWith(`${policySet}-`))
+  const forPods = webhooks.filter((webhook) => selectForPods([webhook]).length > 0)
+  return readUrls(subject, forPods).filter(({ hashes }) => !hashes?.startsWith(`${policySet}-`))
 }
 
 /** The policies for Pods that a stale webhook runs, and whose error denies. */
-function listPoliciesRunBy(subject: Subject, { scope }: StaleUrl): CompiledPolicy[] {
+function listPoliciesRunBy(subject: Subject, { scope }: CalledUrl): CompiledPolicy[] {
   return listPodPolicies(subject).filter((policy) =>
     isMutatingKind(policy.kind)
       ? POLICY_SCOPES[policy.kind] === scope && policy.failurePolicy === 'Fail'
@@ -194,7 +228,7 @@ function listPoliciesRunBy(subject: Subject, { scope }: StaleUrl): CompiledPolic
   )
 }
 
-function listUndecidable(subject: Subject, url: StaleUrl): CompiledPolicy[] {
+function listUndecidable(subject: Subject, url: CalledUrl): CompiledPolicy[] {
   const { deployment, cluster, hash } = subject
   if (cluster.api !== undefined) return []
   const stale = readStaleUrl(url, deployment, getClusterPolicies(deployment, cluster, hash), hash)
@@ -208,7 +242,7 @@ function listUndecidable(subject: Subject, url: StaleUrl): CompiledPolicy[] {
   )
 }
 
-function listUnordered(subject: Subject, url: StaleUrl): CompiledPolicy[] {
+function listUnordered(subject: Subject, url: CalledUrl): CompiledPolicy[] {
   const share = isMutatingScope(url.scope) ? findOwnShare(subject, url) : undefined
   if (share === undefined) return []
   return listPoliciesRunBy(subject, url).filter(({ name, isReinvoked }) =>
@@ -216,7 +250,7 @@ function listUnordered(subject: Subject, url: StaleUrl): CompiledPolicy[] {
   )
 }
 
-function findOwnShare({ deployment, cluster, hash }: Subject, url: StaleUrl) {
+function findOwnShare({ deployment, cluster, hash }: Subject, url: CalledUrl) {
   const { names } = getClusterPolicies(deployment, cluster, hash)
   return findShare(url, [...names[url.scope]], hash)
 }
@@ -228,7 +262,7 @@ function findOwnShare({ deployment, cluster, hash }: Subject, url: StaleUrl) {
 function listUnpinned(
   subject: Subject,
   applied: readonly JsonObject[],
-  stale: readonly StaleUrl[],
+  stale: readonly CalledUrl[],
 ) {
   const validating = stale.find(({ scope }) => !isMutatingScope(scope))
   const pins = listUrls(applied).some(

@@ -9,6 +9,7 @@ import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { STAND_IN_SETTINGS } from '#shared/policy/document/stand-in.ts'
 import type { CompiledPolicy, PolicyError } from '#shared/policy/types.ts'
 import { parseUrlSegments } from '#shared/policy/url-segments.ts'
+import { findShortName, locateShortName, sortForShortNames } from '#shared/policy/url-short-name.ts'
 import {
   isKyvernoDocument,
   resemblesKyvernoDocument,
@@ -132,7 +133,7 @@ async function offlineReply(
     now: () => now,
   })
   const request = parseReview(call.review ?? null)
-  const decision = await engine[call.phase](request, getRoute(call))
+  const decision = await engine[call.phase](request, getRoute(call, policies))
   if (hasReachedOut) return undefined
   for (const note of describeRepeats(decision.applied?.() ?? [])) notes.add(note)
   const body = JSON.stringify(toReview(request.uid, decision, call.phase))
@@ -141,13 +142,18 @@ async function offlineReply(
 }
 
 /** The path is `/<scope>/<phase>/<policy>…`. */
-function getRoute({ url }: HookCall): EngineCall {
-  const [, scope, , ...segments] = new URL(url).pathname.split('/')
-  const { policies, signers } = parseUrlSegments(segments)
+function getRoute({ url }: HookCall, all: readonly CompiledPolicy[]): EngineCall {
+  const [, route, , ...segments] = new URL(url).pathname.split('/')
+  const scope = toScope(route) ?? 'ivpol'
+  const written = parseUrlSegments(segments)
+  const name = findShortName(written)
+  const { policies, signers } = name
+    ? (locateShortName(name, sortForShortNames(all, scope)) ?? written)
+    : written
   const { signal } = new AbortController()
   return {
     cluster: 'playground',
-    scope: toScope(scope) ?? 'ivpol',
+    scope,
     policies,
     signers,
     triesAgain: true,

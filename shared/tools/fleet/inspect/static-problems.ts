@@ -2,7 +2,7 @@ import type { FunctionReport } from '../../../admission/dry-run/report.ts'
 import type { ClusterConfig } from '../../../deployment/config.ts'
 import type { JsonObject } from '../../../json.ts'
 import { describeObject } from './cluster/objects.ts'
-import { fail, note, type Problem } from './problems.ts'
+import { fail, note, type Problem, unknown } from './problems.ts'
 import { adviseRemoval, adviseUpdate, isStaticCluster } from './static-webhooks.ts'
 
 /**
@@ -14,8 +14,13 @@ export function describeEndedTrial(
   cluster: ClusterConfig,
 ): Problem[] {
   const { name, webhooks } = cluster
-  if (webhooks?.forceIgnore || !reports.some(({ trial }) => trial === 'ended')) return []
+  if (webhooks?.forceIgnore || reports.every(({ trial }) => trial === undefined)) return []
   const withoutKey = `replace their files with those of \`countersign webhooks --cluster ${name} --flavour static\``
+  if (!reports.some(({ trial }) => trial === 'ended')) {
+    const message =
+      'the static webhooks of a trial were generated from other policies, so they may fail open for a policy that now denies'
+    return [unknown('not-tested', message, adviseUpdate(cluster, withoutKey))]
+  }
   return [
     fail(
       'failing-open',

@@ -1,6 +1,8 @@
+import { createNameExpander, type ExpandNames } from '../../../deployment/url-names.ts'
 import { getName, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { NAMESPACE_NAME_LABEL } from '../../../policy/selector.ts'
+import { isShortName } from '../../../policy/url-short-name.ts'
 import { readReach } from '../../webhook/reach.ts'
 import { getRoute } from '../../webhook/url.ts'
 import type { Applied, Change, Differences } from '../inspect/cluster/applied.ts'
@@ -27,14 +29,14 @@ export function examineWebhooks(
   { own: stored, listed }: Applied,
   wanted: readonly JsonObject[],
   { changes, unstated }: Differences,
-  { cluster, tool, commands }: Pick<Subject, 'cluster' | 'tool'> & { commands: Commands },
+  { deployment, cluster, hash, tool, commands }: Subject & { commands: Commands },
 ): { state: WebhooksState; problems: Problem[] } {
   const { sync, update, kubectl } = commands
+  const opened = findOpened(stored, wanted, createNameExpander(deployment, cluster, hash))
   if (isStaticCluster(cluster)) {
     // The stored webhooks may be all that protects the cluster, so it counts whether they do.
     const secondSet = describeSecondSet(stored, sync)
-    const isOpen = findOpened(stored, wanted).length > 0
-    if (!isOpen && changes.every(({ action }) => action !== 'create'))
+    if (opened.length === 0 && changes.every(({ action }) => action !== 'create'))
       return { state: 'drifted', problems: [secondSet] }
     const message =
       'the stored webhooks are incomplete or fail open, and static ones cannot be tested beside them'
@@ -43,7 +45,6 @@ export function examineWebhooks(
   const fix = [...unstated, update].join('; then ')
   const missing = changes.filter(({ action }) => action === 'create')
   const drifted = changes.filter(({ action }) => action !== 'create')
-  const opened = findOpened(stored, wanted)
   const isRevoked = listed === undefined
   // Files that were generated with flags may have what the config alone does not ask for.
   const pruning = unstated.length > 0 ? '' : advisePruning({ stored, wanted })
@@ -97,15 +98,22 @@ function describePause(object: JsonObject, kubectl: string): Problem {
 
 /**
  * Lists the webhooks that fail open although the files say that they should not. `--force-ignore`
- * and a trial give webhooks other names, so they are also matched by the policies in their URLs.
+ * and a trial give webhooks other names, so they are also matched by the policies in their URLs. A short name
+ * of other policies may have any of them, unless the files still have an open webhook of that name.
  */
-function findOpened(stored: readonly JsonObject[], wanted: readonly JsonObject[]): string[] {
+function findOpened(
+  stored: readonly JsonObject[],
+  wanted: readonly JsonObject[],
+  expand: ExpandNames,
+): string[] {
   const closed = listDenyingWebhooks(wanted).filter((each) => !failsOpen(each))
   const areAllClosed = closed.length === listDenyingWebhooks(wanted).length
-  const policies = new Set(closed.flatMap(listPolicies))
+  const policies = new Set(closed.flatMap((each) => listPolicies(each, expand)))
+  const names = new Set(listDenyingWebhooks(wanted).map(({ name }) => name))
   const isWantedClosed = (webhook: JsonObject) =>
     closed.some(({ name }) => name === webhook.name) ||
-    listPolicies(webhook).some((each) => policies.has(each))
+    listPolicies(webhook, expand).some((each) => policies.has(each)) ||
+    (closed.length > 0 && !names.has(webhook.name) && getRoute(webhook, expand).some(isShortName))
   return listDenyingWebhooks(stored)
     .filter((each) => failsOpen(each) && (areAllClosed || isWantedClosed(each)))
     .map((each) => stringAt(each, 'name'))
@@ -115,8 +123,8 @@ function findOpened(stored: readonly JsonObject[], wanted: readonly JsonObject[]
  * Namespaced policies can share a name, so they are told apart by the namespace that their webhooks
  * select.
  */
-function listPolicies(webhook: JsonObject): string[] {
-  const [scope, , ...names] = getRoute(webhook)
+function listPolicies(webhook: JsonObject, expand: ExpandNames): string[] {
+  const [scope, , ...names] = getRoute(webhook, expand)
   const { matchExpressions = [] } = readReach(webhook).namespaceSelector
   const own = matchExpressions.find(
     ({ key, operator }) => key === NAMESPACE_NAME_LABEL && operator === 'In',

@@ -2,15 +2,23 @@ import { isForbidden } from '../../../cluster/kube-client.ts'
 import { AdmissionError } from '../../../errors.ts'
 import type { JsonObject } from '../../../json.ts'
 import { NAMESPACE_NAME_LABEL } from '../../../policy/selector.ts'
+import { readSegments } from '../../webhook/url.ts'
+import { listUrls } from '../inspect/cluster/installation.ts'
 import { runsMutations } from '../inspect/cluster/objects.ts'
 import { listNamespaces, type Namespace } from '../inspect/dry-run/namespaces.ts'
 import { groupWebhooks } from '../inspect/dry-run/webhook-groups.ts'
 import { askAgain, isRefusedDirectly, runsOtherFiles } from '../inspect/functions/ask-again.ts'
-import { type Deployed, describeFiles, differsIn } from '../inspect/functions/compare.ts'
+import {
+  type Deployed,
+  type Difference,
+  describeFiles,
+  differsIn,
+} from '../inspect/functions/compare.ts'
 import { askDirectly, type Credentials } from '../inspect/functions/direct.ts'
+import { adviseShortName, listShortUrls, type ShortUrl } from '../inspect/functions/routes.ts'
 import { askThroughCluster, isPolicyOrModeMismatch } from '../inspect/functions/through-cluster.ts'
 import { formatProblem } from '../inspect/problems.ts'
-import type { Findings, SyncRun } from './types.ts'
+import type { Findings, Plan, SyncRun } from './types.ts'
 
 // These are the steps in which a sync asks the functions what they run.
 
@@ -23,8 +31,13 @@ interface Answer extends Findings {
 export async function checkFunctions(
   run: SyncRun,
   credentials: Credentials,
+  wanted: readonly JsonObject[],
 ): Promise<Answer & { refusal?: string }> {
-  const { state, reports, problems, obstacle } = await askAtEndpoint(run, credentials)
+  const { state, reports, problems, obstacle } = await askAtEndpoint(
+    run,
+    credentials,
+    listShortUrls(listUrls(wanted)),
+  )
   refuseOlderBundle(run.sequence, reports)
   return {
     ...(state !== undefined && { functions: state }),
@@ -64,6 +77,34 @@ export async function checkThroughCluster(
 }
 
 /**
+ * Throws `CONFIG_INVALID` for a new short name that the functions may deny. It is for functions that
+ * cannot be called directly, and goes by what they have reported through the cluster.
+ */
+export function refuseUnknownShortNames(
+  run: SyncRun,
+  { stored, wanted }: Plan,
+  deployed: readonly Deployed[],
+): void {
+  const applied = listUrls(stored)
+  const names = new Set(listShortUrls(applied).flatMap((each) => each.names))
+  if (listShortUrls(listUrls(wanted)).every((url) => url.names.every((each) => names.has(each))))
+    return
+  const { config } = run.deployment
+  const files = { ...describeFiles(run), ...run.code }
+  const agreeIn = (...ways: Difference[]) =>
+    deployed.length > 0 && !deployed.some((each) => differsIn(each, files, ...ways))
+  // Applied URLs without hashes are from `deny`, which the deployed config may still say.
+  const isEvaluated =
+    config.staleWebhooks === 'evaluate' &&
+    (applied.every((url) => readSegments(url).hashes !== undefined) || agreeIn('access'))
+  if (isEvaluated || (run.code && agreeIn('policy-set', 'version', 'build'))) return
+  throw new AdmissionError(
+    'CONFIG_INVALID',
+    `the functions did not report these policies and this version of Countersign, so they may deny everything for the short name in the URL of a new webhook: ${adviseShortName(config)}`,
+  )
+}
+
+/**
  * Whether the functions accept exactly the tokens of these files. They are asked with this token,
  * or else through the stored webhooks. Undefined if they do not say.
  */
@@ -82,10 +123,10 @@ export async function areTokensDeployed(
   return known.length === 0 ? undefined : !known.some((each) => differsIn(each, files, 'access'))
 }
 
-function askAtEndpoint(run: SyncRun, credentials: Credentials) {
+function askAtEndpoint(run: SyncRun, credentials: Credentials, shortUrls?: readonly ShortUrl[]) {
   return askAgain(
     run,
-    () => askDirectly(run, credentials),
+    () => askDirectly(run, credentials, shortUrls),
     (answer) => isRefusedDirectly(answer) || runsOtherFiles(answer, run),
   )
 }

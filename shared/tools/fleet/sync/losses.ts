@@ -1,6 +1,9 @@
 import { isForbidden } from '../../../cluster/kube-client.ts'
+import { createNameExpander, type ExpandNames } from '../../../deployment/url-names.ts'
 import { canonicalJson, type JsonObject } from '../../../json.ts'
+import { isShortName } from '../../../policy/url-short-name.ts'
 import { NOT_MARKED } from '../../apiserver/verified-list.ts'
+import { groupsOf } from '../../grouped.ts'
 import { findGaps } from '../../webhook/gaps.ts'
 import { keepsDigestsOnly } from '../../webhook/keep-digests.ts'
 import { readReach } from '../../webhook/reach.ts'
@@ -22,6 +25,9 @@ import type { Plan, SyncRun } from './types.ts'
 /** The placeholder for a webhook URL without policy names, which evaluates all policies. */
 const ALL = '*'
 
+/** The policies that a warning names. A narrower selector can weaken a thousand. */
+const MAX_LISTED = 20
+
 /**
  * Describes the loss if the new webhooks enforce less, and the functions may have newer policies.
  */
@@ -33,9 +39,14 @@ export function describeWeakening(
   const { platform } = run.cluster
   const why = explainMayBeNewer(run, deployed)
   const applied = stored.map((each) => getContent(each, { platform, wanted }))
-  const losing = why === undefined ? [] : findWeakenedPolicies(applied, wanted)
+  const expand = createNameExpander(run.deployment, run.cluster, run.hash)
+  const losing = why === undefined ? [] : findWeakenedPolicies(applied, wanted, expand)
   if (losing.length === 0) return undefined
-  return `the new webhooks enforce less for ${losing.join(', ')}, and ${why}`
+  const known = losing.filter((name) => !isShortName(name))
+  if (known.length === 0)
+    return `the new webhooks may enforce less, since the short names of the applied ones stand for other policies than these, and ${why}`
+  const more = known.length > MAX_LISTED ? ` and ${known.length - MAX_LISTED} more` : ''
+  return `the new webhooks enforce less for ${known.slice(0, MAX_LISTED).join(', ')}${more}, and ${why}`
 }
 
 /** Why the functions may run newer policies than the synced ones. Undefined if they do not. */
@@ -56,28 +67,35 @@ function explainMayBeNewer(run: SyncRun, deployed: readonly Deployed[]): string 
 /**
  * Lists the policies that would get fewer requests, or be enforced less strictly, with the wanted
  * webhooks. A webhook does not say which of its rules a policy needs, so each policy is assumed to
- * need all of them.
+ * need all of them. A short name that `expand` does not know is listed unless it stays.
  */
 export function findWeakenedPolicies(
   applied: readonly JsonObject[],
   wanted: readonly JsonObject[],
+  expand?: ExpandNames,
 ): string[] {
-  const replacements = readWebhooks(wanted)
-  const losing = readWebhooks(applied).flatMap(({ route, names, reach }) =>
-    (names.length === 0 ? [ALL] : names).filter((name) => {
-      const calling = replacements
-        .filter((each) => each.route === route && (name === ALL || each.names.includes(name)))
-        .map((each) => each.reach)
+  const replacements = readWebhooks(wanted, expand)
+  const losing = readWebhooks(applied, expand).flatMap(({ route, names, reach }) => {
+    const own = replacements.filter((each) => each.route === route)
+    const listCalling = (name: string) => own.filter((each) => name === ALL || each.names.has(name))
+    const getKey = (name: string) =>
+      listCalling(name)
+        .map((each) => own.indexOf(each))
+        .join()
+    // Policies that the same webhooks call lose the same.
+    return groupsOf(names.size === 0 ? [ALL] : names, getKey).flatMap((same) => {
+      const calling = listCalling(same[0]).map((each) => each.reach)
       const { unsent, weaker } = findGaps(reach, calling)
-      return unsent.length + weaker.length > 0
-    }),
-  )
+      return unsent.length + weaker.length > 0 ? same : []
+    })
+  })
   return [...new Set(losing)].sort()
 }
 
-function readWebhooks(objects: readonly JsonObject[]) {
+function readWebhooks(objects: readonly JsonObject[], expand: ExpandNames | undefined) {
   return objects.flatMap(getWebhooks).flatMap((webhook) => {
-    const [scope, phase, ...names] = getRoute(webhook)
+    const [scope, phase, ...listed] = getRoute(webhook, expand)
+    const names = new Set(listed)
     const reach = readReach(webhook)
     if (scope === undefined || keepsDigestsOnly(reach) || isTwin(reach)) return []
     // The Pods that this condition leaves out go to a twin, and validate denies what that leaves bare.

@@ -125,7 +125,10 @@ function getInterimName(number: number): string {
 /** The fields that decide which requests a webhook gets. */
 const MATCHING = ['rules', 'namespaceSelector', 'objectSelector', 'matchPolicy', 'matchConditions']
 
-/** True if a webhook gets the same requests as an old one, and names at least its policies. */
+/**
+ * True if a webhook gets the same requests as an old one, and names at least its policies. A short
+ * name counts only for the same short name, so in doubt the old webhook stays until validate has changed.
+ */
 function replaces(webhook: JsonObject, old: JsonObject): boolean {
   const named = getRoute(webhook)
   return (

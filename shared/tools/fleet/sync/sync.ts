@@ -17,7 +17,12 @@ import {
   removeMap,
   warnOfLeftMap,
 } from './digest-map.ts'
-import { checkFunctions, checkThroughCluster, refuseOlderBundle } from './functions.ts'
+import {
+  checkFunctions,
+  checkThroughCluster,
+  refuseOlderBundle,
+  refuseUnknownShortNames,
+} from './functions.ts'
 import { describeTakingBack, leaveToTool, takeBack, warnOfReapplying } from './gitops.ts'
 import {
   dropOlderHashes,
@@ -156,7 +161,8 @@ async function planSync(run: SyncRun, applied: Applied, result: SyncResult): Pro
   record(result, { warnings })
   const { changes, unstated } = compareObjects(applied, wanted, cluster)
   if (unstated.length > 0) throw new AdmissionError('CONFIG_INVALID', unstated.join('; '))
-  const answer = token === undefined ? undefined : await checkFunctions(run, { token, caBundle })
+  const answer =
+    token === undefined ? undefined : await checkFunctions(run, { token, caBundle }, wanted)
   const { deployed = [], refusal, ...found } = answer ?? {}
   record(result, found)
   refuse(refusal, mode === 'check' ? '' : 'a sync would stop: ')
@@ -207,6 +213,7 @@ async function apply(
   // Even without a change, the controller must not go on to audit with an older bundle.
   refuseOlderBundle(sequence, deployed)
   if (leaveToTool(run, plan, result)) return 'drift'
+  if (plan.deployed.length === 0) refuseUnknownShortNames(run, plan, deployed)
   const loss = (isController || hasChanges) && describeWeakening(run, plan, deployed)
   if (loss && isController) {
     const warning = `nothing was written, because ${loss}: if the change is intended, run \`countersign sync\``

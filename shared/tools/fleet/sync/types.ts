@@ -5,6 +5,7 @@ import type { Change } from '../inspect/cluster/applied.ts'
 import type { Lagging } from '../inspect/functions/ask-again.ts'
 import type { Caller } from '../inspect/functions/direct.ts'
 import type { FunctionsState } from '../inspect/functions/through-cluster.ts'
+import type { CodeVersion } from '../inspect/functions/version.ts'
 import type { TokenMask } from '../inspect/mask.ts'
 import type { Subject } from '../inspect/wanted.ts'
 import type { RefreshPorts } from '../verified-list/refresh.ts'
@@ -30,6 +31,8 @@ export interface SyncOptions
    * be newer than its own.
    */
   isController?: boolean
+  /** The code that syncs. Functions of the same code and policies know its short names. */
+  code?: CodeVersion
   /** The sequence of the policy bundle that the policies are from. */
   sequence?: number | undefined
   /** The token to write. Without it, the newer of the applied and the saved one is written. */

@@ -78,14 +78,14 @@ describe('generateWebhooks', () => {
         ...Array(3).fill('ValidatingWebhookConfiguration webhooks[0].clientConfig.url'),
       ])
       expect(JSON.stringify(errors)).not.toContain('secret')
-      const names = Array.from({ length: 50 }, (_, index) => ({
-        name: `${'x'.repeat(200)}-${index}`,
-      }))
-      const long = await generate(names)
-      expect(long.errors.map(({ message }) => message)).toEqual([
-        expect.stringMatching(/has 10\d+ characters/),
-        expect.stringMatching(/has 10\d+ characters/),
-      ])
+    })
+
+    test('a URL that is too long although it has a short name', async () => {
+      const base = `https://admission.example.com/${'x'.repeat(8000)}`
+      const { errors } = await generate([{}], { target: { kind: 'url', base } })
+      expect(errors.map(({ message }) => message)).toEqual(
+        Array(2).fill(expect.stringMatching(/has 8\d+ characters.*: use a shorter endpoint/)),
+      )
     })
   })
 })

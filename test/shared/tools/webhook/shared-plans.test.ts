@@ -26,6 +26,7 @@ const OF_OPTIONS: Changes<Omit<WebhookOptions, 'replacements'>> = {
   annotations: [{ team: 'shop' }, 'shares'],
   policySet: ['0123456789ab', 'plans anew'],
   sharedWebhooks: [true, 'plans anew'],
+  shortUrls: [true, 'plans anew'],
   baseName: ['other.example.com', 'plans anew'],
   namespaceSelector: [SELECTOR, 'plans anew'],
   objectSelector: [SELECTOR, 'plans anew'],

@@ -29,11 +29,13 @@ import { type Deployed, describeDeployed, describeFiles, differsIn } from './com
 import { explainRefusal } from './gateway-errors.ts'
 import {
   type Ask,
+  adviseShortName,
   findUndeployed,
   getWebhookPath,
   listNamedPolicies,
   type NamedPolicies,
   POLICIES_UNKNOWN,
+  type ShortUrl,
   tryRoutes,
   withHashes,
 } from './routes.ts'
@@ -101,10 +103,14 @@ async function toCall(caller: Caller, { token, caBundle }: Credentials): Promise
   return { ...caller, token, fetch }
 }
 
-/** Asks the functions at the configured endpoint whether they answer, and have the cluster's policies. */
+/**
+ * Asks the functions at the configured endpoint whether they answer, have the cluster's policies,
+ * and would serve the webhooks with these short names.
+ */
 export async function askDirectly(
   caller: Caller,
   credentials: Credentials,
+  shortUrls: readonly ShortUrl[] = [],
 ): Promise<FunctionsComparison> {
   const { bearer, mtls, cidrs, webhooks } = caller.cluster
   if (bearer !== undefined || mtls !== undefined)
@@ -123,6 +129,8 @@ export async function askDirectly(
     const groups = listNamedPolicies(names)
     for await (const { problem } of tryRoutes(groups, (...route) => reviewRoute(call, ...route)))
       if (problem !== undefined) return stop('down', problem, reports)
+    const refused = await tryShortUrls(call, shortUrls)
+    if (refused !== undefined) return stop('other-policies', refused, reports)
     return await comparePolicies(call, groups, reports)
   } catch (thrown) {
     if (!(thrown instanceof AdmissionError && thrown.code === 'HTTP_UNAVAILABLE')) throw thrown
@@ -168,6 +176,20 @@ async function readReport(call: Call, phase: Phase): Promise<Deployed | Function
   }
   const [report] = findFunctionReports([path], call.hash, warnings.join('\n'))
   return report ?? { policySet: String(auditAnnotations[AUDIT_POLICY_SET]) }
+}
+
+/**
+ * Finds a short name that the functions neither know nor take for that of a stale webhook. Equal
+ * policies do not settle that, because functions before 0.9.0 know no short name.
+ */
+async function tryShortUrls(call: Call, urls: readonly ShortUrl[]): Promise<Problem | undefined> {
+  for (const url of urls) {
+    const { lacking, isEvaluated } = await findUndeployed([url], () => review(call, url.phase, url))
+    if (isEvaluated || lacking?.length === 0) continue
+    const message = `the ${url.phase} function does not know the short name that stands for the policies of a new webhook, because it has other policies or is older than 0.9.0; that webhook would deny everything`
+    return fail('other-policies', message, adviseShortName(call.deployment.config))
+  }
+  return undefined
 }
 
 /**

@@ -1,4 +1,5 @@
 import type { Phase } from '../../../../admission/response.ts'
+import type { Config } from '../../../../deployment/config.ts'
 import type { ClusterPolicies } from '../../../../deployment/deployment.ts'
 import { AUDIT_NOT_LOADED, AUDIT_STALE_WEBHOOK } from '../../../../policy/decide.ts'
 import { withUrlRange } from '../../../../policy/mutation/url-range.ts'
@@ -9,7 +10,10 @@ import {
   POLICY_SCOPES,
   toClusterScope,
 } from '../../../../policy/types.ts'
+import { findShortName } from '../../../../policy/url-short-name.ts'
 import type { AcceptedResponse } from '../../../apiserver/webhooks/accepted.ts'
+import { distinct } from '../../../grouped.ts'
+import { readSegments, type WebhookUrl } from '../../../webhook/url.ts'
 import { fail, type Problem } from '../problems.ts'
 
 /**
@@ -30,6 +34,30 @@ export type Ask = (phase: Phase, named: NamedPolicies) => Promise<AcceptedRespon
 
 export function listNamedPolicies(names: ClusterPolicies['names']): NamedPolicies[] {
   return Object.values(POLICY_SCOPES).map((scope) => ({ scope, names: [...names[scope]] }))
+}
+
+/** A URL with a short name, and the function that it calls. */
+export interface ShortUrl extends NamedPolicies {
+  phase: Phase
+}
+
+export function listShortUrls(urls: readonly WebhookUrl[]): ShortUrl[] {
+  return distinct(
+    urls.flatMap((url): ShortUrl | [] => {
+      const segments = readSegments(url)
+      const name = findShortName(segments)
+      return name
+        ? { phase: url.phase, scope: url.scope, names: [name], hashes: segments.hashes }
+        : []
+    }),
+  )
+}
+
+/** The way to a short name that the functions may deny. It is safe whatever webhooks are applied. */
+export function adviseShortName({ staleWebhooks }: Config): string {
+  return staleWebhooks === 'evaluate'
+    ? 'deploy first'
+    : 'set `staleWebhooks: evaluate` in the config, and deploy first'
 }
 
 /**

@@ -1,3 +1,4 @@
+import { createNameExpander } from '../../../../deployment/url-names.ts'
 import { getName, objectAt, stringAt, withFields } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { denies } from '../../../../policy/decide.ts'
@@ -63,7 +64,8 @@ export async function createPredictor(files: Subject, listing: Listing, options:
   const policies = selectPolicies(deployment, cluster, hash)
   const planned = await findVerifiedLists(files)
   const applied = await readApplied(files, listing, now, options)
-  const server = await createServer(applied, policies, { namespaces, now })
+  const expand = createNameExpander(deployment, cluster, hash)
+  const server = await createServer(applied, policies, { namespaces, now, expand })
   const findSent = await createSentPodFinder(listing, { ...planned, policies, now, ports })
   // Even if the webhook fails open, the functions deny an image whose registry does not answer.
   const deniesWhileUp = (policy: CompiledPolicy) =>

@@ -1,9 +1,11 @@
 import type { UserInfo } from '../../../../admission/types.ts'
 import { NEWEST_MINOR } from '../../../../cel/compile/profiles.ts'
+import type { ExpandNames } from '../../../../deployment/url-names.ts'
 import { objectsAt, stringAt, withMetadata } from '../../../../json/fields.ts'
 import { type JsonObject, parseJson } from '../../../../json.ts'
 import { NAMESPACE_NAME_LABEL } from '../../../../policy/selector.ts'
 import { type CompiledPolicy, POLICY_SCOPES } from '../../../../policy/types.ts'
+import { isShortName } from '../../../../policy/url-short-name.ts'
 import type { ChainContext, ClusterState } from '../../../apiserver/context.ts'
 import { toTimestamp } from '../../../apiserver/generated.ts'
 import { loadCatalog, TYPES_MINOR } from '../../../apiserver/kinds/load.ts'
@@ -60,7 +62,7 @@ export interface Server {
 export async function createServer(
   applied: Applied,
   policies: readonly CompiledPolicy[],
-  { namespaces, now }: { namespaces: Namespaces; now: number },
+  { namespaces, now, expand }: { namespaces: Namespaces; now: number; expand: ExpandNames },
 ): Promise<Server> {
   const catalog = await loadCatalog({ minor: TYPES_MINOR, definitions: [] })
   const getResource = (object: JsonObject) => {
@@ -115,7 +117,7 @@ export async function createServer(
 
   const isOurs = (webhook: JsonObject) => parseWebhookUrl(webhook) !== undefined
   const read = (kind: string) =>
-    compile(applied.own, kind, isOurs).map((each) => withPolicies(each, policies))
+    compile(applied.own, kind, isOurs).map((each) => withPolicies(each, policies, expand))
   const own = { mutate: read(MUTATING), validate: read(VALIDATING) }
   const injectors = compile(applied.mutating, MUTATING, (each) => !isOurs(each))
   const open = own.mutate
@@ -157,11 +159,13 @@ function compile(
     )
 }
 
-function withPolicies(each: Webhook, all: readonly CompiledPolicy[]): Webhook {
-  const [names, { scope } = {}] = [getRoute(each.webhook), parseWebhookUrl(each.webhook)]
+/** A short name of other policies may stand for any, and a stale webhook evaluates all. */
+function withPolicies(each: Webhook, all: readonly CompiledPolicy[], expand: ExpandNames): Webhook {
+  const [scope, , ...listed] = getRoute(each.webhook, expand)
+  const [names, hasAll] = [new Set(listed), listed.some(isShortName)]
   const policies = all.filter(
     ({ kind, name, autogen }) =>
-      autogen === undefined && POLICY_SCOPES[kind] === scope && names.includes(name),
+      autogen === undefined && POLICY_SCOPES[kind] === scope && (hasAll || names.has(name)),
   )
   return { ...each, policies }
 }

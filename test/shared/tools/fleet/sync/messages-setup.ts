@@ -26,6 +26,8 @@ export interface Scene {
   applied?: object
   /** Changes each of those stored objects. */
   edit?: (object: JsonObject) => JsonObject
+  /** What the functions and the stored webhooks have in place of `policies` and `config`. */
+  earlier?: Pick<Scene, 'policies' | 'config'>
   /** Members of the config. */
   config?: object
   /** Further objects of the cluster. */
@@ -104,9 +106,10 @@ export function connect(scene: Scene) {
 export async function sync(scene: Scene, step = syncCluster) {
   const { policies, applied, config, objects = [], edit = (object) => object } = scene
   const { deployment, cluster } = await createSubject(scene.cluster, policies, config)
+  const before = { policies, config, ...scene.earlier }
   const platform = { env: { SEAL }, log() {}, hash: nodeHash, maxBodyBytes: 1e6 }
   const app = createApp(
-    (await createSubject({}, policies, config)).deployment,
+    (await createSubject({}, before.policies, before.config)).deployment,
     platform,
     ALL_PHASES,
   )
@@ -114,7 +117,11 @@ export async function sync(scene: Scene, step = syncCluster) {
     ask(app, url, { method, headers, body })
   const printed =
     applied &&
-    (await generateObjects(await createSubject(applied, policies, config), TOKEN, undefined))
+    (await generateObjects(
+      await createSubject(applied, before.policies, before.config),
+      TOKEN,
+      undefined,
+    ))
   const client = connect({ ...scene, objects: [...objects, ...(printed?.wanted ?? []).map(edit)] })
   const { signal } = new AbortController()
   const options = { token: TOKEN, fetch, hash: nodeHash, signal, settleMs: 0, ...scene.options }

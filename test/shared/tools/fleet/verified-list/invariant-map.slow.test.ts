@@ -1,6 +1,6 @@
 import { afterAll, expect, test } from 'vitest'
 import { type OtherWebhook, toReply } from '#cli/emulators/apiserver/server.ts'
-import { parseWebhookPath } from '#functions/middleware/review.ts'
+import { parseWebhookPath } from '#functions/middleware/webhook-url.ts'
 import { MARK, MARK_ANNOTATION, readMark } from '#shared/admission/digest-mark.ts'
 import { isPinned } from '#shared/image/pin.ts'
 import { objectAt, objectsAt, stringAt, withMetadata } from '#shared/json/fields.ts'

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { createChain } from '#cli/emulators/apiserver/server.ts'
-import { parseWebhookPath } from '#functions/middleware/review.ts'
+import { parseWebhookPath } from '#functions/middleware/webhook-url.ts'
 import { MARK_ANNOTATION } from '#shared/admission/digest-mark.ts'
 import { objectsAt, stringAt, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
