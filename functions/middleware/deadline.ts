@@ -78,8 +78,9 @@ const UNIT_MS: Readonly<Record<string, number>> = {
   m: 60_000,
   h: 3_600_000,
 }
-const DURATION = /^(?:(?:\d+\.?\d*|\.\d+)(?:ns|us|µs|μs|ms|s|m|h))+$/
-const PART = /([\d.]+)([a-zµμ]+)/g
+// The signs for micro are escaped, because one such letter doubles the memory of a bundle's text.
+const DURATION = /^(?:(?:\d+\.?\d*|\.\d+)(?:ns|us|\u00b5s|\u03bcs|ms|s|m|h))+$/
+const PART = /([\d.]+)([a-z\u00b5\u03bc]+)/g
 
 /** Milliseconds of a positive Go duration such as `10s`, `1m0s` or `500ms`, or undefined. */
 export function parseDuration(text: string): number | undefined {

@@ -57,15 +57,22 @@ const withoutSupportsColor = {
   },
 }
 
-/** The server is a file of its own, which cli/main.ts loads. */
+/**
+ * The server is a file of its own, which cli/main.ts loads. It is required, because to import it
+ * Node 20 would first search all of it for exports, which takes as long as the rest of the start.
+ */
 const separateServer = {
   name: 'separate-server',
-  setup({ onResolve }) {
+  setup({ onResolve, onLoad }) {
     onResolve({ filter: /^\.\/server\.ts$/ }, ({ importer }) =>
       importer === path.join(root, 'cli/main.ts')
-        ? { path: './server.cjs', external: true }
+        ? { path: 'server', namespace: 'server' }
         : undefined,
     )
+    onLoad({ filter: /./, namespace: 'server' }, () => ({
+      contents: "export const { runProcess } = require('./server.cjs')",
+    }))
+    onResolve({ filter: /./, namespace: 'server' }, () => ({ external: true }))
   },
 }
 

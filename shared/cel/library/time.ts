@@ -34,7 +34,7 @@ export function parseDuration(text: string): CelResult {
   if (rest === '') return invalid
   let sum = 0n
   while (rest !== '') {
-    const part = /^(\d*)(\.\d*)?(ns|us|µs|μs|ms|s|m|h)/.exec(rest)
+    const part = /^(\d*)(\.\d*)?(ns|us|\u00b5s|\u03bcs|ms|s|m|h)/.exec(rest)
     const [whole, digits = '', fraction = '.', unit = ''] = part ?? []
     if (whole === undefined || (digits === '' && fraction.length < 2)) return invalid
     const scale = UNITS[unit] ?? 0n
