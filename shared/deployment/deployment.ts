@@ -20,7 +20,7 @@ export interface Deployment {
   /** The SHA-256 hex of the fields above. It identifies the deployment in log lines. */
   hash: string
   /**
-   * Set by `parseDeployment`, where reading `policies` loads them all. It is not enumerable, so that
+   * Set by `serve`, and by `parseDeployment`, where reading `policies` loads them all. It is not enumerable, so that
    * a copy with other policies does not keep it.
    */
   readonly index?: PolicyIndex

@@ -69,7 +69,7 @@ class Pool implements RunningServer {
   #state: 'starting' | 'running' | 'stopping' = 'starting'
 
   constructor({ deployment, settings, tls }: InstancePlan, output: ServerLog) {
-    this.#deployment = formatDeployment(deployment)
+    this.#deployment = formatDeployment(deployment, deployment.index)
     this.#settings = settings
     this.#tls = tls
     this.#output = output

@@ -7,8 +7,10 @@ import { joinField } from '#cli/common/output/print.ts'
 import { packageBuild, packageVersion } from '#cli/common/package.ts'
 import { listAdmissionVariables } from '#functions/adapters/ports.ts'
 import type { Config } from '#shared/deployment/config.ts'
+import type { Deployment } from '#shared/deployment/deployment.ts'
 import type { Diagnostic } from '#shared/errors.ts'
 import { WORKER_KILL_MS } from '#shared/limits/server.ts'
+import { createPolicyIndex } from '#shared/policy/analysis/create-index.ts'
 import { policyKeys } from '#shared/policy/types.ts'
 import type { LogPort } from '#shared/ports.ts'
 import { type RunningServer, startInstance } from './instance.ts'
@@ -62,7 +64,7 @@ async function runPrimary(io: Io, options: ServeOptions): Promise<ExitCode> {
   try {
     const notes = [...warnings, ...findQuotedVariables(deployment.config, io.env)]
     logNotes(log, notes, deployment.config, settings)
-    const plan = { deployment, settings, tls: tls?.pem }
+    const plan = { deployment: await withIndex(deployment), settings, tls: tls?.pem }
     answering = await (settings.workers > 1
       ? startPool(plan, output, options.config)
       : startInstance(plan, io.env, log))
@@ -105,6 +107,12 @@ async function runPrimary(io: Io, options: ServeOptions): Promise<ExitCode> {
     process.off('exit', flush)
     flush()
   }
+}
+
+/** Otherwise the first review of each worker would wait for the index, and load every policy. */
+async function withIndex(deployment: Deployment): Promise<Deployment> {
+  const value = await createPolicyIndex(deployment.policies)
+  return Object.defineProperty({ ...deployment }, 'index', { value })
 }
 
 /** A shell and systemd take the quotes off the values in a file, but container tools do not. */
