@@ -6,6 +6,7 @@ import { resolveFrom } from '#cli/files/resolve.ts'
 import { readYaml } from '#cli/files/yaml.ts'
 import type { Config } from '#shared/deployment/config.ts'
 import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
+import { MIB } from '#shared/limits/units.ts'
 import { yamlWithoutVariables } from '#shared/tools/kubernetes-yaml.ts'
 import { checkDefaultDeny } from './default-deny/check.ts'
 import { loadDeployment, onStderr } from './deployment.ts'
@@ -15,6 +16,9 @@ import { selectPolicyFiles } from './policy-folder/load.ts'
 
 /** The chart mounts the policies in this folder beside the config, wherever the project has them. */
 const POLICY_FOLDER = 'policies'
+
+/** The chart puts the policies into one ConfigMap, and the API server stores no larger one. */
+const MAX_POLICY_BYTES = MIB
 
 /** Paths that leave the config's folder, or that another volume of the chart would hide. */
 const UNMOUNTABLE = /^(\/|\.\.|[a-zA-Z]:|(policies|tls|client-ca)\/)/
@@ -42,6 +46,13 @@ export async function renderChartValues(
       message:
         "the chart cannot mount this path: use a relative one in the config's folder, outside policies, tls and client-ca",
     }))
+  const bytes = files.reduce((sum, { text }) => sum + Buffer.byteLength(text), 0)
+  if (bytes > MAX_POLICY_BYTES) {
+    errors.push({
+      path: 'policies',
+      message: `the files have ${bytes} bytes, but the chart's ConfigMap holds at most ${MAX_POLICY_BYTES}. Build them into your image, and install the chart with configInImage (docs/guides/server.md#more-than-1-mib-of-policies)`,
+    })
+  }
   if (errors.length > 0) {
     throw new AdmissionError('CONFIG_INVALID', `${configFile}: ${countErrors(errors)}`, { errors })
   }

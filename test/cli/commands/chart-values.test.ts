@@ -7,6 +7,7 @@ import { HELM_SAYS } from '#test/sentences/deploy.ts'
 import { CONFIG, POLICY, PROJECT, SECOND, saved } from './saved-project.ts'
 
 const VALUES = 'chart-values --config @/countersign.yaml'
+const HALF_A_MIB = `\n#${'.'.repeat(2 ** 19)}\n`
 const { ca, key } = clientPki('cluster')
 const withCa = (file: string) =>
   `${CONFIG}    api: { server: "https://127.0.0.1:1", tokenEnv: TOKEN, caFile: "${file}" }\n`
@@ -64,6 +65,11 @@ test("prints where the Pods need a token for Vault's Kubernetes login", async ()
 
 test.each([
   ['an invalid policy', { 'policies/a.yaml': 'kind: [' }, /policies\/a\.yaml/],
+  [
+    'policies that do not fit into a ConfigMap',
+    { 'policies/a.yaml': POLICY + HALF_A_MIB, 'policies/b.yaml': SECOND + HALF_A_MIB },
+    /policies +the files have \d+ bytes.*configInImage/,
+  ],
   [
     'a file that a volume would hide',
     {
