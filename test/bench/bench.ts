@@ -12,6 +12,7 @@ import { benchPeers } from './peers/peers.ts'
 import { printPolicies } from './policies.ts'
 import { printRegex, regexReport } from './regex.ts'
 import { printScan } from './scan.ts'
+import { benchServe } from './serve.ts'
 import { signatureError, signatureRows } from './signature.ts'
 import { printStatus } from './status.ts'
 import { benchVendors } from './vendors/vendors.ts'
@@ -23,6 +24,7 @@ if (args.includes('--peers')) process.exitCode = await benchPeers(args)
 else if (args.includes('--large')) process.exitCode = await benchLarge(args)
 else if (args.includes('--vendors')) process.exitCode = await benchVendors(args)
 else if (args[0] === '--beside') process.exitCode = await benchBeside(args[1])
+else if (args[0] === '--serve') process.exitCode = await benchServe(args[1])
 else if (args[0] === '--cold-pod') process.exitCode = (await printColdPod()) ? 0 : 1
 else if (args[0] === '--audit') process.exitCode = (await printAudit()) ? 0 : 1
 else if (args[0] === '--controller') process.exitCode = (await printController()) ? 0 : 1
