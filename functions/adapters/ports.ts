@@ -44,8 +44,8 @@ export interface Platform extends VariablePlatform {
   /** Loads ahead what the first call of `fetch` would load. */
   loadNetwork?: () => Promise<void>
   /**
-   * True if one review may wait for the registry's response to another. Only for a server: never on
-   * Lambda or Workers, where work does not outlive its request.
+   * True if one review may wait for another's call for an image, a key, a login or a secret. Only
+   * for a server: never on Lambda or Workers, where work does not outlive its request.
    */
   sharesQuestions?: boolean
   /** Only where this process is one of several of a server. */
@@ -163,12 +163,13 @@ export function loadKeyRing(config: Config, platform: Platform, kms: KmsPort): K
       find: async (...call) => (ring ?? (await load())).find(...call),
     }
   }
+  const { hash, sharesQuestions } = platform
   try {
     return key.kind === 'kms'
-      ? kmsKeyRing({ kms, key: key.key, hash: platform.hash })
+      ? kmsKeyRing({ kms, key: key.key, hash, sharesQuestions })
       : secretKeyRing(
           key.secrets.map(({ id, env }) => toSecret(id, env, platform.env)),
-          platform.hash,
+          hash,
         )
   } catch (thrown) {
     const cause = toAdmissionError(thrown, 'reading the sealing key')

@@ -3,12 +3,12 @@ import { type AddressOptions, createAddressPolicy } from '../http/address.ts'
 import { type CaFinder, createGuardedFetch } from '../http/fetch.ts'
 import { MAX_ATTESTATION_BYTES, MAX_TRIES, REGISTRY_CALL_TIMEOUT_MS } from '../limits/registry.ts'
 import type { CredentialsPort, FetchPort } from '../ports.ts'
+import { shareQuestions } from '../sharing.ts'
 import { createAuth } from './auth.ts'
 import { createCircuitBreakers } from './circuit-breaker.ts'
 import { SharedDownloads } from './downloads.ts'
 import { REGISTRY_CODES } from './errors.ts'
 import { createSession, RecentDescriptors } from './session.ts'
-import { shareQuestions } from './sharing.ts'
 import { type CredentialNames, type RegistryClient, toApiHost } from './types.ts'
 
 /** A registry's private CA, as PEM. */

@@ -3,6 +3,7 @@ import { Cache } from '../cache.ts'
 import { AdmissionError, type Diagnostic, toAdmissionError } from '../errors.ts'
 import type { HashPort, KmsKey, KmsPort } from '../ports.ts'
 import { getLeadMs } from '../read-ahead.ts'
+import { shareFetches } from '../sharing.ts'
 import type { KeyRing, MacKey } from './types.ts'
 
 /** A secret that seals are made with, bytes: as many as the MAC has. */
@@ -21,12 +22,18 @@ const MAX_EPOCH_KEYS = 4
 /**
  * A key ring whose key of each hour is `GenerateMac(label ‖ hour)` of an HMAC key that never leaves
  * KMS: every instance derives the same one, with one KMS call per hour. The key id is `h<hours
- * since 1970>`; the previous and the next hour are accepted too. Only settled keys are kept, so
- * that no request waits on another's call. Its methods throw `SEAL_KEY_UNAVAILABLE`.
+ * since 1970>`; the previous and the next hour are accepted too. Only settled keys are kept.
+ * Its methods throw `SEAL_KEY_UNAVAILABLE`.
  */
-export function kmsKeyRing(options: { kms: KmsPort; key: KmsKey; hash: HashPort }): KeyRing {
+export function kmsKeyRing(options: {
+  kms: KmsPort
+  key: KmsKey
+  hash: HashPort
+  sharesQuestions?: boolean | undefined
+}): KeyRing {
   const { kms, key, hash } = options
   const keys = new Cache<MacKey>(MAX_EPOCH_KEYS)
+  const share = shareFetches(options.sharesQuestions)
 
   async function derive(epoch: number, now: number, signal: AbortSignal): Promise<MacKey> {
     const kid = `h${epoch}`
@@ -35,7 +42,8 @@ export function kmsKeyRing(options: { kms: KmsPort; key: KmsKey; hash: HashPort 
     if (known !== undefined) return known
     // A ping drops the cached key first, so that the key is no longer used if KMS now refuses.
     if (leadMs > 0) keys.delete(kid)
-    const derived = macKey(await generateMac(kms, key, epoch, signal), hash)
+    const mac = await share(kid, signal, () => generateMac(kms, key, epoch, signal))
+    const derived = macKey(mac, hash)
     // A key that a ping derives before its hour lasts only until the next ping. Otherwise it would
     // still seal for the whole of an hour that began after the KMS key was disabled.
     const isEarly = leadMs > 0 && now < epoch * HOUR_MS

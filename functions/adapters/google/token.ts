@@ -13,7 +13,7 @@ import {
 import { readFile } from './environment.ts'
 import { askMetadataServer } from './metadata.ts'
 
-export type GooglePlatform = Pick<Platform, 'env' | 'secrets' | 'fetch' | 'now'>
+export type GooglePlatform = Pick<Platform, 'env' | 'secrets' | 'fetch' | 'now' | 'sharesQuestions'>
 
 export interface AccessToken {
   token: string

@@ -10,13 +10,20 @@ import { createPinnedCloudKeys } from './pinned-cloud.ts'
  * Access to keys in every key service. Throws `CONFIG_INVALID` for bad settings.
  */
 export function kmsKeysFrom({ kms }: Config, platform: Platform, port: KmsPort): KmsKeys {
-  const { now = Date.now } = platform
+  const { now = Date.now, sharesQuestions } = platform
   const vaultPort = kms.vault && createLazyVault(platform, platform.vaultLogin ?? kms.vault)
   const live = createCloudKeys(kms, platform)
   // A policy bundle may bring pinned keys, which must not answer in place of a remote verification.
   const pinned = kms.verifyRemotely ? undefined : kms.pinned?.cloud
   const cloudPort = pinned ? createPinnedCloudKeys(live, pinned, now) : live
-  return createKmsKeys({ port, cloudPort, now, ...kms, ...(vaultPort && { vaultPort }) })
+  return createKmsKeys({
+    port,
+    cloudPort,
+    now,
+    sharesQuestions,
+    ...kms,
+    ...(vaultPort && { vaultPort }),
+  })
 }
 
 /** A KmsPort that serves pinned public keys and delegates everything else, such as sealing. */

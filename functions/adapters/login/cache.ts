@@ -3,6 +3,7 @@ import { AdmissionError } from '#shared/errors.ts'
 import { MAX_KEPT_TOKENS, MAX_REGISTRY_TOKEN_TTL_MS } from '#shared/limits/registry.ts'
 import type { RegistryCredential } from '#shared/ports.ts'
 import { getLeadMs } from '#shared/read-ahead.ts'
+import { type ShareFetch, shareFetches } from '#shared/sharing.ts'
 import { isRefusedLogin } from './codes.ts'
 
 /**
@@ -25,17 +26,19 @@ export interface ExpiringCredential {
 
 /**
  * Caches the cloud credentials of one instance. In-flight lookups are shared within a request,
- * never across requests. A refusal is cached briefly, since an immediate retry would only fill the
+ * and on a server across requests. A refusal is cached briefly, since an immediate retry would only fill the
  * provider's log. Outages are not cached.
  */
 export class CredentialCache {
   readonly #now: () => number
+  readonly #share: ShareFetch
   readonly #settled = new Cache<RegistryCredential | AdmissionError>(MAX_KEPT_TOKENS)
   /** Keyed by the request's signal, so entries are collected with the request. */
   readonly #inFlight = new WeakMap<AbortSignal, Map<string, Promise<RegistryCredential>>>()
 
-  constructor(now: () => number) {
+  constructor(now: () => number, sharesQuestions?: boolean) {
     this.#now = now
+    this.#share = shareFetches(sharesQuestions)
   }
 
   /** Returns the cached credential, or calls `obtain`. */
@@ -49,7 +52,7 @@ export class CredentialCache {
     if (known !== undefined) return known
     const calls = this.#inFlight.get(signal) ?? new Map<string, Promise<RegistryCredential>>()
     this.#inFlight.set(signal, calls)
-    const call = calls.get(key) ?? this.#obtain(key, signal, obtain)
+    const call = calls.get(key) ?? this.#share(key, signal, () => this.#obtain(key, signal, obtain))
     calls.set(key, call)
     return call
   }

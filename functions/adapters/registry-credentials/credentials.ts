@@ -106,7 +106,7 @@ function toLookup(providers: readonly Provider[]): Lookup {
 /** Provider modules are imported lazily, so deployments load only those they use. */
 function createProviders(sources: readonly ProviderSource[], platform: Platform): Provider[] {
   const { log, now = Date.now } = platform
-  const cache = new CredentialCache(now)
+  const cache = new CredentialCache(now, platform.sharesQuestions)
   const codes = REGISTRY_LOGIN_CODES
   const call = createCloudCall({ fetch: getFetch(platform), now, codes })
   const warned = new Set<string>()

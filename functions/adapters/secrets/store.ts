@@ -2,6 +2,7 @@ import type { SecretsConfig, StoredVariable } from '#shared/deployment/config.ts
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import type { LogPort } from '#shared/ports.ts'
 import { getLeadMs } from '#shared/read-ahead.ts'
+import { type ShareFetch, shareFetches } from '#shared/sharing.ts'
 import { isCancelled, wait } from '#shared/timeout.ts'
 import type { AwsPlatform } from '../aws/client.ts'
 import { readSource } from './read.ts'
@@ -29,7 +30,7 @@ const MIN_FAILED_READ_MS = 500
 /** How often a request looks whether another's read has ended, milliseconds: a read takes a few of these. */
 const POLL_MS = 20
 
-type StorePlatform = AwsPlatform & { log: LogPort; now?: () => number }
+type StorePlatform = AwsPlatform & { log: LogPort; now?: () => number; sharesQuestions?: boolean }
 
 interface StoreOptions {
   secrets: SecretsConfig
@@ -77,8 +78,8 @@ export class SecretStore {
 }
 
 /**
- * The last good values of one source. Requests share no promise, because on Workers a read ends
- * with the request that began it.
+ * The last good values of one source. Only a server's requests share a read, because on Workers it
+ * ends with the request that began it.
  */
 class CachedSource {
   readonly #source: Source
@@ -86,6 +87,7 @@ class CachedSource {
   readonly #options: StoreOptions
   readonly #platform: StorePlatform
   readonly #now: () => number
+  readonly #share: ShareFetch
   /** Keyed by the request's signal, so that its variables share one read. */
   readonly #inFlight = new WeakMap<AbortSignal, Promise<Snapshot>>()
   /** What a request was just given. Variables that it reads together come from one version. */
@@ -113,6 +115,7 @@ class CachedSource {
     this.#options = options
     this.#platform = platform
     this.#now = platform.now ?? Date.now
+    this.#share = shareFetches(platform.sharesQuestions)
   }
 
   async get(name: string, signal: AbortSignal, wasRefused: boolean): Promise<string> {
@@ -140,7 +143,7 @@ class CachedSource {
       queueMicrotask(() => this.#given.delete(signal))
       return this.#snapshot
     }
-    const reading = wasRefused ? this.#readAfterRefusal(name, signal) : this.#read(name, signal)
+    const reading = wasRefused ? this.#readAfterRefusal(name, signal) : this.#readOnce(name, signal)
     const read = reading.finally(() => this.#inFlight.delete(signal))
     this.#inFlight.set(signal, read)
     return read
@@ -159,6 +162,16 @@ class CachedSource {
     // one does not: rotating a sealing secret relies on every instance having the new value by then.
     const graceMs = wasJustAsked ? MIN_READ_INTERVAL_MS : -leadMs
     return now - usable.readAt >= this.#options.secrets.refreshSeconds * 1000 + graceMs
+  }
+
+  /** Another request's read counts only by what it has left in the cache, so never if it was given up. */
+  #readOnce(name: string, signal: AbortSignal): Promise<Snapshot> {
+    return this.#share(
+      'read',
+      signal,
+      () => this.#read(name, signal),
+      (_, read) => (this.#isDue(name) ? read() : this.#snapshot),
+    )
   }
 
   /** A rotation refuses many requests at once. One of them reads, and the others take its result. */

@@ -1,6 +1,7 @@
 import { Cache } from '../../cache.ts'
 import { type AdmissionError, toAdmissionError } from '../../errors.ts'
 import { getLeadMs } from '../../read-ahead.ts'
+import { type ShareFetch, shareFetches } from '../../sharing.ts'
 import type { ServiceCall } from './kms-service.ts'
 
 /** A KMS public key, milliseconds: key material never changes in place; an alias or a disabled key may. */
@@ -33,14 +34,16 @@ export interface Cached<T> {
  */
 export class KmsCache<T extends { expiresAt?: number }> {
   readonly #now: () => number
+  readonly #share: ShareFetch
   readonly #cache = new Cache<Cached<T> | { refusal: AdmissionError }>()
-  /** In-flight fetches by request signal: shared within a request, never across requests. */
+  /** In-flight fetches by request signal, so that a request waits for each only once. */
   readonly #inFlight = new WeakMap<AbortSignal, Map<string, Promise<Cached<T>>>>()
   /** Requests made so far. */
   calls = 0
 
-  constructor(now: () => number) {
+  constructor(now: () => number, sharesQuestions?: boolean) {
     this.#now = now
+    this.#share = shareFetches(sharesQuestions)
   }
 
   /** Throws as `ServiceCall.fetch` does. */
@@ -58,8 +61,10 @@ export class KmsCache<T extends { expiresAt?: number }> {
     }
     const inFlight = this.#inFlight.get(signal) ?? new Map<string, Promise<Cached<T>>>()
     this.#inFlight.set(signal, inFlight)
+    const refresh = () => this.#refresh(at, known, signal)
     const shared =
-      inFlight.get(at.id) ?? this.#refresh(at, known, signal).finally(() => inFlight.delete(at.id))
+      inFlight.get(at.id) ??
+      this.#share(at.id, signal, refresh).finally(() => inFlight.delete(at.id))
     inFlight.set(at.id, shared)
     return shared
   }

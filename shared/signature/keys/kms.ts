@@ -63,6 +63,8 @@ export interface KmsKeysOptions extends KmsSettings {
    * audit trail records each use.
    */
   verifyRemotely?: boolean
+  /** Reviews that need the same key at the same time share its fetch: see `shareFetches`. */
+  sharesQuestions?: boolean | undefined
 }
 
 /**
@@ -85,8 +87,8 @@ class CachedKmsKeys implements KmsKeys {
 
   constructor(options: KmsKeysOptions) {
     this.#options = options
-    this.#keys = new KmsCache(options.now)
-    this.#lists = new KmsCache(options.now)
+    this.#keys = new KmsCache(options.now, options.sharesQuestions)
+    this.#lists = new KmsCache(options.now, options.sharesQuestions)
   }
 
   get calls(): number {

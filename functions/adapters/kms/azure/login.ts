@@ -19,7 +19,8 @@ export interface AzureAudience {
 /** Throws `CONFIG_INVALID`, `KMS_REFUSED`, `KMS_UNAVAILABLE`, or as `readVariable` does. */
 export type AzureTokens = (audience: AzureAudience, signal: AbortSignal) => Promise<string>
 
-export interface AzurePlatform extends Pick<Platform, 'env' | 'secrets' | 'fetch' | 'now'> {
+export interface AzurePlatform
+  extends Pick<Platform, 'env' | 'secrets' | 'fetch' | 'now' | 'sharesQuestions'> {
   /** A command's own login, which replaces `kms.azure`. */
   azureTokens?: AzureTokens
 }
@@ -42,7 +43,7 @@ export function createAzureTokens(
   platform: AzurePlatform,
 ): AzureTokens {
   const { now = Date.now } = platform
-  const cache = new CredentialCache(now)
+  const cache = new CredentialCache(now, platform.sharesQuestions)
   const codes = KMS_LOGIN_CODES
   const call = createCloudCall({ fetch: getFetch(platform), now, codes })
   return async ({ cloud, resource }, signal) => {

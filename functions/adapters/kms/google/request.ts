@@ -56,7 +56,7 @@ class StatusError extends Error {
 export function createCloudKmsCall(settings: GoogleKms, platform: GooglePlatform): CloudKmsCall {
   const { endpoint = 'https://cloudkms.googleapis.com' } = settings
   const { now = Date.now } = platform
-  let cache = new CredentialCache(now)
+  let cache = new CredentialCache(now, platform.sharesQuestions)
   const logIn = (signal: AbortSignal, wasRefused: boolean) => {
     const read = (name: string) => readVariable(platform, name, signal, wasRefused)
     return logInToGoogle(settings, { use: 'kms', platform, cache, read, signal })
@@ -92,7 +92,7 @@ export function createCloudKmsCall(settings: GoogleKms, platform: GooglePlatform
         const bytes = await readStart(response, MAX_RESPONSE_BYTES, reader)
         if (response.status === 200) return read(parseAnswer(bytes))
         // A revoked token would otherwise be sent until it expires.
-        if (response.status === 401) cache = new CredentialCache(now)
+        if (response.status === 401) cache = new CredentialCache(now, platform.sharesQuestions)
         throw new StatusError(response.status, listErrorCodes(bytes))
       },
     })

@@ -14,6 +14,7 @@ export interface VaultPlatform extends VariablePlatform {
   fetch?: FetchPort
   /** Epoch milliseconds. */
   now?: () => number
+  sharesQuestions?: boolean
   /** Is told of each token that Vault issues. */
   onVaultLogin?: ((lease: Lease) => void) | undefined
 }
@@ -24,11 +25,12 @@ export function openVault(login: VaultLogin, platform: ConnectedPlatform): Vault
   if (login.tokenEnv !== undefined) return createVault(useStoredToken(login.tokenEnv, platform))
   // Only the config's Vault can lack `tokenEnv`.
   const vault = login as VaultConfig
-  const tokens = new LoginTokens(async (signal) => {
+  const getLease = async (signal: AbortSignal) => {
     const lease = await logIn(vault, platform, signal)
     platform.onVaultLogin?.(lease)
     return lease
-  }, platform.now)
+  }
+  const tokens = new LoginTokens(getLease, platform.now, platform.sharesQuestions)
   return createVault({ fetch: platform.fetch, token: (...call) => tokens.get(...call) })
 }
 

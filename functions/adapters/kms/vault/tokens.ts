@@ -1,4 +1,5 @@
 import { getLeadMs } from '#shared/read-ahead.ts'
+import { type ShareFetch, shareFetches } from '#shared/sharing.ts'
 import { REFUSAL_TTL_MS } from '../../login/cache.ts'
 import { isRefusedLogin } from '../../login/codes.ts'
 import type { Lease } from './login.ts'
@@ -6,19 +7,25 @@ import type { Lease } from './login.ts'
 /** The share of a token's lifetime after which the next login is made. */
 const LOGIN_AFTER = 2 / 3
 
-/** The token of one instance's login. A login under way is shared only within its request. */
+/** The token of one instance's login. A login under way is shared within its request, and on a server with others. */
 export class LoginTokens {
   readonly #logIn: (signal: AbortSignal) => Promise<Lease>
   readonly #now: () => number
+  readonly #share: ShareFetch
   readonly #inFlight = new WeakMap<AbortSignal, Promise<string>>()
   /** These times are epoch milliseconds. */
   #held: { token: string; dueAt: number; endsAt: number } | undefined
   #refusal: { error: unknown; until: number } | undefined
   #droppedAt = Number.NEGATIVE_INFINITY
 
-  constructor(logIn: (signal: AbortSignal) => Promise<Lease>, now: () => number = Date.now) {
+  constructor(
+    logIn: (signal: AbortSignal) => Promise<Lease>,
+    now: () => number = Date.now,
+    sharesQuestions?: boolean,
+  ) {
     this.#logIn = logIn
     this.#now = now
+    this.#share = shareFetches(sharesQuestions)
   }
 
   /** `refused` is a token that Vault has just answered with 403. Throws as the login does. */
@@ -37,7 +44,9 @@ export class LoginTokens {
     if (held !== undefined && now < held.dueAt) return held.token
     const login =
       this.#inFlight.get(signal) ??
-      this.#replace(signal).finally(() => this.#inFlight.delete(signal))
+      this.#share('login', signal, () => this.#replace(signal)).finally(() =>
+        this.#inFlight.delete(signal),
+      )
     this.#inFlight.set(signal, login)
     return login
   }

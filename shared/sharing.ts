@@ -1,5 +1,5 @@
-import { REGISTRY_CALL_TIMEOUT_MS } from '../limits/registry.ts'
-import { onAbort } from '../timeout.ts'
+import { REGISTRY_CALL_TIMEOUT_MS } from './limits/registry.ts'
+import { onAbort } from './timeout.ts'
 
 /**
  * Answers a question by `ask`, unless another review is asking it right now. Then `take` gets that
@@ -66,4 +66,24 @@ export function shareQuestions(now: () => number): (sharer: Sharer) => Share {
       })
     }
   }
+}
+
+/** The shortest timeout that a webhook can have, milliseconds. The caches do not know a review's own. */
+const SHORTEST_REVIEW_MS = 1000
+
+/** Like `Share`, for a cache of keys, logins or secrets. Without `take`, the answer is the result. */
+export type ShareFetch = <T>(
+  key: string,
+  signal: AbortSignal,
+  fetch: () => Promise<T>,
+  take?: (answer: T, fetch: () => Promise<T>) => T | Promise<T>,
+) => Promise<T>
+
+/** Lets the reviews that miss the same entry of one cache share its fetch, where they may share questions. */
+export function shareFetches(sharesQuestions: boolean | undefined): ShareFetch {
+  if (!sharesQuestions) return (_, __, fetch) => fetch()
+  // Only a timer depends on this clock.
+  const shareFor = shareQuestions(() => 0)
+  return (key, signal, fetch, take = (answer) => answer) =>
+    shareFor({ signal, timeMs: SHORTEST_REVIEW_MS })(key, fetch, take)
 }
