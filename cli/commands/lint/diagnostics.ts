@@ -119,6 +119,7 @@ export async function lintFiles(
     ...kyverno.notes.map(locatePolicyError).map(joinField),
     ...(warnsOfNew ? [] : newFindings.map(joinField)),
     ...(await lintDigestMap(deployment)),
+    ...(await lintBudgets(deployment)),
     ...[...ofDefaultDeny.notes, ...(await lintSignerAnnotations(loaded))].map(joinField),
   ]
   return {
@@ -173,6 +174,13 @@ async function lintDigestMap(deployment: Deployment | undefined): Promise<Diagno
   if (!deployment?.config.clusters.some(({ replacements }) => replacements?.tags)) return []
   const { findDigestMapNotes } = await import('./digest-map.ts')
   return findDigestMapNotes(deployment)
+}
+
+/** These are notes for the same reason. */
+async function lintBudgets(deployment: Deployment | undefined): Promise<Diagnostic[]> {
+  if (!deployment?.config.clusters.some(({ replacements }) => replacements)) return []
+  const { findBudgetNotes } = await import('./budgets.ts')
+  return findBudgetNotes(deployment)
 }
 
 /** Reads the policy files. A read error is thrown, or with `hasOtherErrors` made a diagnostic. */

@@ -37,7 +37,8 @@ import { validateWebhookConfiguration } from './validate.ts'
 import { addSettings } from './verified-list/add-settings.ts'
 import { planWithinBudget } from './verified-list/budget.ts'
 import { findList, type planLists } from './verified-list/lists.ts'
-import { noteObstacle } from './verified-list/obstacles.ts'
+import { isOfBudget, listLosses } from './verified-list/losses.ts'
+import { noteAbout, noteObstacle } from './verified-list/obstacles.ts'
 import { type PassingList, planPassing, splitByLists } from './verified-list/passing/plan.ts'
 import { splitOffPinning } from './verified-list/pinning.ts'
 import { planTwins } from './verified-list/plan-twins.ts'
@@ -62,7 +63,7 @@ export async function generateWebhooks(
   // The pinning configuration is applied first. Otherwise no webhook would pin for a moment while
   // the pinning webhooks move into it from the mutating configuration.
   const all = [...(pinning ? [pinning] : []), mutating, validating]
-  notes.push(...plan.obstacles.map(noteObstacle))
+  notes.push(...plan.obstacles.filter((each) => !isOfBudget(each)).map(noteObstacle))
   for (const configuration of all) {
     errors.push(...validateOnce(configuration, options, compiled))
     errors.push(...checkUrlLengths(configuration))
@@ -80,6 +81,7 @@ export async function generateWebhooks(
     ...findLockoutRisks(policy, options),
     ...(mutates(policy.source) ? [] : findUnselected(policy.source, options)),
   ])
+  risks.push(...listLosses(plan).map(noteAbout))
   // An API server reads only the folders that it was started with, so manifests keep both.
   const hasMutating =
     others.length === 0 ||

@@ -58,7 +58,7 @@ export async function addOlderLists(files: Lists, stored: readonly string[]): Pr
     findOlder(list).map(async (hash) => ({
       ...list,
       hash,
-      filter: await narrowFilter(list.filter, hash),
+      filter: await narrowFilter(list, hash),
       // Its entries would outlive a signer that its hash does not cover.
       signers: hasSignersOf(hash, list.hash) ? list.signers : [],
     })),
@@ -92,14 +92,22 @@ export function carryOver(
           (each) => haveSamePolicies(hash, each.hash) || hash === each.formerHash,
         ),
       )
-      .flatMap((entry) => {
-        const pod = readEntryPod(entry.name)
-        if (pod === undefined) return []
-        const span = { from: now, until: entry.until }
-        const names = listNames(list, pod.namespace, objectAt(pod.object, 'spec'), span)
-        return names.map((name) => ({ ...entry, hash: list.hash, name }))
-      }),
+      .flatMap((entry) => copyEntry(entry, list, now)),
   )
-  const longestFirst = [...stored, ...copies].sort((a, b) => b.until - a.until)
+  return keepLongest([...stored, ...copies])
+}
+
+/** The entries under which `list` looks up the images of this one. They expire with it. */
+export function copyEntry(entry: Entry, list: ImageList, now: number): Entry[] {
+  const pod = readEntryPod(entry.name)
+  if (pod === undefined) return []
+  const span = { from: now, until: entry.until }
+  const names = listNames(list, pod.namespace, objectAt(pod.object, 'spec'), span)
+  return names.map((name) => ({ ...entry, hash: list.hash, name }))
+}
+
+/** Of the entries with the same hash and name, keeps the one that expires last. */
+export function keepLongest(entries: readonly Entry[]): Entry[] {
+  const longestFirst = entries.toSorted((a, b) => b.until - a.until)
   return groupsOf(longestFirst, getEntryKey).map(([first]) => first)
 }

@@ -30,10 +30,13 @@ export async function findVerifiedLists({
   deployment,
   cluster,
   hash,
+  isIncluded = () => true,
 }: {
   deployment: Deployment
   cluster: ClusterConfig
   hash: HashPort
+  /** Selects the policies of an earlier version of the project. */
+  isIncluded?: (policy: CompiledPolicy) => boolean
 }): Promise<VerifiedLists> {
   if (cluster.replacements === undefined) return { lists: [], passing: [], obstacles: [] }
   const minor = parseMinor(cluster.kubernetes)
@@ -42,7 +45,7 @@ export async function findVerifiedLists({
     target: { kind: 'url', base: '' },
     ...(minor !== undefined && { minor }),
   })
-  const policies = selectPolicies(deployment, cluster, hash)
+  const policies = selectPolicies(deployment, cluster, hash).filter(isIncluded)
   const { lists, passing, obstacles } = await planVerifiedLists(policies, options)
   const reviewed = policies
     .filter((policy) => isReviewed(policy, cluster))

@@ -7,7 +7,7 @@ import { HAS_CONTROLLER } from '../owned.ts'
 import { matchesResource } from '../rules.ts'
 import type { WebhookCondition, WebhookOptions, WebhookPhase } from '../types.ts'
 import { formatFilter, formatHasExemptTag } from './filter/apply.ts'
-import type { FilterTerm, ImageFilter } from './filter/plan.ts'
+import type { FilterTerm, ImageFilter } from './filter/types.ts'
 import {
   GRANT_REASON,
   HOUR_CHARS,

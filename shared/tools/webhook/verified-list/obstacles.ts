@@ -30,11 +30,16 @@ export interface Obstacle extends Cause {
   selectors: Selectors
 }
 
-export function noteObstacle({ policy, message, fix }: Obstacle): WebhookNote {
-  return {
-    path: `policy ${policyKey(policy)} (${policy.source})`,
-    message: `stops replacement Pods during an outage, because it ${message}: ${fix}`,
-  }
+export function noteObstacle(obstacle: Obstacle): WebhookNote {
+  return noteAbout({ policy: obstacle.policy, message: describeObstacle(obstacle) })
+}
+
+export function describeObstacle({ message, fix }: Cause): string {
+  return `stops replacement Pods during an outage, because it ${message}: ${fix}`
+}
+
+export function noteAbout({ policy, message }: Pick<Obstacle, 'policy' | 'message'>): WebhookNote {
+  return { path: `policy ${policyKey(policy)} (${policy.source})`, message }
 }
 
 const MAKE_NATIVE = 'move that check to a ValidatingAdmissionPolicy'

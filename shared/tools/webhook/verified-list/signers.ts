@@ -9,7 +9,8 @@ import type { CompiledPolicy, LabelSelector, ResourceRule } from '../../../polic
 import { listSharing, mayVouchFor } from '../default-deny.ts'
 import type { Entry, Prepared } from '../entries.ts'
 import { matchesWorkload, PODS } from '../workloads.ts'
-import { type ImageFilter, readsSpec } from './filter/plan.ts'
+import { readsSpec } from './filter/plan.ts'
+import type { ImageFilter } from './filter/types.ts'
 import { type Cause, describeNeed } from './obstacles.ts'
 
 // An entry of the verified list admits a Pod with any name, labels and creator. So a signer's policy
@@ -54,14 +55,16 @@ export async function findListSigners(
 ): Promise<ListSigners> {
   const signers: CountedSigner[] = []
   const uncounted: UncountedSigner[] = []
+  const isOwn = new Set(own)
   for (const defaultDeny of policies) {
     const of = defaultDeny.source.base
-    if (!own.includes(of) || !isDefaultDeny(of)) continue
-    const sharing = listSharing(defaultDeny.source, entries)
+    if (!isOwn.has(of) || !isDefaultDeny(of)) continue
+    const sharing = new Set(listSharing(defaultDeny.source, entries))
+    const scope = getScopeKey(of)
     for (const signer of policies) {
       const policy = signer.source.base
-      if (own.includes(policy) && getScopeKey(policy) === getScopeKey(of)) continue
-      const sharesWebhook = sharing.includes(signer.source)
+      if (isOwn.has(policy) && getScopeKey(policy) === scope) continue
+      const sharesWebhook = sharing.has(signer.source)
       const counts = (sharesWebhook ? namesSigner : countsFromOtherWebhook)(policy, setting)
       if (!counts || !mayVouchFor(signer, defaultDeny)) continue
       const conditions = listOwnConditions(policy, of)
@@ -130,10 +133,10 @@ async function findNarrowing(
   )
 }
 
-function findNeed(policy: CompiledPolicy, { terms }: ImageFilter) {
+function findNeed(policy: CompiledPolicy, { terms, overBudget }: ImageFilter) {
   const [need] = listNeeds(policy)
   if (need) return describeNeed(need, { isSigner: true })
-  if (terms.length === 0 || !readsSpec(policy)) return undefined
+  if (terms.length + overBudget.length === 0 || !readsSpec(policy)) return undefined
   return {
     message: 'reads object.spec, and an entry lacks the exempt images of a Pod',
     fix: 'let the policy read images from the variable images',

@@ -1,5 +1,5 @@
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
-import { MAX_FILTERED_IMAGES } from '#shared/tools/webhook/verified-list/filter/plan.ts'
+import { MAX_FILTERED_IMAGES } from '#shared/tools/webhook/verified-list/filter/fit.ts'
 import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
 import type { KubeObject, Metadata } from '../objects.ts'
 import { exception, matching, trusting } from '../policies.ts'

@@ -5,6 +5,7 @@ import type { JsonObject } from '../../../../json.ts'
 import { toTimestamp } from '../../../apiserver/generated.ts'
 import { groupsOf } from '../../../grouped.ts'
 import { formatEntryName, listEntryImages } from '../names.ts'
+import { getGroupKey, MAX_FILTERED_IMAGES } from './fit.ts'
 import {
   HUB_PREFIXES,
   joinExemptingPatterns,
@@ -15,13 +16,8 @@ import {
   USUAL_NAME,
   WITHOUT_REGISTRY,
 } from './patterns.ts'
-import {
-  type FilterTerm,
-  getGroupKey,
-  type ImageFilter,
-  leavesTags,
-  MAX_FILTERED_IMAGES,
-} from './plan.ts'
+import { leavesTags } from './plan.ts'
+import type { FilterTerm, ImageFilter } from './types.ts'
 
 // A filter leaves the images that need no signature out of an entry's name. The API server applies
 // it as CEL, and a refresh applies it in TypeScript. Both forms are in this file, because they have

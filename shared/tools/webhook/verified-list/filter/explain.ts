@@ -13,7 +13,11 @@ import {
 import type { ImageList } from '../lists.ts'
 import { type CreatedImage, excludesImage, isUsual } from './apply.ts'
 import { listNamespaces } from './namespaces.ts'
+import { selectCovering } from './overlap.ts'
 import { listExemptTerms, seesEveryImage } from './plan.ts'
+
+export const FIT_EXCEPTIONS =
+  'delete the exceptions that have expired, replace a pattern that overlaps many policies by the images that run, or cover several repositories with one pattern, which also exempts whatever else it matches'
 
 /** Why an entry has to name an image that the functions may admit without a signature. */
 export interface KeptImage {
@@ -36,11 +40,14 @@ export function explainKept(
   time: number,
 ): KeptImage | undefined {
   const created = { namespace, image, time }
+  const { anchor, policies, terms } = list.filter
+  const covering = new Set(selectCovering(list.policies, image))
+  const needsNoTerm = (policy: CompiledPolicy) =>
+    anchor !== undefined && !covering.has(policy) && !policies.includes(policyId(policy))
   const spares = (policy: CompiledPolicy) =>
     isUsual(image) &&
-    list.filter.terms.some(
-      (term) => term.policy === policyId(policy) && excludesImage(term, created),
-    )
+    (needsNoTerm(policy) ||
+      terms.some((term) => term.policy === policyId(policy) && excludesImage(term, created)))
   const found = list.policies.flatMap((policy) =>
     policy.exceptions
       .filter((each) => (list.exceptions?.has(each.name) ?? true) && mayExempt(each, created))
@@ -141,8 +148,8 @@ function explainCause(
     terms.some((term) => excludesImage(term, { ...created, image }))
   if (matches(created.image)) {
     return [
-      "the patterns of the policies' exceptions are too long for a match condition",
-      'delete the exceptions that have expired, or cover several repositories with one pattern, which also exempts whatever else it matches',
+      'the patterns of the exceptions, and of the policies that overlap them, are too long for a match condition',
+      FIT_EXCEPTIONS,
     ]
   }
   const patterns =

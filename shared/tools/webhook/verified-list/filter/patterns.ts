@@ -138,7 +138,7 @@ export function joinExemptingPatterns(patterns: readonly string[]): string {
  * Expands a glob's `{a,b}` alternatives. Undefined if there are too many, or if the glob has a
  * backslash, a character outside printable ASCII, or a brace or comma inside `[…]`.
  */
-function listSimpleGlobs(glob: string): string[] | undefined {
+export function listSimpleGlobs(glob: string): string[] | undefined {
   if (/[^ -~]|\\|\[[^\]]*[{},]/.test(glob)) return undefined
   const globs = listAlternatives(glob)
   return globs.length < MAX_ALTERNATIVES ? globs : undefined

@@ -3,7 +3,9 @@ import { type CompiledException, type CompiledPolicy, policyId } from '../../../
 import { readBy } from '../../../../policy/update/affected.ts'
 import { distinct } from '../../../grouped.ts'
 import { hashAssumption, listAssumptions } from '../list-hash.ts'
+import { fitFilter, listDeciding } from './fit.ts'
 import { listNamespaces } from './namespaces.ts'
+import { listGlobStarts } from './overlap.ts'
 import {
   isLiteral,
   toCoveringPattern,
@@ -11,53 +13,7 @@ import {
   toFormerCoveringPattern,
   toFullName,
 } from './patterns.ts'
-
-/** A set of images for which one policy certainly requires no signature. */
-export interface FilterTerm {
-  /** The `policyId` of that policy. */
-  policy: string
-  /**
-   * - `uncovered`: the images that do not match the pattern, and so are outside the policy.
-   * - `exempt`: the images that match the pattern of an exception.
-   * - `named`: one exempt image, which is far cheaper to test than a regular expression.
-   */
-  kind: 'uncovered' | 'exempt' | 'named'
-  /** A regular expression for an image's full name or, for `named`, that name. */
-  pattern: string
-  /** Absent for all namespaces. */
-  namespace?: string
-  /** The term applies to Pods created before this time: epoch milliseconds, in whole seconds. */
-  until?: number
-  /** The exception skips the whole policy, which then pins no tag either. */
-  skipsPolicy?: true
-}
-
-/**
- * Decides which images are left out of the name of a verified list's entry. An image is left out if
- * every policy has a term that matches it.
- */
-export interface ImageFilter {
-  policies: readonly string[]
-  terms: readonly FilterTerm[]
-  /** Valid terms that do not fit, or that an earlier release wrote. An older webhook may use them. */
-  unfit: readonly FilterTerm[]
-}
-
-/** A Pod with more images than this is not filtered, so its entry names all of them. */
-export const MAX_FILTERED_IMAGES = 20
-// This limits the total length of the patterns that one request is matched against. A match costs a
-// fortieth of the pattern's length times the name's. With both limits, that is under 500,000 of an
-// expression's cost limit of 1,000,000, of which the authorizer check takes 350,000.
-const MAX_PATTERN_CHARS = 3500
-/** The fixed cost of each term, counted as this many pattern characters. */
-const TERM_CHARS = 4
-/** The cost of each `getGroupKey` group, which gets its own regular expression, in characters. */
-const GROUP_CHARS = 32
-/**
- * The limit for the patterns of all namespaces together. An expression may have 100,000 characters,
- * and escaping makes the patterns longer.
- */
-const MAX_TOTAL_CHARS = 30_000
+import type { FilterTerm, ImageFilter } from './types.ts'
 
 export interface FilterOptions {
   /** The MutatingPolicies that fail open and may write a Pod's images. */
@@ -75,7 +31,7 @@ export function planFilter(
   // Nothing is filtered if a MutatingPolicy that fails open may rewrite images. During an outage
   // the rewrite is skipped, so an image that would have needed a signature could look uncovered.
   if (rewriting.length > 0 || policies.some(seesEveryImage))
-    return { policies: ids, terms: [], unfit: [] }
+    return { policies: ids, terms: [], unfit: [], overBudget: [] }
   const exempt = policies.flatMap((policy) =>
     policy.exceptions
       .filter(({ name }) => exceptions?.has(name) ?? true)
@@ -84,15 +40,12 @@ export function planFilter(
   // The terms that expire soonest come last and are dropped first, so that a short exception for an
   // incident does not push a lasting one out of the condition.
   const getEnd = ({ until = Number.MAX_SAFE_INTEGER }: FilterTerm) => until
-  const lastingFirst = exempt.toSorted((a, b) => getEnd(b) - getEnd(a))
-  const [exact, former] = [policies.flatMap(findUncovered), policies.flatMap(findFormerlyUncovered)]
-  const select = (uncovered: readonly FilterTerm[]) =>
-    fitTerms(distinct([...uncovered, ...lastingFirst]))
-  // The exact patterns are longer, and must not push exceptions out of the condition.
-  const [first, second] = [select(exact), select(former)]
-  const terms = second.length > first.length ? second : first
-  const all = distinct([...terms, ...exact, ...former, ...lastingFirst])
-  return { policies: ids, terms, unfit: all.slice(terms.length) }
+  const lastingFirst = distinct(exempt.toSorted((a, b) => getEnd(b) - getEnd(a)))
+  const uncovered = policies.flatMap(findUncovered)
+  const filter = fitFilter(policies, uncovered, lastingFirst)
+  const former = policies.flatMap(findFormerlyUncovered)
+  const all = distinct([...filter.terms, ...uncovered, ...former, ...lastingFirst])
+  return { ...filter, unfit: all.slice(filter.terms.length) }
 }
 
 /** True if an image that the policy does not cover, or exempts, may still change its verdict. */
@@ -149,7 +102,8 @@ export function listExemptTerms(
     const kind = isLiteral(glob) ? 'named' : 'exempt'
     const pattern = kind === 'named' ? toFullName(glob) : toExemptingPattern(glob)
     if (pattern === undefined) return []
-    const term = { policy: policyId(policy), kind, pattern, ...end, ...whole } as const
+    const starts = listGlobStarts(kind === 'named' ? pattern : glob)
+    const term = { policy: policyId(policy), kind, pattern, starts, ...end, ...whole } as const
     return places.map((place) => ({ ...term, ...place }))
   })
 }
@@ -159,45 +113,19 @@ export function leavesTags({ kind, skipsPolicy }: FilterTerm): boolean {
   return kind === 'uncovered' || skipsPolicy === true
 }
 
-/** Terms with the same key share one test in the condition. */
-export function getGroupKey({ policy, kind, namespace, until }: FilterTerm): string {
-  return JSON.stringify([policy, kind, namespace, until])
-}
-
-/**
- * Keeps the terms that fit within the limits on cost and length. A request is matched only against
- * its own namespace's patterns, so only the costliest namespace counts towards the cost.
- */
-function fitTerms(terms: readonly FilterTerm[]): FilterTerm[] {
-  const groups = new Set<string>()
-  const used = new Map<string | undefined, number>()
-  let [shared, total] = [0, 0]
-  return terms.filter((term) => {
-    const { kind, pattern, namespace } = term
-    const group = groups.has(getGroupKey(term)) ? 0 : GROUP_CHARS
-    const matched = group + (kind === 'named' ? 0 : pattern.length)
-    const own = namespace === undefined ? 0 : (used.get(namespace) ?? 0) + matched
-    const next = shared + TERM_CHARS + (namespace === undefined ? matched : 0)
-    const written = total + group + pattern.length
-    if (next + Math.max(own, ...used.values()) > MAX_PATTERN_CHARS || written > MAX_TOTAL_CHARS)
-      return false
-    shared = next
-    total = written
-    used.set(namespace, own)
-    groups.add(getGroupKey(term))
-    return true
-  })
-}
-
 /** Serializes a term as one of the assumptions that `hashList` hashes. */
 export function describeTerm({ policy, kind, pattern, namespace, until }: FilterTerm): string {
   return JSON.stringify([policy, kind, pattern, namespace, until])
 }
 
 /** The filter of an older webhook, whose hash has only some of this filter's terms. */
-export async function narrowFilter(filter: ImageFilter, hash: string): Promise<ImageFilter> {
+export async function narrowFilter(
+  { filter, policies }: { filter: ImageFilter; policies: readonly CompiledPolicy[] },
+  hash: string,
+): Promise<ImageFilter> {
   const assumed = new Set(listAssumptions(hash))
   const all = [...filter.terms, ...filter.unfit]
   const hashes = await Promise.all(all.map(describeTerm).map(hashAssumption))
-  return { ...filter, terms: all.filter((_, at) => assumed.has(hashes[at] ?? '')), unfit: [] }
+  const terms = all.filter((_, at) => assumed.has(hashes[at] ?? ''))
+  return { ...filter, policies: listDeciding(policies, terms, filter.anchor), terms, unfit: [] }
 }

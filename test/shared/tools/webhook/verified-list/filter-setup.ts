@@ -28,7 +28,7 @@ export const toSpec = (images: readonly string[]) => ({
 })
 
 /** The list of these documents, with the name that a refresh gives a Pod and the one that the webhooks ask for. */
-export async function openFilter(documents: readonly object[], settings?: Settings) {
+export async function openFilter(documents: readonly (object | string)[], settings?: Settings) {
   const subject = await subjectOf(documents, settings)
   const list = (await findVerifiedLists(subject)).lists[0]!
   const getName = (images: readonly string[]) => toListedName(list, 'default', toSpec(images), NOW)!

@@ -8,11 +8,11 @@ import { createView } from '#shared/policy/request-view.ts'
 import { toPodCreation } from '#shared/tools/fleet/audit/pod.ts'
 import { isUsual } from '#shared/tools/webhook/verified-list/filter/apply.ts'
 import { explainKept } from '#shared/tools/webhook/verified-list/filter/explain.ts'
+import { MAX_FILTERED_IMAGES } from '#shared/tools/webhook/verified-list/filter/fit.ts'
 import {
   toCoveringPattern,
   toFullName,
 } from '#shared/tools/webhook/verified-list/filter/patterns.ts'
-import { MAX_FILTERED_IMAGES } from '#shared/tools/webhook/verified-list/filter/plan.ts'
 import { applying, labelling, rewriting } from '#test/fakes/pod-mutations.ts'
 import { Random } from '#test/generator/random.ts'
 import { listSeeds } from '#test/runner/random.ts'
@@ -181,12 +181,14 @@ test('the most patterns fit the cost limit for the most images, and larger Pods 
   expect(await findSkipped([EMPTY], [toSpec(most!), toSpec(more!)])).toEqual([true, false])
 })
 
-test('the exact patterns of many vendors push no exception out', async () => {
+test('many vendors push no exception out, and keep their exact patterns', async () => {
   const vendors = Array.from({ length: 48 }, (_, at) =>
     covering([`vendor-${at}.example.com/mesh/tool:*`], {}, `q${at}`),
   )
-  const { getName } = await openFilter([ALL, ...vendors, exempting(VENDOR)])
-  expect(getName([PROXY])).toBe(EMPTY)
+  const tool = 'vendor-1.example.com/mesh/tool'
+  const { getName } = await openFilter([ALL, ...vendors, exempting([...VENDOR, `${tool}*`])])
+  const images = [PROXY, `${tool}-init:1`, `${tool}:1`]
+  expect(images.map((image) => getName([image]) === EMPTY)).toEqual([true, true, false])
 })
 
 test('an exception for an incident that names 150 digests fits, and pushes no other one out', async () => {

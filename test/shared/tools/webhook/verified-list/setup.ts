@@ -4,6 +4,7 @@ import { createDeployment } from '#shared/deployment/create.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import type { Subject } from '#shared/tools/fleet/inspect/wanted.ts'
 import { minimal } from '#test/cli/config/parse-setup.ts'
+import { renderVendorPolicies } from '#test/fakes/vendor-policies.ts'
 import { policyDocument } from '../policies.ts'
 
 export interface Settings {
@@ -34,3 +35,7 @@ export const imagePolicy = (spec: Record<string, unknown> = {}, name = 'p') =>
 export const withCondition = (expression: string) => ({
   matchConditions: [{ name: 'c', expression }],
 })
+
+/** The policies of vendors with keys, which need no trusted root. They have the even numbers. */
+export const renderKeyedVendors = (count: number) =>
+  renderVendorPolicies(2 * count).flatMap(({ text }) => (text.includes('keyless') ? [] : text))
