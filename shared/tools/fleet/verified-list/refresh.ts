@@ -5,6 +5,7 @@ import { findVerifiedLists } from '../../webhook/verified-list/cluster.ts'
 import { VERIFIED_BINDING, VERIFIED_ROLE } from '../../webhook/verified-list/names.ts'
 import { MapRefresh } from '../digest-map/refresh.ts'
 import { describeChanging, describeSetup, NoRightError } from '../role-store.ts'
+import { recordSigners } from './added-signers.ts'
 import { describeRunning } from './confirm.ts'
 import { isLate } from './late.ts'
 import { isUnverified, type ListResult, listChanges, type RefreshProblem } from './result.ts'
@@ -104,7 +105,8 @@ async function refresh(
     rounds.push(round)
     const isConfirmed = round.functions.refusal === undefined
     const running = isConfirmed ? describeRunning(run) : stored.running
-    if (mode === 'dry-run' || (await store.write(stored, { ...round, running })))
+    const signers = isConfirmed ? recordSigners(run, files) : stored.signers
+    if (mode === 'dry-run' || (await store.write(stored, { ...round, running, signers })))
       return describeRound(run, round, round.entries)
     // Another refresh has written, and may have rejected what passed here. Only removals are safe.
     const { entries: current } = await store.update((each) => ({

@@ -40,6 +40,9 @@ export const UNSYNCED_ANNOTATION = 'countersign.dev/unsynced-since'
 /** Records how many workloads would come back. recorded-forecast.ts has its format. */
 export const FORECAST_ANNOTATION = 'countersign.dev/forecast'
 
+/** Records which signers' policies the entries were verified with. added-signers.ts has its format. */
+export const SIGNERS_ANNOTATION = 'countersign.dev/signers'
+
 const RBAC = { apiVersion: 'rbac.authorization.k8s.io/v1', namespace: '' }
 export const CLUSTER_ROLES = { ...RBAC, resource: 'clusterroles' }
 export const CLUSTER_ROLE_BINDINGS = { ...RBAC, resource: 'clusterrolebindings' }
@@ -68,6 +71,8 @@ export interface StoredList {
   unsynced?: string | undefined
   /** The value of `FORECAST_ANNOTATION`, which may be outdated. */
   forecast?: string | undefined
+  /** The value of `SIGNERS_ANNOTATION`. */
+  signers?: string | undefined
   /**
    * Describes content of the role that no refresh would write. `entries` leaves that content out.
    */
@@ -149,6 +154,7 @@ export function parseRole(role: JsonObject, clock: ListClock): StoredList {
     running: read(RUNNING_ANNOTATION),
     unsynced: read(UNSYNCED_ANNOTATION) || undefined,
     forecast: read(FORECAST_ANNOTATION) || undefined,
+    signers: read(SIGNERS_ANNOTATION) || undefined,
   }
   if (role.aggregationRule != null)
     return { ...recorded, entries: [], edited: 'an aggregationRule' }

@@ -2,6 +2,7 @@ import { toAdmissionError } from '../../../errors.ts'
 import type { MappedTag } from '../../webhook/digest-map/format.ts'
 import { CURRENT_NAME } from '../../webhook/verified-list/names.ts'
 import type { MapUpdate } from '../digest-map/update.ts'
+import { carryPastSigners } from './added-signers.ts'
 import { type Confirmation, type ConfirmOptions, confirmFiles, describeRunning } from './confirm.ts'
 import { addOlderLists, carryOver, type Lists, listHashes } from './hashes.ts'
 import { formatForecast } from './recorded-forecast.ts'
@@ -80,7 +81,8 @@ export async function verifyRound(
   const hashes = new Set(stored.entries.map(({ hash }) => hash))
   const inUse = [...hashes].filter((hash) => run.isAsked?.(hash) ?? true)
   const all = await addOlderLists(files, inUse)
-  const carried = carryOver(stored.entries, files.lists, clock.now)
+  const withCopies = await carryPastSigners(run, files, stored, clock.now)
+  const carried = carryOver(withCopies, files.lists, clock.now)
   const found = addValidatingPolicyEntries(
     await run.verify(all.lists, carried, run.map.tags).catch(toEmptyResults),
     all,

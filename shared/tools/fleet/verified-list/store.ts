@@ -8,6 +8,7 @@ import {
   NEEDED_ANNOTATION,
   parseRole,
   RUNNING_ANNOTATION,
+  SIGNERS_ANNOTATION,
   type StoredList,
   UNSYNCED_ANNOTATION,
 } from './role.ts'
@@ -16,7 +17,7 @@ export const THE_ROLE = `ClusterRole ${VERIFIED_ROLE}`
 
 type ListContents = Pick<
   StoredList,
-  'entries' | 'running' | 'neededUntil' | 'unsynced' | 'forecast'
+  'entries' | 'running' | 'neededUntil' | 'unsynced' | 'forecast' | 'signers'
 >
 
 export type StoreOfList = RoleStore<StoredList, ListContents>
@@ -35,15 +36,17 @@ export function openList(options: ListOptions): StoreOfList {
     name: VERIFIED_ROLE,
     parse: (role) => parseRole(role, readClock(options)),
     formatRules: ({ entries }) => formatRules(entries),
-    formatAnnotations: ({ running, neededUntil, unsynced, forecast }) => ({
+    formatAnnotations: ({ running, neededUntil, unsynced, forecast, signers }) => ({
       [RUNNING_ANNOTATION]: running,
       [NEEDED_ANNOTATION]: neededUntil === undefined ? undefined : formatEnd(neededUntil),
       [UNSYNCED_ANNOTATION]: unsynced,
       [FORECAST_ANNOTATION]: forecast,
+      [SIGNERS_ANNOTATION]: signers,
     }),
-    hasAnnotations: (stored, { entries, running, neededUntil, unsynced, forecast }) =>
+    hasAnnotations: (stored, { entries, running, neededUntil, unsynced, forecast, signers }) =>
       unsynced === stored.unsynced &&
       forecast === stored.forecast &&
+      signers === stored.signers &&
       ((running === stored.running && neededUntil === stored.neededUntil) || entries.length === 0),
   })
 }
