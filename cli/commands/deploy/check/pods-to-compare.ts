@@ -2,7 +2,7 @@ import type { Changes } from '#shared/deployment/changes.ts'
 import { isJsonEqual, type JsonObject } from '#shared/json.ts'
 import { denies } from '#shared/policy/decide.ts'
 import { shortenImages } from '#shared/policy/denial-message.ts'
-import { isMutatingKind, isValidatingKind, policyId } from '#shared/policy/types.ts'
+import { isImagePolicy, isMutatingKind, isValidatingKind, policyId } from '#shared/policy/types.ts'
 import type { NewPod } from '#shared/tools/fleet/audit/new-pods.ts'
 import type { PodFinding } from '#shared/tools/fleet/audit/report.ts'
 import { listDenyingWebhooks } from '#shared/tools/fleet/inspect/cluster/objects.ts'
@@ -60,10 +60,14 @@ export function selectPodsToCompare(
   tried: Set<string>,
 ): PodToCompare[] {
   const { deployment, cluster, hash } = read.subject
-  const enforced = selectPolicies(deployment, cluster, hash)
-    .filter((policy) => isMutatingKind(policy.kind) || denies(policy))
-    .map(policyId)
-  const counts = (id: string) => enforced.includes(id)
+  const enforced = selectPolicies(deployment, cluster, hash).filter(
+    (policy) => isMutatingKind(policy.kind) || denies(policy),
+  )
+  const enforcedIds = new Set(enforced.map(policyId))
+  const counts = (id: string) => enforcedIds.has(id)
+  // The what-if then names no policy that matches none of a Pod's images. In the functions it may
+  // match one, after other mutations or in the version of a bundle, so its denial counts too.
+  const imagePolicies = cluster.reportsOwnImages && enforced.filter(isImagePolicy).map(policyId)
   // With a bundle, the files do not say which policies the functions have.
   const hasOwnPolicies = deployment.config.policyBundle === undefined
   const isSent = createWebhookMatcher(read)
@@ -106,7 +110,9 @@ export function selectPodsToCompare(
         listRepositories(pod.object).map((repository) => `${login} ${id} ${repository}`),
       )
       .filter((key) => !tried.has(key) && tried.add(key))
-    return untried.length > 0 ? [{ ...podToCompare, policies, sameAs: pod }] : []
+    return untried.length > 0
+      ? [{ ...podToCompare, policies: imagePolicies ?? policies, sameAs: pod }]
+      : []
   })
 }
 

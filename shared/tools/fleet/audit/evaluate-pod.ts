@@ -156,7 +156,8 @@ async function evaluatePod(
   // A Pod that does not exist yet has no running digests, so only its creation is evaluated.
   if (pod.isTemplate)
     return toTemplateVerdict(plan, await replay.run(pod.containers.map(({ image }) => image)), run)
-  const asRunning = await replay.run(pod.containers.map(getRunningReference))
+  const references = pod.containers.map(getRunningReference)
+  const asRunning = await replay.run(references)
   const images = listRestartImages(pod, replacement)
   const asRestarted = await replay.run(images)
   const passed: string[] = []
@@ -166,7 +167,8 @@ async function evaluatePod(
   for (const key of new Set([...asRunning.keys(), ...asRestarted.keys()])) {
     const planned = plan.policies.get(key)
     if (planned === undefined || whySkipped(planned.policy) !== undefined) continue
-    const [first, result] = [asRunning.get(key), asRestarted.get(key)]
+    const first = await replay.getResult(key, references)
+    const result = await replay.getResult(key, images)
     const running = first && (await retryWithTags(first, planned.policy, run))
     let own = running ? toFindings(running, pod) : []
     if (running && result?.status === 'pass') own = noteNewPodPasses(own, running, replacement)

@@ -67,6 +67,7 @@ export function createPlanner(
       cluster.policies,
       cluster.exceptions,
       getPlanOptions(cluster),
+      cluster.reportsOwnImages,
       current && cluster.mode,
     ])
     const shared = known.get(key) ?? create(cluster)

@@ -40,6 +40,7 @@ export interface AuditedCluster
     | 'trialUntilDeny'
     | 'sharedWebhooks'
     | 'needsSignerAnnotation'
+    | 'reportsOwnImages'
     | 'api'
     | 'mode'
     | 'policies'
@@ -81,6 +82,8 @@ export interface AuditPlan {
   debugRoutes?: AuditPlan['routes']
   exceptions: ReadonlySet<string> | undefined
   signerSetting: SignerSetting
+  /** A policy that matches none of a Pod's images, and does not fail, has no result. */
+  reportsOwnImages?: boolean | undefined
   /** The cluster is in audit mode, so none of these policies denies. */
   isAuditOnly?: boolean
 }
@@ -117,6 +120,7 @@ export async function planAudit(
     debugRoutes: listRoutes(coversDebugContainers),
     exceptions,
     signerSetting: getSignerSetting(cluster),
+    reportsOwnImages: cluster.reportsOwnImages,
   }
 }
 
@@ -144,8 +148,8 @@ export function listCalls(
   signal: AbortSignal,
   routes = plan.routes,
 ): EngineCall[] {
-  const { exceptions, signerSetting } = plan
-  const common = { cluster: AUDIT_SCOPE, policies: [], signal, ...signerSetting }
+  const { exceptions, signerSetting, reportsOwnImages } = plan
+  const common = { cluster: AUDIT_SCOPE, policies: [], signal, reportsOwnImages, ...signerSetting }
   return routes.flatMap(({ namespace: only = namespace, ...route }) =>
     only === namespace ? { ...common, ...(exceptions && { exceptions }), ...route } : [],
   )

@@ -56,6 +56,17 @@ export class Replay {
     return this.#send(JSON.stringify(images), this.#pod, images)
   }
 
+  /**
+   * Like `run`, for one policy. It has a result even if it matches none of these images, so that a
+   * pass can be told from a policy that does not apply to the Pod.
+   */
+  async getResult(policy: string, images: readonly string[]): Promise<AppliedPolicy | undefined> {
+    const result = (await this.run(images)).get(policy)
+    if (result !== undefined || !this.#plan.reportsOwnImages) return result
+    const plan = { ...this.#plan, reportsOwnImages: false }
+    return (await this.#send(`all ${JSON.stringify(images)}`, this.#pod, images, plan)).get(policy)
+  }
+
   /** Evaluates the Pod with this image in every container, and without its image volumes. */
   runAlone(image: string): Promise<Results> {
     const { object, containers } = this.#pod
@@ -69,15 +80,20 @@ export class Replay {
     )
   }
 
-  async #send(key: string, pod: RunningPod, images: readonly string[]): Promise<Results> {
+  async #send(
+    key: string,
+    pod: RunningPod,
+    images: readonly string[],
+    plan = this.#plan,
+  ): Promise<Results> {
     const known = this.#results.get(key)
     if (known !== undefined) return known
     const creation = toCreateRequest(pod, images)
     const [request, routes] = hasDebugContainers(pod)
-      ? [toDebugRequest(creation), this.#plan.debugRoutes ?? []]
-      : [creation, this.#plan.routes]
+      ? [toDebugRequest(creation), plan.debugRoutes ?? []]
+      : [creation, plan.routes]
     const results = new Map<string, AppliedPolicy>()
-    for (const call of listCalls(this.#plan, request.namespace, this.#signal, routes)) {
+    for (const call of listCalls(plan, request.namespace, this.#signal, routes)) {
       const { applied, status } = await this.#validate(request, {
         ...call,
         // No mutate phase runs, so validate evaluates a tag with the digest that it would be pinned

@@ -61,8 +61,8 @@ async function retryAt(
         ? { ...each, digest: found.digest }
         : each
     })
-  const evaluate = async (containers: readonly Container[]) =>
-    (await replay.run(containers.map(getRunningReference))).get(policyKey(policy))
+  const evaluate = (containers: readonly Container[]) =>
+    replay.getResult(policyKey(policy), containers.map(getRunningReference))
 
   let [result, containers] = [first, pod.containers]
   // An evaluation may stop at the first image that fails, so each round can bring up others.
