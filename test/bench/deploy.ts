@@ -186,7 +186,7 @@ async function listWebhooks(config: string): Promise<Map<string, object[]>> {
   return stored
 }
 
-function trustSecondKey(policy: string, publicKey: string): string {
+export function trustSecondKey(policy: string, publicKey: string): string {
   const cosign = { key: { data: publicKey }, ctlog: { insecureIgnoreTlog: true } }
   return policy
     .replace('  attestors:\n', `$&    - ${JSON.stringify({ name: 'older', cosign })}\n`)

@@ -88,7 +88,7 @@ async function measureIn(
 }
 
 /** The policy of `init --default-deny`, once it denies. */
-function createDefaultDeny(): JsonObject {
+export function createDefaultDeny(): JsonObject {
   return parse(renderDefaultDeny(POLICY).replace('[Audit]', '[Deny]'))
 }
 

@@ -13,6 +13,8 @@ interface Project {
   clusters: readonly string[]
   /** Further members of each cluster. */
   cluster: object
+  /** Keys of the config that replace the usual ones. */
+  settings?: object
 }
 
 export function writeDocuments(
@@ -25,7 +27,7 @@ export function writeDocuments(
 
 /** Writes a project whose clusters have a verified list, and returns its config file. */
 export function writeProject(workspace: Workspace, project: Project): string {
-  const { documents, registry, port, clusters, cluster } = project
+  const { documents, registry, port, clusters, cluster, settings } = project
   writeDocuments(workspace, 'policies', documents)
   for (const name of clusters) workspace.write(`tokens/${name}.token`, getToken(name))
   return workspace.write('countersign.yaml', {
@@ -42,6 +44,7 @@ export function writeProject(workspace: Workspace, project: Project): string {
       replacements: {},
       ...cluster,
     })),
+    ...settings,
   })
 }
 

@@ -1,4 +1,5 @@
 import { printVerdicts, type Verdict } from '../peers/report.ts'
+import { measureCommands } from './commands.ts'
 import { parseOptions, type VendorOptions } from './options.ts'
 import { measurePod, POD_CASES } from './pod.ts'
 
@@ -8,7 +9,10 @@ interface Part {
   measure(options: VendorOptions): Promise<Verdict[]>
 }
 
-const PARTS: readonly Part[] = [{ cases: POD_CASES, measure: measurePod }]
+const PARTS: readonly Part[] = [
+  { cases: POD_CASES, measure: measurePod },
+  { cases: ['commands'], measure: measureCommands },
+]
 
 const CASES = PARTS.flatMap(({ cases }) => cases)
 
