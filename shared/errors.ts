@@ -79,6 +79,8 @@ export interface Diagnostic {
   /** The field at that location, such as `spec.attestors[0]`. It is printed before the message. */
   field?: string | undefined
   message: string
+  /** The policy that the message names, so that what is said of many can be printed once. */
+  policy?: string
 }
 
 /** Why an outside call failed, where an HTTP status does not say it. */

@@ -11,7 +11,7 @@ import { yamlWithoutVariables } from '#shared/tools/kubernetes-yaml.ts'
 import { checkDefaultDeny } from './default-deny/check.ts'
 import { loadDeployment, onStderr } from './deployment.ts'
 import type { Io } from './io.ts'
-import { listErrors } from './output/print.ts'
+import { listWarnings } from './output/print.ts'
 import { selectPolicyFiles } from './policy-folder/load.ts'
 
 /** The chart mounts the policies in this folder beside the config, wherever the project has them. */
@@ -34,7 +34,7 @@ export async function renderChartValues(
 ): Promise<{ values: string; policies: string }> {
   const { deployment, policies } = await loadDeployment(configFile, onStderr(io, command))
   const { warnings } = await checkDefaultDeny(deployment)
-  if (warnings.length > 0) io.err(`notes on ${policies}:\n${listErrors(warnings)}`)
+  if (warnings.length > 0) io.err(`notes on ${policies}:\n${listWarnings(warnings)}`)
   const named = await readNamedFiles(deployment.config, path.dirname(configFile))
   const { policyOptions } = await readConfig(configFile)
   // The warnings have just been printed.

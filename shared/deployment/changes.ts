@@ -1,3 +1,4 @@
+import { counted } from '../numbers.ts'
 import type { DescribedCluster, DescribedPolicy, Description } from './description.ts'
 
 /** What a deployment changes in one cluster. */
@@ -42,7 +43,7 @@ export function findChanges(
     return reason === undefined ? [] : [{ ...policy, reason }]
   })
   const reasons = [
-    ...stricter.filter((each) => !isMutating(each)).map(({ reason }) => reason),
+    ...shorten(stricter.filter((each) => !isMutating(each)).map(({ reason }) => reason)),
     hasOtherMutations && 'changes the MutatingPolicies',
     is.length > 0 && (old.settings === next.settings ? describeValues(before, after) : SETTINGS),
     isOtherCode(before, after) && 'changes the code of the functions',
@@ -58,6 +59,16 @@ export function findChanges(
   ].filter((each) => typeof each === 'string')
   if (is.length === 0 || other.length === 0) return undefined
   return { reasons: other, couldDenyMore: false, policies, hasOtherMutations }
+}
+
+/** A deployment may change the policies of a thousand vendors, and the reasons make one sentence. */
+const MAX_POLICY_REASONS = 5
+
+function shorten(reasons: readonly string[]): readonly string[] {
+  const rest = reasons.length - MAX_POLICY_REASONS
+  if (rest <= 0) return reasons
+  const more = `changes ${counted(rest, 'more policy', 'more policies')}`
+  return [...reasons.slice(0, MAX_POLICY_REASONS), more]
 }
 
 const SETTINGS = 'changes the settings in the config'

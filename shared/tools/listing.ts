@@ -1,3 +1,6 @@
+import { numberText } from '../numbers.ts'
+import { grouped } from './grouped.ts'
+
 /** Writes how many were left out: `String` gives `1200`, and `numberText` gives `1,200`. */
 type FormatCount = (count: number) => string
 
@@ -22,4 +25,29 @@ export const MAX_NAMES = 5
 /** Like `joinFirst`, for a few of the distinct names in sorted order. */
 export function listSome(names: readonly string[]): string {
   return joinFirst([...new Set(names)].sort(), MAX_NAMES)
+}
+
+/** A summary names this many policies. A project may have one for each of a thousand vendors. */
+export const MAX_NAMED_POLICIES = 10
+
+/** Like `joinFirst`, for the policies that a summary names. */
+export function joinPolicies(keys: readonly string[]): string {
+  return keys.length > MAX_NAMED_POLICIES ? joinFirst(keys, MAX_NAMES, numberText) : keys.join(', ')
+}
+
+/**
+ * Groups the items that say the same about different policies, if there are too many to print each.
+ * Every other item is a group of its own. `getKey` is undefined for an item that is never grouped.
+ */
+export function groupRepeated<T>(
+  items: readonly T[],
+  getKey: (item: T) => string | undefined,
+): [T, ...T[]][] {
+  const byKey = grouped(items, getKey)
+  return items.flatMap((item): [T, ...T[]][] => {
+    const key = getKey(item)
+    const same = key === undefined ? undefined : byKey.get(key)
+    if (same === undefined || same.length <= MAX_NAMED_POLICIES) return [[item]]
+    return item === same[0] ? [same] : []
+  })
 }

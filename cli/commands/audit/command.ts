@@ -19,6 +19,7 @@ import {
   describeUnforeseen,
   describeUnlisted,
   describeWebhooks,
+  listSkipped,
 } from '#shared/tools/fleet/audit/blind-spots.ts'
 import { writeAuditCsv } from '#shared/tools/fleet/audit/csv.ts'
 import type { AuditOptions } from '#shared/tools/fleet/audit/fleet.ts'
@@ -163,8 +164,8 @@ async function audit(io: Io, options: AuditFlags): Promise<ExitCode> {
       ])
         io.err(escapePlain(`countersign audit: cluster ${cluster.name}: ${line}\n`))
     for (const line of describeUnforeseen(report)) io.err(`countersign audit: ${line}\n`)
-    for (const { key, skipped } of report.policies)
-      if (skipped) io.err(escapePlain(`countersign audit: policy ${key} is left out: ${skipped}\n`))
+    for (const { names, why } of listSkipped(report))
+      io.err(escapePlain(`countersign audit: policy ${names} is left out: ${why}\n`))
   }
   return exitCode
 }

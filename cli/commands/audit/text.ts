@@ -5,6 +5,7 @@ import {
   describeNative,
   describeUnforeseen,
   describeWebhooks,
+  listSkipped,
   UNLISTED_LABELS,
 } from '#shared/tools/fleet/audit/blind-spots.ts'
 import { describeCovered, describeEnd } from '#shared/tools/fleet/audit/exceptions.ts'
@@ -21,9 +22,9 @@ import type {
   ClusterAudit,
 } from '#shared/tools/fleet/audit/report.ts'
 import { grouped } from '#shared/tools/grouped.ts'
-import { joinFirst } from '#shared/tools/listing.ts'
-import { formatTable } from '#shared/tools/reports/terminal/layout.ts'
+import { joinFirst, joinPolicies } from '#shared/tools/listing.ts'
 import { Printer, type Style } from '#shared/tools/reports/terminal/printer.ts'
+import { printAttestors } from './attestors.ts'
 import { describeCount, describeRisk } from './verified-list.ts'
 
 /**
@@ -53,24 +54,11 @@ export function renderText(report: AuditReport, io: Io, isVerbose: boolean): str
     printCluster(out, cluster)
     if (cluster.replacements) printOutageForecast(out, cluster.replacements)
   }
-  if (report.attestors.length > 0) {
-    out.heading('Attestors', '(ALONE counts the images that no other attestor verifies)')
-    const rows = report.attestors.flatMap(({ policy, attestor, images, alone, versions = [] }) => [
-      [policy, attestor, numberText(images), numberText(alone)],
-      ...versions.map((each) => [
-        '',
-        `  version ${each.version}`,
-        numberText(each.images),
-        numberText(each.alone),
-      ]),
-    ])
-    for (const row of formatTable([['POLICY', 'ATTESTOR', 'IMAGES', 'ALONE'], ...rows]))
-      out.line(`  ${row}`)
-  }
+  printAttestors(out, report)
   printExceptions(out, report)
   out.gap()
-  for (const { key, skipped } of report.policies)
-    if (skipped) out.line(['dim', `Policy ${key} is not audited: ${skipped}`])
+  for (const { names, why } of listSkipped(report, isVerbose))
+    out.line(['dim', `Policy ${names} is not audited: ${why}`])
   for (const line of describeUnforeseen(report)) out.line(['dim', line])
   printSummary(out, report)
   return out.toString()
@@ -93,7 +81,7 @@ function printCluster(out: Printer, cluster: ClusterAudit): void {
   const unprotected = describeWebhooks(cluster)
   if (unprotected) out.line('  ', [cluster.webhooks === 'missing' ? 'red' : 'dim', unprotected])
   for (const line of describeCoverage(cluster)) out.line(`  ${line}`)
-  for (const line of describeUnused(cluster)) out.line('  ', ['yellow', line])
+  for (const line of describeUnused(cluster, out.isVerbose)) out.line('  ', ['yellow', line])
   for (const line of describeNative(cluster)) out.line('  ', ['dim', line])
   printUnlisted(out, cluster)
   const all = workloads.flatMap((workload) =>
@@ -155,7 +143,11 @@ function printExceptions(out: Printer, { exceptions, clusters }: AuditReport): v
   out.heading('Exceptions', '(with the workloads that are admitted only because of each one)')
   for (const exception of exceptions) {
     const { name, policies, workloads } = exception
-    out.line('  ', ['bold', name], `  policy ${policies.join(', ')}  ${describeEnd(exception)}`)
+    out.line(
+      '  ',
+      ['bold', name],
+      `  policy ${out.isVerbose ? policies.join(', ') : joinPolicies(policies)}  ${describeEnd(exception)}`,
+    )
     out.line(`    covers ${describeCovered(exception)}`)
     const names = workloads.map(
       (each) => `${clusters.length > 1 ? `${each.cluster}: ` : ''}${formatName(each)}`,

@@ -15,7 +15,7 @@ import { readDeployment } from '#cli/common/deployment.ts'
 import { CommandError } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
 import { openCloudKeys } from '#cli/common/logins/cloud-keys.ts'
-import { formatOption, listErrors, print } from '#cli/common/output/print.ts'
+import { formatOption, listErrors, listWarnings, print } from '#cli/common/output/print.ts'
 import { pinKeys } from '#cli/common/pin-keys.ts'
 import { findPlaceholders } from '#cli/common/placeholder.ts'
 import { describeRolloutOrder } from '#cli/common/rollout-order.ts'
@@ -80,7 +80,7 @@ async function run(io: Io, options: BuildCommandOptions): Promise<ExitCode> {
   const deployment = options.pinKeys ? await withKeys(io, selected) : selected
   const notes = target ? await checkTarget(target, { deployment, whole: read.config }, config) : []
   const warnings = [...ofFiles, ...(await checkDefaultDeny(deployment)).warnings]
-  if (warnings.length > 0) io.err(`notes on ${policies}:\n${listErrors(warnings)}`)
+  if (warnings.length > 0) io.err(`notes on ${policies}:\n${listWarnings(warnings)}`)
   notes.push(...findPlaceholders(deployment.config))
   if (notes.length > 0) io.err(`notes on ${config}:\n${listErrors(notes)}`)
   if (target === undefined) for (const gap of listGaps(deployment)) io.err(`${gap}\n`)

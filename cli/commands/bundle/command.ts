@@ -6,7 +6,7 @@ import { readDeployment } from '#cli/common/deployment.ts'
 import { CommandError } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
 import { openCloudKeys, withUserLogins } from '#cli/common/logins/cloud-keys.ts'
-import { formatOption, listErrors, print } from '#cli/common/output/print.ts'
+import { formatOption, listWarnings, print } from '#cli/common/output/print.ts'
 import { RenamedOption } from '#cli/common/renamed-option.ts'
 import { describeRolloutOrder } from '#cli/common/rollout-order.ts'
 import { readConfig } from '#cli/config/files.ts'
@@ -84,7 +84,7 @@ async function make(io: Io, options: BundleOptions, now: number): Promise<ExitCo
   const signer = await createSigner(settings, read.config, { keyFile: options.key, env: io.env })
   const deployment = pinKeys ? await withKeys(io, read, now) : read
   const warnings = [...ofFiles, ...(await checkDefaultDeny(deployment)).warnings]
-  if (warnings.length > 0) io.err(`notes on ${policies}:\n${listErrors(warnings)}`)
+  if (warnings.length > 0) io.err(`notes on ${policies}:\n${listWarnings(warnings)}`)
   const text = await signBundle(createPayload(deployment, times), signer)
   const context = { config: read.config, platform: createPlatform(io, read.config), now }
   const verdict = await verifyBundle(out, utf8(text), context)

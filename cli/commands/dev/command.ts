@@ -4,7 +4,7 @@ import { type DeploymentFiles, readDeployment } from '#cli/common/deployment.ts'
 import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
 import { listen, parseHost, parsePort } from '#cli/common/listen.ts'
 import { hashToken } from '#cli/common/logins/token.ts'
-import { listErrors, printError } from '#cli/common/output/print.ts'
+import { listWarnings, printError } from '#cli/common/output/print.ts'
 import { serverPlatform } from '#cli/common/server-platform.ts'
 import { DiskWatch } from '#cli/common/watch.ts'
 import { createJsonLog } from '#functions/adapters/log.ts'
@@ -30,6 +30,7 @@ import {
   policyKeys,
 } from '#shared/policy/types.ts'
 import type { LogPort } from '#shared/ports.ts'
+import { joinPolicies } from '#shared/tools/listing.ts'
 import { type DevIdentity, loadIdentity } from './identity.ts'
 import { createDevLog } from './log.ts'
 import { listAuditNotes } from './notes.ts'
@@ -143,7 +144,7 @@ class DevServer implements App {
     const platform = serverPlatform(this.#env, this.#log ?? createDevLog(this.#io, local))
     const app = createApp(local, platform, ALL_PHASES)
     this.#app = { fetch: (request, bindings) => app.fetch(request, { ...bindings, devSettings }) }
-    this.#io.err(listErrors(warnings))
+    this.#io.err(listWarnings(warnings))
   }
 
   /** Reloads from disk; on error, keeps serving the last good deployment. */
@@ -151,7 +152,7 @@ class DevServer implements App {
     try {
       const files = await readDeployment(config)
       await this.use(files)
-      const names = policyKeys(files.deployment.policies).join(', ')
+      const names = joinPolicies(policyKeys(files.deployment.policies))
       this.#io.out(this.#io.colors.green(`reloaded: ${names || 'no policy'}\n`))
       for (const note of listAuditNotes(files.deployment))
         this.#io.out(`${this.#io.colors.yellow(note)}\n`)
@@ -190,7 +191,7 @@ function formatBanner(
 ): string {
   const { bold, dim } = io.colors
   const { clusters } = files.deployment.config
-  const names = policyKeys(files.deployment.policies).join(', ') || 'none'
+  const names = joinPolicies(policyKeys(files.deployment.policies)) || 'none'
   const urls = clusters.flatMap(({ name, policies, imageReview }) => {
     const base = `${origin}/v1/${name}/${identity.token}`
     const granted = files.deployment.policies.filter(

@@ -2,7 +2,7 @@ import { Command } from 'commander'
 import { configOption } from '#cli/common/config-option.ts'
 import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
 import { outputFileOption, writeOutput } from '#cli/common/output/file.ts'
-import { formatOption } from '#cli/common/output/print.ts'
+import { describeRepeats, describeWithoutPlace, formatOption } from '#cli/common/output/print.ts'
 import { escapeOutput, getSafeIo } from '#cli/common/output/terminal.ts'
 import { describeManualFolder, packageVersion } from '#cli/common/package.ts'
 import { refuseOverwrite } from '#cli/files/overwrite.ts'
@@ -15,6 +15,7 @@ import { listObjects, readDocuments } from '#shared/policy/document/read.ts'
 import { Diagnostics, own } from '#shared/policy/document/shape.ts'
 import { isImagePolicy } from '#shared/policy/types.ts'
 import { kubernetesYaml } from '#shared/tools/kubernetes-yaml.ts'
+import { groupRepeated } from '#shared/tools/listing.ts'
 import { withLineEnds } from '#shared/tools/reports/chunks.ts'
 import { fileLocation, sarifMessage, writeSarif } from '#shared/tools/reports/sarif.ts'
 import type { LintDiagnostic, LintResult } from './diagnostics.ts'
@@ -88,21 +89,28 @@ function getSummary({ files, policies }: LintResult) {
   return { files: files.length, policies: policies.size }
 }
 
-/** Formats one compiler-style line per diagnostic, and a summary. */
+/** Formats one compiler-style line per diagnostic, or two for many alike, and a summary. */
 function lines(io: Io, diagnostics: readonly LintDiagnostic[], result: LintResult): string {
   const { red, yellow, green } = io.colors
-  const texts = diagnostics.map((diagnostic) => {
-    const { severity, file, line, column, path, message } = diagnostic
-    const place = line > 0 ? `${file}:${line}:${column}` : file
+  const getKey = (each: LintDiagnostic) =>
+    `${each.severity} ${each.path} ${describeWithoutPlace(each)}`
+  const texts = groupRepeated(diagnostics, getKey).map(([first, ...others]) => {
+    const { severity, path, message } = first
+    const places = others.map((each) => ({ path: formatPlace(each) }))
+    const rest = places.length > 0 ? `  ${describeRepeats(places)}\n` : ''
     const word = severity === 'error' ? red('error') : yellow('warning')
     const text = path === '' ? message : `${path}: ${message}`
-    return `${place}: ${word}: ${text.replaceAll(/\s*\n\s*/g, ' ')}\n`
+    return `${formatPlace(first)}: ${word}: ${text.replaceAll(/\s*\n\s*/g, ' ')}\n${rest}`
   })
   const errors = diagnostics.filter(({ severity }) => severity === 'error').length
   const verdict = errors === 0 ? green('no errors') : red(counted(errors, 'error'))
   const { files, policies } = getSummary(result)
   const looked = `${counted(files, 'file')}, ${counted(policies, 'policy', 'policies')}`
   return `${texts.join('')}${looked}: ${verdict}, ${counted(diagnostics.length - errors, 'warning')}\n`
+}
+
+function formatPlace({ file, line, column }: LintDiagnostic): string {
+  return line > 0 ? `${file}:${line}:${column}` : file
 }
 
 function toSarif(diagnostics: readonly LintDiagnostic[]): string {

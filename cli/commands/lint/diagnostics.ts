@@ -29,6 +29,7 @@ import { findMistakes } from './mistakes/find.ts'
 export interface LintDiagnostic extends Omit<PolicyError, 'code'> {
   severity: 'error' | 'warning'
   code: PolicyError['code'] | 'CONFIG_INVALID' | 'CONFIG_NOTE'
+  policy?: string
 }
 
 export interface LintResult {
@@ -264,12 +265,13 @@ async function lintDeployment(
 
 /** Converts an error whose `path` is `file:line:column`. */
 export function toDiagnostic(
-  { path: place, field = '', message }: Diagnostic,
+  { path: place, field = '', message, policy }: Diagnostic,
   severity: LintDiagnostic['severity'],
   code: LintDiagnostic['code'],
 ): LintDiagnostic {
   const [, file = place, line = '0', column = '0'] = /^(.*):(\d+):(\d+)$/s.exec(place) ?? []
-  return { severity, code, file, line: Number(line), column: Number(column), path: field, message }
+  const at = { file, line: Number(line), column: Number(column) }
+  return { severity, code, ...at, path: field, message, ...(policy && { policy }) }
 }
 
 export function inOrder(diagnostics: readonly LintDiagnostic[]): LintDiagnostic[] {

@@ -1,4 +1,5 @@
 import type { Io } from '#cli/common/io.ts'
+import { counted } from '#shared/numbers.ts'
 import { printable } from '#shared/text.ts'
 import type { Problem } from '#shared/tools/fleet/inspect/problems.ts'
 import type { StatusReport } from '#shared/tools/fleet/status/report.ts'
@@ -9,7 +10,8 @@ import {
   type StatusLabel,
   summarizeStatus,
 } from '#shared/tools/fleet/status/table.ts'
-import { grouped } from '#shared/tools/grouped.ts'
+import { groupsOf } from '#shared/tools/grouped.ts'
+import { groupRepeated, joinPolicies } from '#shared/tools/listing.ts'
 import { formatTable } from '#shared/tools/reports/terminal/layout.ts'
 import { Printer, type Style } from '#shared/tools/reports/terminal/printer.ts'
 
@@ -28,6 +30,8 @@ const LEVELS: readonly [Problem['level'], Style][] = [
   ['unknown', 'magenta'],
   ['note', 'yellow'],
 ]
+
+const INDENT = ' '.repeat(9)
 
 /** Formats one row for each cluster, then the problems, the worst first, and a summary. */
 export function renderText({ clusters }: StatusReport, io: Io): string {
@@ -50,15 +54,30 @@ export function renderText({ clusters }: StatusReport, io: Io): string {
   for (const [level, style] of LEVELS) {
     const own = all.filter((each) => each.level === level)
     // What is true of many clusters is said once.
-    for (const same of grouped(own, ({ message, fix }) => `${message}\n${fix}`).values()) {
+    const distinct = groupsOf(own, ({ message, fix }) => `${message}\n${fix}`)
+    for (const [same, ...alike] of groupRepeated(distinct, ([each]) => removePolicy(each))) {
       const [{ message, fix }] = same
       const isAll = same.length > 1 && same.length === clusters.length
       const names = isAll ? 'all clusters' : same.map(({ name }) => name).join(', ')
       out.line([style, level.padEnd(7)], '  ', ['bold', names], `: ${message}`)
-      if (fix !== undefined) out.line(' '.repeat(9), ['dim', '→ '], fix)
+      if (fix !== undefined) out.line(INDENT, ['dim', '→ '], fix)
+      if (alike.length > 0) out.line(INDENT, describeAlike(alike, clusters.length))
     }
   }
   out.gap()
   out.line(['bold', summarizeStatus(clusters)])
   return `${table.join('\n')}\n\n${out}`
+}
+
+/** What a problem about one policy says apart from that policy's name. */
+function removePolicy({ type, message, fix, policies = [] }: Problem): string | undefined {
+  const [policy, other] = policies
+  if (policy === undefined || other !== undefined) return undefined
+  return [type, message.replace(`policy ${policy} `, ''), fix].join('\n')
+}
+
+function describeAlike(alike: readonly (readonly Problem[])[], clusters: number): string {
+  const keys = [...new Set(alike.flatMap(([first]) => first?.policies ?? []))]
+  const where = clusters > 1 ? ', in at least one cluster' : ''
+  return `The same goes for ${counted(keys.length, 'more policy', 'more policies')}${where}: ${joinPolicies(keys)} (-o json lists all)`
 }

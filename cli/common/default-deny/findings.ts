@@ -173,7 +173,7 @@ function toWarning(
 ): Diagnostic {
   const verb = denies(defaultDeny) ? 'denies' : 'would deny'
   const message = `policy ${defaultDeny.name} ${verb} ${images}, because ${why}: ${fix}`
-  return { path: `${policy.source}:1`, field, message }
+  return { path: `${policy.source}:1`, field, message, policy: policy.name }
 }
 
 /** Explains why a signer's policy counts in no request. */

@@ -1,7 +1,9 @@
 import { Option } from 'commander'
 import { type ExitCode, FORMATS, type Format, type Io } from '#cli/common/io.ts'
 import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
+import { counted, numberText } from '#shared/numbers.ts'
 import { kubernetesYaml } from '#shared/tools/kubernetes-yaml.ts'
+import { groupRepeated, joinFirst } from '#shared/tools/listing.ts'
 import { escapeOutput, escapePlain, mayForgeColors, withoutColors } from './terminal.ts'
 
 /** Prints data as JSON or YAML, or what `text` gives. JSON and YAML hold the same members, in the same order. */
@@ -38,6 +40,29 @@ export function warnOnStderr(io: Io, command: string): (message: string) => void
 export function listErrors(errors: readonly Diagnostic[]): string {
   const lines = errors.map(joinField).map(({ path, message }) => `  ${path}  ${oneLine(message)}\n`)
   return escapePlain(lines.join(''))
+}
+
+/** Like `listErrors`, but a warning that many policies get is printed once. */
+export function listWarnings(warnings: readonly Diagnostic[]): string {
+  return groupRepeated(warnings, describeWithoutPlace)
+    .map(([first, ...others]) => {
+      const rest = others.length > 0 ? `  ${describeRepeats(others)}\n` : ''
+      return listErrors([first]) + escapePlain(rest)
+    })
+    .join('')
+}
+
+/** What a diagnostic says apart from its place and the name of its policy. */
+export function describeWithoutPlace({ field, message, policy }: Omit<Diagnostic, 'path'>): string {
+  return `${field} ${policy === undefined ? message : message.replaceAll(` ${policy}`, '')}`
+}
+
+/** The places that the line of a repeated warning names: enough to start looking. */
+const MAX_PLACES = 3
+
+export function describeRepeats(others: readonly { path: string }[]): string {
+  const places = others.map(({ path }) => path)
+  return `The same goes for ${counted(places.length, 'more place')}: ${joinFirst(places, MAX_PLACES, numberText)} (\`countersign lint -o json\` lists all)`
 }
 
 /** A diagnostic as outputs and logs have it, with its field at the start of its message. */

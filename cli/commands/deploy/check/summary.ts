@@ -1,9 +1,10 @@
-import { counted } from '#shared/numbers.ts'
+import { counted, numberText } from '#shared/numbers.ts'
 import { policyKey } from '#shared/policy/types.ts'
 import { isLimited } from '#shared/tools/fleet/inspect/check/ask.ts'
 import { listFindings } from '#shared/tools/fleet/inspect/check/findings.ts'
 import { isRunning } from '#shared/tools/fleet/inspect/check/question.ts'
 import { groupsOf } from '#shared/tools/grouped.ts'
+import { joinPolicies, MAX_NAMED_POLICIES } from '#shared/tools/listing.ts'
 import type { ClusterAnswers } from './sample.ts'
 
 /**
@@ -44,10 +45,7 @@ export function listUntried(clusters: readonly ClusterAnswers[]): string[] {
   const notes = clusters.flatMap(({ subject: { cluster }, sample, unreadPods, answers }) => {
     const reasons =
       unreadPods === undefined
-        ? sample.idle.map(
-            (each) =>
-              `policy ${policyKey(each)} was not checked with a real image, because the check found no running image that it covers`,
-          )
+        ? describeIdle(sample.idle.map(policyKey))
         : [`no running image was checked: ${unreadPods}`]
     if (answers.some(isLimited)) reasons.push('the functions were too busy for some of the checks')
     return reasons.map((reason) => ({ cluster: cluster.name, reason }))
@@ -55,4 +53,11 @@ export function listUntried(clusters: readonly ClusterAnswers[]): string[] {
   return groupsOf(notes, ({ reason }) => reason).map(
     (same) => `${same.map(({ cluster }) => cluster).join(', ')}: ${same[0].reason}`,
   )
+}
+
+function describeIdle(keys: readonly string[]): string[] {
+  const why = 'not checked with a real image, because the check found no running image that'
+  return keys.length > MAX_NAMED_POLICIES
+    ? [`${numberText(keys.length)} policies were ${why} they cover: ${joinPolicies(keys)}`]
+    : keys.map((key) => `policy ${key} was ${why} it covers`)
 }

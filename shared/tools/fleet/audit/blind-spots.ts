@@ -1,5 +1,6 @@
 import { counted } from '../../../numbers.ts'
 import { groupsOf } from '../../grouped.ts'
+import { groupRepeated, joinPolicies } from '../../listing.ts'
 import type { AuditReport, ClusterAudit, UnlistedResource } from './report.ts'
 
 // These functions describe what an audit could not see. All output formats share them.
@@ -18,9 +19,21 @@ export function describeUnlisted({ clusters }: AuditReport): string[] {
   return clusters.flatMap(({ name, unlisted = [] }) =>
     unlisted.map(
       ({ type, resource, policies, message }) =>
-        `cluster ${name}: ${resource} are ${UNLISTED_LABELS[type]} for ${policies.join(', ')}: ${message}`,
+        `cluster ${name}: ${resource} are ${UNLISTED_LABELS[type]} for ${joinPolicies(policies)}: ${message}`,
     ),
   )
+}
+
+/** The policies that the audit leaves out, and why. Many with the same reason get one entry. */
+export function listSkipped(
+  { policies }: AuditReport,
+  namesAll = false,
+): { names: string; why: string }[] {
+  const skipped = policies.flatMap(({ key, skipped: why }) => (why ? { key, why } : []))
+  return groupRepeated(skipped, ({ why }) => (namesAll ? undefined : why)).map((same) => ({
+    names: joinPolicies(same.map(({ key }) => key)),
+    why: same[0].why,
+  }))
 }
 
 /** Warns that a cluster's new Pods may go unchecked. Undefined if it has webhooks, or is a dump. */

@@ -1,6 +1,8 @@
+import { numberText } from '../../../numbers.ts'
 import { matchesPodCreation } from '../../../policy/match.ts'
 import { type CompiledPolicy, isImagePolicy, policyKey } from '../../../policy/types.ts'
 import { grouped } from '../../grouped.ts'
+import { groupRepeated, joinPolicies } from '../../listing.ts'
 import type { PodVerdict } from './evaluate-pod.ts'
 import { whySkipped } from './policies.ts'
 import type { PolicyUse } from './policy-use.ts'
@@ -41,7 +43,14 @@ function explainUnused(policy: CompiledPolicy, isExempt: boolean): string {
     : 'it matches no audited object that the webhooks cover; check its matchConstraints and matchConditions'
 }
 
-/** Returns a sentence for each policy that covers nothing in a cluster. */
-export function describeUnused({ unusedPolicies = [] }: ClusterAudit): string[] {
-  return unusedPolicies.map(({ key, message }) => `policy ${key} covers nothing: ${message}`)
+/** Returns a sentence for each policy that covers nothing in a cluster, or one for many of them. */
+export function describeUnused({ unusedPolicies = [] }: ClusterAudit, namesAll = false): string[] {
+  return groupRepeated(unusedPolicies, ({ message }) => (namesAll ? undefined : message)).map(
+    (same) => {
+      const [{ key, message }] = same
+      if (same.length === 1) return `policy ${key} covers nothing: ${message}`
+      const keys = joinPolicies(same.map((each) => each.key))
+      return `${numberText(same.length)} policies cover nothing (${keys}). For each, ${message}`
+    },
+  )
 }

@@ -1,3 +1,4 @@
+import { joinPolicies } from '../../listing.ts'
 import type { ProblemLevel, ProblemType } from './problem-types.ts'
 
 export interface Problem {
@@ -6,6 +7,8 @@ export interface Problem {
   message: string
   /** What the operator should do, with the command if there is one. */
   fix?: string | undefined
+  /** The policies that it is about. The message may name only the first few. */
+  policies?: readonly string[]
 }
 
 /** Returns a function that makes the problems of one level. */
@@ -21,6 +24,11 @@ function atLevel(level: ProblemLevel) {
 export const fail = atLevel('fail')
 export const unknown = atLevel('unknown')
 export const note = atLevel('note')
+
+/** Ends the message with these policies, or with the first of many. */
+export function addPolicies(problem: Problem, policies: readonly string[]): Problem {
+  return { ...problem, message: `${problem.message}: ${joinPolicies(policies)}`, policies }
+}
 
 /** Formats a problem and its fix as one line. */
 export function formatProblem({ message, fix }: Problem): string {

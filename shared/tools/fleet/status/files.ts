@@ -2,7 +2,7 @@ import type { ClusterConfig } from '../../../deployment/config.ts'
 import { denies } from '../../../policy/decide.ts'
 import { isOnTrial } from '../../../policy/trial.ts'
 import { type CompiledPolicy, compareTexts, policyKeys } from '../../../policy/types.ts'
-import { fail, note, type Problem } from '../inspect/problems.ts'
+import { addPolicies, fail, note, type Problem } from '../inspect/problems.ts'
 import { findUnverifiedRewrites } from '../rewrites.ts'
 import type { ClusterStatus } from './report.ts'
 
@@ -57,22 +57,25 @@ export function listFileProblems(
     mode === 'audit'
       ? note('audit-only', 'the cluster has mode: audit, so nothing is denied')
       : files.audit.length > 0 &&
-        note('audit-only', `these policies do not deny: ${files.audit.join(', ')}`),
+        addPolicies(note('audit-only', 'these policies do not deny'), files.audit),
     webhooks?.forceIgnore
       ? note(
           'failing-open',
           'webhooks.forceIgnore is set, so everything is admitted while the functions are down',
         )
       : ignoring.length > 0 &&
-        note(
-          'failing-open',
-          `with failurePolicy: Ignore, these policies admit everything while the functions are down: ${ignoring.join(', ')}`,
+        addPolicies(
+          note(
+            'failing-open',
+            'with failurePolicy: Ignore, these policies admit everything while the functions are down',
+          ),
+          ignoring,
         ),
     onTrial.length > 0 &&
       !webhooks?.forceIgnore &&
-      note(
-        'failing-open',
-        `these policies are on trial, so their webhooks fail open: ${onTrial.join(', ')}`,
+      addPolicies(
+        note('failing-open', 'these policies are on trial, so their webhooks fail open'),
+        onTrial,
       ),
     imageReview !== undefined &&
       note(

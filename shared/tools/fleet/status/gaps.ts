@@ -9,6 +9,7 @@ import {
   type SkippedPolicy,
 } from '../../../policy/types.ts'
 import { groupsOf } from '../../grouped.ts'
+import { joinPolicies, MAX_NAMED_POLICIES } from '../../listing.ts'
 import { selectPolicies } from '../../webhook/cluster-options.ts'
 import { note, type Problem } from '../inspect/problems.ts'
 import { adviseUpdate } from '../inspect/static-webhooks.ts'
@@ -92,7 +93,7 @@ function noteNoImagePolicy(subject: Subject, own: readonly CompiledPolicy[]): Pr
     return [
       note(
         'missing-policy',
-        `no image policy of the cluster matches the creation of Pods, so a Pod may run any image: ${policyKeys(own).join(', ')}`,
+        `no image policy of the cluster matches the creation of Pods, so a Pod may run any image: ${joinPolicies(policyKeys(own))}`,
         `add pods with the operation CREATE to the resourceRules of each, then deploy and ${adviseUpdate({ ...subject.cluster, tool: subject.tool }, 'sync')}`,
       ),
     ]
@@ -101,7 +102,7 @@ function noteNoImagePolicy(subject: Subject, own: readonly CompiledPolicy[]): Pr
   return [
     note(
       'missing-policy',
-      `the cluster has no image policy, so no image is verified: clusters[].policies does not list ${unlisted.join(' or ')}`,
+      `the cluster has no image policy, so no image is verified: clusters[].policies does not list ${unlisted.length > MAX_NAMED_POLICIES ? joinPolicies(unlisted) : unlisted.join(' or ')}`,
       adviseListing(subject),
     ),
   ]

@@ -33,7 +33,8 @@ export function describeFindings(
     const policy = policies.find((each) => policyId(each) === finding.name)
     if (policy === undefined) return []
     const level = isEnforced(policy, subject) ? getLevel(finding) : note
-    return level(...describePolicyFinding(finding, first, policy, subject))
+    const problem = level(...describePolicyFinding(finding, first, policy, subject))
+    return { ...problem, policies: [policyKey(policy)] }
   })
   // A Pod with images of two registries is in the findings of both.
   return [...new Map(problems.map((each) => [each.level + each.message, each])).values()]

@@ -8,9 +8,10 @@ import {
   policyId,
   policyKey,
 } from '../../../../policy/types.ts'
+import { grouped } from '../../../grouped.ts'
 import { listSome } from '../../../listing.ts'
 import type { Sample } from '../../inspect/check/sample.ts'
-import { isEvaluated } from '../../inspect/check/sampled-pod.ts'
+import { type Covered, isEvaluated } from '../../inspect/check/sampled-pod.ts'
 import { note, type Problem } from '../../inspect/problems.ts'
 import type { Subject } from '../../inspect/wanted.ts'
 import { listWideExceptions } from '../gaps.ts'
@@ -22,15 +23,27 @@ type Timed = Subject & { now: number }
 /** Notes policies that cover no running Pod, and expired exceptions that a Pod may still need. */
 export function noteUnused(subject: Timed, survey: Survey, sample: Sample): Problem[] {
   const audit = `\`countersign audit --cluster ${subject.cluster.name}\``
+  const pods = survey.pods.filter(({ exclusion }) => exclusion === undefined)
+  const byPolicy = grouped(
+    pods.flatMap(({ covered }) => covered),
+    ({ policy }) => policy,
+  )
+  const workloads = counted(new Set(pods.map(({ pod }) => pod.workload)).size, 'workload')
   const unused = survey.policies
     // A policy with an exception that exempts everything is reported separately.
     .filter((policy) => listWideExceptions(policy, subject).length === 0)
     .flatMap((policy) => {
-      const found = explainUnused(policy, survey)
+      const found = explainUnused(policy, survey, {
+        pods,
+        workloads,
+        own: byPolicy.get(policyId(policy)) ?? [],
+      })
       if (found === undefined) return []
       const first =
         found.isCertain || survey.seen === 'all' ? '' : `run ${audit}, which reads all Pods, and `
-      return note('unused-policy', `policy ${policyKey(policy)} ${found.why}`, first + found.fix)
+      const key = policyKey(policy)
+      const problem = note('unused-policy', `policy ${key} ${found.why}`, first + found.fix)
+      return { ...problem, policies: [key] }
     })
   return [...unused, ...noteEnded(subject, survey.policies, sample, audit)]
 }
@@ -38,6 +51,7 @@ export function noteUnused(subject: Timed, survey: Survey, sample: Sample): Prob
 function explainUnused(
   policy: CompiledPolicy,
   { pods: all, seen, namespaces }: Survey,
+  { pods, workloads, own }: { pods: Survey['pods']; workloads: string; own: readonly Covered[] },
 ): { why: string; fix: string; isCertain?: true } | undefined {
   const { namespaceSelector = {}, objectSelector = {} } = policy.matchConstraints
   // A cluster with only system Pods is probably new, and may not have its namespaces yet.
@@ -48,12 +62,7 @@ function explainUnused(
       fix: 'correct its namespaceSelector and deploy, or label the namespaces',
       isCertain: true,
     }
-  const pods = all.filter(({ exclusion }) => exclusion === undefined)
-  const own = pods
-    .flatMap(({ covered }) => covered)
-    .filter((each) => each.policy === policyId(policy))
   if (pods.length === 0 || own.some(isEvaluated)) return undefined
-  const workloads = counted(new Set(pods.map(({ pod }) => pod.workload)).size, 'workload')
   const why = `covers nothing in the ${workloads} ${seen === 'all' ? 'that the webhooks cover' : 'that were read'}`
   const selected = pods.filter(({ pod }) => matchesLabels(namespaceSelector, pod.namespace.labels))
   const blame = (field: string) => ({

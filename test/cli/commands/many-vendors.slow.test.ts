@@ -1,0 +1,57 @@
+import { expect, test } from 'vitest'
+import { parse } from 'yaml'
+import { closedPort } from '#test/cluster/parts/ports.ts'
+import { renderVendorPolicies } from '#test/fakes/vendor-policies.ts'
+import { policyDocument } from '#test/shared/policy/documents.ts'
+import type { Files } from './deploy/fleet/files.ts'
+import { openFleet } from './deploy/fleet/fleet.ts'
+import { useRegistries } from './deploy/fleet/registries.ts'
+import { WEB } from './deploy/fleet/rows.ts'
+
+useRegistries()
+
+const VENDORS = 20
+
+/** A summary that names or locates no more vendors than this does not grow with them. */
+const MAX_NAMED = 10
+
+const endpoint = `https://127.0.0.1:${await closedPort()}`
+
+function toFiles(vendors: number, action: 'Deny' | 'Audit'): Files {
+  const policies = renderVendorPolicies(vendors, action).map(({ text }) => parse(text))
+  return {
+    config: { defaults: '0.9', endpoint },
+    spec: '  matchImageReferences: [{ glob: "*/both:*" }]',
+    more: [policyDocument({ attestors: [] }, 'default-deny'), ...policies],
+  }
+}
+
+const countNamed = (text: string) => new Set(text.match(/(?<=signed-vendor-)\d+/g)).size
+
+function expectSummary(said: string, count: RegExp): void {
+  expect(said).toMatch(count)
+  expect(countNamed(said), said).toBeLessThanOrEqual(MAX_NAMED)
+  expect(said.split('\n').length, said).toBeLessThan(VENDORS)
+}
+
+test('with vendors on trial, each summary counts them and names a few, and JSON names all', async () => {
+  const fleet = await openFleet(toFiles(VENDORS, 'Audit'), { east: [WEB] })
+  for (const [command, count] of [
+    ['lint', /default-deny denies the images of .*\n +The same goes for 19 more places/],
+    ['status', /The same goes for 19 more policies.*do not deny: .* and 15 more/s],
+    ['audit', /20 policies cover nothing.*and 20 more policies, 20 of them without/s],
+  ] as const) {
+    const { out, err } = await fleet.run(command)
+    expectSummary(out + err, count)
+    expect(countNamed((await fleet.run(`${command} -o json`)).out), command).toBe(VENDORS)
+  }
+  expect(countNamed((await fleet.run('audit --verbose')).out)).toBe(VENDORS)
+})
+
+test('the check of a deployment that adds many vendors counts them', async () => {
+  const fleet = await openFleet(toFiles(0, 'Deny'), { east: [WEB] })
+  await fleet.edit(toFiles(VENDORS, 'Deny'))
+  const { code, said } = await fleet.deploy()
+  expectSummary(said, /20 policies were not checked with a real image.*changes 15 more policies/s)
+  expect(code).toBe(0)
+})
