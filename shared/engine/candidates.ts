@@ -6,7 +6,7 @@ import type { PreparedPolicy, SkippedPolicies } from '../policy/prepare.ts'
 import type { RequestView } from '../policy/request-view.ts'
 
 /**
- * The members of a group that may match an image of the request. Undefined stands for all of them:
+ * The members of a group that may match an image of the request's object or old object. Undefined stands for all of them:
  * the images cannot be read, or the proof does not cover the object.
  */
 export type FindCandidates = (view: RequestView) => ReadonlySet<IndexedPolicy> | undefined
@@ -24,13 +24,14 @@ export function createCandidateFinder(group: PolicyGroup, any: PreparedPolicy): 
       lengths.add(repository.length)
     }
   return (view) => {
-    const images = getImages(matchingAll, view)
-    if (images.status === 'error' || (group.needsContainers && !hasContainers(view)))
-      return undefined
+    const lists = [view, view.update?.unchanged ?? view].map((each) => getImages(matchingAll, each))
+    if (group.needsContainers && !hasContainers(view)) return undefined
+    if (!lists.every((each) => each.status === 'ok')) return undefined
+    const images = new Set(lists.flatMap(({ all }) => all))
     // Such a text matches every policy, so that none is evaded.
-    if (images.all.some(({ length }) => length > MAX_REFERENCE_CHARS)) return undefined
+    if ([...images].some(({ length }) => length > MAX_REFERENCE_CHARS)) return undefined
     const found = new Set<IndexedPolicy>()
-    for (const text of images.all.flatMap(spellings))
+    for (const text of [...images].flatMap(spellings))
       for (const length of lengths)
         for (const member of byRepository.get(text.slice(0, length)) ?? []) found.add(member)
     return found

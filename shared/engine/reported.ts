@@ -10,14 +10,18 @@ type Setting = Pick<EngineCall, 'reportsOwnImages'>
 /**
  * The findings that a request's response, annotations, log lines and events tell of. A policy that
  * was skipped gets the finding of the one that was evaluated in its place.
+ *
+ * @param before the old object, if the policies of its images are to be reported too
  */
 export function listReported(
   findings: readonly Finding[],
   view: RequestView,
   setting: Setting,
+  before?: RequestView,
 ): readonly Finding[] {
+  const views = before ? [view, before] : [view]
   const reported = findings.filter(
-    (each) => !isLeftOut(each.prepared, view, setting) || tells(each),
+    (each) => views.some((of) => !isLeftOut(each.prepared, of, setting)) || tells(each),
   )
   if (!reported.some(({ prepared }) => prepared.standsFor)) return reported
   return reported.flatMap(copyForSkipped).sort(compareFindings)

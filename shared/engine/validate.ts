@@ -121,7 +121,10 @@ async function evaluateMatched(
   const found = run.call.listsSigned
     ? evaluation.findings.map((each) => withSigned(each, evaluation.view, { callCache, ...run }))
     : evaluation.findings
-  if (found.every(isPass)) return listReported(found, evaluation.view, run.call)
+  // The pass of a policy whose image an update removes ends that policy's finding in a report.
+  const report = (all: readonly Finding[]) =>
+    listReported(all, evaluation.view, run.call, view.update?.unchanged)
+  if (found.every(isPass)) return report(found)
   const [{ explain }, { classifyFailures }] = await Promise.all([
     import('./failures/explain.ts'),
     import('./failures/classify.ts'),
@@ -133,8 +136,7 @@ async function evaluateMatched(
   ]
   // Excuses compare a finding with that of the old object, which is not classified.
   const findings = await excuseFailures(explained, { ...known, isNew: matched.isNew }, run)
-  const classified = await classifyFailures({ ...known, findings, ofSigners })
-  return listReported(classified, evaluation.view, run.call)
+  return report(await classifyFailures({ ...known, findings, ofSigners }))
 }
 
 interface Matched extends Applied, Selection {
