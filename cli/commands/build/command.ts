@@ -8,6 +8,7 @@ import {
   explainMissingControllerWorker,
   explainMissingWorker,
 } from '#cli/common/build/functions.ts'
+import { TooLargeError } from '#cli/common/build/size.ts'
 import { checkTarget, TARGETS, type TargetName } from '#cli/common/build/targets/check.ts'
 import { configOption } from '#cli/common/config-option.ts'
 import { checkDefaultDeny } from '#cli/common/default-deny/check.ts'
@@ -84,7 +85,7 @@ async function run(io: Io, options: BuildCommandOptions): Promise<ExitCode> {
   notes.push(...findPlaceholders(deployment.config))
   if (notes.length > 0) io.err(`notes on ${config}:\n${listErrors(notes)}`)
   if (target === undefined) for (const gap of listGaps(deployment)) io.err(`${gap}\n`)
-  const reports = await writeBundles(deployment, options)
+  const reports = await writeBundles(io, deployment, options)
   const bundles = options.budgets ? await timed(reports) : reports.map(compare)
   const cel = options.budgets ? await measureCelBundles() : []
   const data = {
@@ -159,6 +160,7 @@ async function withKeys(io: Io, read: Deployment): Promise<Deployment> {
 
 /** Throws `CommandError` where nothing can be written to the folder. */
 async function writeBundles(
+  io: Io,
   deployment: Deployment,
   { out: outDir, target }: BuildCommandOptions,
 ): Promise<BundleReport[]> {
@@ -170,9 +172,11 @@ async function writeBundles(
   const begun = await missingFolders(outDir)
   try {
     await makeFolder(outDir)
-    return await bundleFunctions({ deployment, outDir, platform: target && TARGETS[target] })
+    const warn = (message: string) => io.err(`${message}\n`)
+    return await bundleFunctions({ deployment, outDir, platform: target && TARGETS[target], warn })
   } catch (thrown) {
     await removeAll(begun)
+    if (thrown instanceof TooLargeError) throw thrown
     const reason = thrown instanceof AdmissionError ? thrown.message : knownFileReason(thrown)
     if (reason === undefined) throw thrown
     const message = `--out ${JSON.stringify(outDir)}: ${reason}`

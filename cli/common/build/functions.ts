@@ -20,6 +20,7 @@ import {
 } from './folders.ts'
 import { describeRequirements, listFunctions } from './requirements/describe.ts'
 import { REQUIREMENTS_FILE, SERVING_FILE, UNCHECKED_FILE } from './requirements/types.ts'
+import { type BuildPlatform, explainTooLarge, TooLargeError } from './size.ts'
 import { listControllerCas, listRegistryCas, listWorkerCas } from './targets/workers.ts'
 
 /** Location and sizes of a written function bundle. */
@@ -38,7 +39,9 @@ export interface BundleOptions {
   /** All of them when absent. */
   names?: readonly BundleName[]
   /** Only this platform's bundles are built. Both when absent. */
-  platform?: 'lambda' | 'workers' | undefined
+  platform?: BuildPlatform | undefined
+  /** Is told if the policies are too large for the Workers, which a build for both then skips. */
+  warn?: (message: string) => void
 }
 
 /** Why no Worker can be built (Workers trust only public CAs), or undefined if one can. */
@@ -72,7 +75,9 @@ export function explainMissingControllerWorker({ config }: Deployment): string |
  * Writes all or none. Throws `CONFIG_INVALID` if an output folder holds other files.
  */
 export async function bundleFunctions(options: BundleOptions): Promise<BundleReport[]> {
-  const { deployment, outDir, names = BUNDLE_NAMES, platform } = options
+  const { deployment, outDir, names = BUNDLE_NAMES } = options
+  const text = await formatWithIndex(deployment)
+  const platform = choosePlatform(text, options)
   const reviewsImages = deployment.config.clusters.some((each) => each.imageReview !== undefined)
   const hasController = deployment.config.clusters.some((each) => each.controller !== undefined)
   const unmade: BundleName[] = [
@@ -97,7 +102,6 @@ export async function bundleFunctions(options: BundleOptions): Promise<BundleRep
   const workerFunctions = describeRequirements(deployment, inWorkers).functions
   const requirements = { ...describeRequirements(deployment, built), workerFunctions }
   const contents = `${JSON.stringify(requirements, null, 2)}\n`
-  const text = await formatWithIndex(deployment)
   const made = selected.map((name) => bundle(name, text, options))
   await replaceBundles([...made, { file, contents }])
   for (const name of unmade) await removeBundle(path.resolve(outDir, name))
@@ -106,6 +110,19 @@ export async function bundleFunctions(options: BundleOptions): Promise<BundleRep
   await rm(path.resolve(outDir, 'terraform', SERVING_FILE), { force: true })
   await rm(path.resolve(outDir, UNCHECKED_FILE), { force: true })
   return made.map(({ report }) => report)
+}
+
+/** Throws `TooLargeError` if the deployment is too large for every platform that is asked for. */
+function choosePlatform(
+  text: string,
+  { platform, warn }: BundleOptions,
+): BuildPlatform | undefined {
+  const refusal = explainTooLarge(text, platform ?? 'lambda')
+  if (refusal !== undefined) throw new TooLargeError(refusal)
+  const gap = platform === undefined ? explainTooLarge(text, 'workers') : undefined
+  if (gap === undefined) return platform
+  warn?.(`skipping the Workers: ${gap}`)
+  return 'lambda'
 }
 
 function bundle(
