@@ -1,8 +1,9 @@
 import { sha256, toHex } from '#shared/bytes.ts'
 import type { Config } from '#shared/deployment/config.ts'
 import { createDeployment } from '#shared/deployment/create.ts'
-import type { Deployment } from '#shared/deployment/deployment.ts'
+import { type Deployment, withIndex } from '#shared/deployment/deployment.ts'
 import { AdmissionError } from '#shared/errors.ts'
+import { createPolicyIndex } from '#shared/policy/analysis/create-index.ts'
 import { loadRuntime, preparePolicy } from '#shared/policy/prepare.ts'
 import { type CompiledPolicy, getDraft, policyId, policyKey } from '#shared/policy/types.ts'
 import { resolveKeyReference } from '#shared/signature/keys/kms-reference.ts'
@@ -20,8 +21,8 @@ export interface Accepted {
   deployment: Deployment
 }
 
-/** Policies to prepare before yielding to reviews. A batch takes about a millisecond. */
-const BATCH = 10
+/** Policies to prepare before yielding to reviews. A batch takes a few milliseconds at most. */
+const BATCH = 25
 
 /** The fields that identify a policy bundle. */
 export type BundleIdentity = Pick<Accepted, 'hash'> & { payload: Pick<PolicyPayload, 'sequence'> }
@@ -62,11 +63,13 @@ async function prepare(payload: PolicyPayload, hash: string, config: Config): Pr
   checkPolicies(config, policies)
   const own = pinned === undefined ? config : { ...config, kms: { ...config.kms, pinned } }
   const deployment = await toDeployment(own, payload)
+  const checked = new Set<unknown>()
   for (const [index, policy] of policies.entries()) {
     if (index % BATCH === BATCH - 1) await yieldToEventLoop()
-    await checkRuns(policy)
+    await checkRuns(withoutChecked(policy, checked))
   }
-  return { payload, hash, deployment }
+  // The function makes the index itself, so that every bundle gets one, and none can bring a wrong one.
+  return { payload, hash, deployment: withIndex(deployment, await createPolicyIndex(policies)) }
 }
 
 /**
@@ -178,6 +181,15 @@ async function toDeployment(
 
 function yieldToEventLoop(): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, 0))
+}
+
+const SHARED_LISTS = ['matchConditions', 'images', 'variables', 'validations'] as const
+
+/** The policy without the lists of expressions that it shares with an earlier one. It adds its own to `checked`. */
+function withoutChecked(policy: CompiledPolicy, checked: Set<unknown>): CompiledPolicy {
+  const shared = SHARED_LISTS.filter((name) => checked.has(policy[name]))
+  for (const name of SHARED_LISTS) checked.add(policy[name])
+  return { ...policy, ...Object.fromEntries(shared.map((name) => [name, []])) }
 }
 
 /** Prepares a policy as a trial, because one that cannot run would deny everything it matches. */

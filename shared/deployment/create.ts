@@ -1,6 +1,6 @@
 import { sha256, toHex, utf8 } from '../bytes.ts'
 import { AdmissionError, type Diagnostic } from '../errors.ts'
-import { canonicalJson, type JsonValue } from '../json.ts'
+import { canonicalJsonOfShared, type JsonValue } from '../json.ts'
 import { reviewNeeds } from '../policy/analysis/review-needs.ts'
 import { type OutsideNeed, outsideNeeds } from '../policy/outside.ts'
 import { type CompiledPolicy, isImagePolicy, policyKey } from '../policy/types.ts'
@@ -47,7 +47,7 @@ export async function hashDeployment(
 ): Promise<Deployment> {
   const content = { config, policies, ...(background.length > 0 && { background }) }
   // JSON by construction; interfaces just have no index signature.
-  const hash = toHex(await sha256(utf8(canonicalJson(content as unknown as JsonValue))))
+  const hash = toHex(await sha256(utf8(canonicalJsonOfShared(content as unknown as JsonValue))))
   return { ...content, hash }
 }
 

@@ -36,6 +36,8 @@ const SINCE = {
   reportsOwnImages: '0.9',
   /** A webhook's URL has one name for all of its image policies. */
   shortUrls: '0.9',
+  /** Similar policies share their members in every policy bundle, and not only in one that is too large. */
+  smallBundles: '0.9',
 } as const satisfies Record<string, DefaultsVersion>
 
 type Default = keyof typeof SINCE

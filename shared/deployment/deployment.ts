@@ -20,10 +20,15 @@ export interface Deployment {
   /** The SHA-256 hex of the fields above. It identifies the deployment in log lines. */
   hash: string
   /**
-   * Set by `serve`, and by `parseDeployment`, where reading `policies` loads them all. It is not enumerable, so that
-   * a copy with other policies does not keep it.
+   * Set in a function, where reading `policies` may load them all. It is not enumerable, so that a
+   * copy with other policies does not keep it.
    */
   readonly index?: PolicyIndex
+}
+
+/** Adds the index of its policies to a deployment. */
+export function withIndex(deployment: Deployment, index: PolicyIndex): Deployment {
+  return Object.defineProperty(deployment, 'index', { value: index })
 }
 
 /** Every policy and variant. Unlike reading `policies`, this loads few of them in a function. */

@@ -1,7 +1,7 @@
 import { JsonDouble, type JsonValue, parseJson, stringifyJson } from '../json.ts'
 import type { PolicyIndex } from '../policy/policy-index.ts'
 import type { CompiledPolicy } from '../policy/types.ts'
-import type { Deployment } from './deployment.ts'
+import { type Deployment, withIndex } from './deployment.ts'
 import { packSimilarPolicies } from './packing.ts'
 import {
   createPolicyLoader,
@@ -91,7 +91,7 @@ export function parseDeployment(text: string): Deployment {
       return all
     },
   }
-  return Object.defineProperty(deployment, 'index', { value: index && unpackIndex(index, load) })
+  return index ? withIndex(deployment, unpackIndex(index, load)) : deployment
 }
 
 function unpackIndex(index: PackedIndex, load: (at: number) => CompiledPolicy): PolicyIndex {

@@ -36,7 +36,7 @@ export function createPolicyLoader(
     const known = loaded.get(at)
     if (known !== undefined) return known
     const packed = read(at)
-    if (packed === undefined || (packed.like !== undefined && !(packed.like < at)))
+    if (packed === undefined || !isEarlier(packed.like ?? -1, at))
       throw new TypeError(`no policy is packed at position ${at}`)
     const { like, ...own } = packed
     // Packing wrote either a whole policy or its difference from a whole one.
@@ -47,6 +47,10 @@ export function createPolicyLoader(
     return policy
   }
   return load
+}
+
+function isEarlier(position: number, than: number): boolean {
+  return Number.isInteger(position) && position < than
 }
 
 /** The policy with the trusted root of each attestor replaced. */

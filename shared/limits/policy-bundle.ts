@@ -1,10 +1,16 @@
 import { MIB } from './units.ts'
 
 /**
- * A stored policy bundle, bytes: about 400 policies. Reading them takes a second, and the instance
- * holds the bundle twice meanwhile.
+ * A stored policy bundle, bytes: about 400 policies that share nothing. Reading them takes a second,
+ * and the instance holds the bundle twice meanwhile.
  */
 export const MAX_POLICY_BUNDLE_BYTES = 4 * MIB
+
+/**
+ * The policies of a bundle in which they share members. Such a bundle is small, but a function
+ * checks each policy, and has to finish within `POLICY_BUNDLE_WAIT_MS`.
+ */
+export const MAX_POLICY_BUNDLE_POLICIES = 1500
 
 /** Fetching and checking a policy bundle, milliseconds. */
 export const POLICY_BUNDLE_TIMEOUT_MS = 5000

@@ -16,8 +16,17 @@ export interface OutsideNeed {
   what: string
 }
 
+/** Each cluster asks about the same policies. */
+const known = new WeakMap<CompiledPolicy, readonly OutsideNeed[]>()
+
 /** A policy's dependencies other than registries and keys, once each, in document order. */
-export function outsideNeeds(policy: CompiledPolicy): OutsideNeed[] {
+export function outsideNeeds(policy: CompiledPolicy): readonly OutsideNeed[] {
+  const needs = known.get(policy) ?? findNeeds(policy)
+  known.set(policy, needs)
+  return needs
+}
+
+function findNeeds(policy: CompiledPolicy): OutsideNeed[] {
   const selecting: OutsideNeed = {
     // The webhook of a namespaced policy selects its namespace by name alone.
     of: policy.namespace === undefined ? 'selection' : 'cluster',

@@ -1,3 +1,4 @@
+import { remember } from '../../remember.ts'
 import { mayTrustControllers } from '../controllers.ts'
 import { getFixedStart } from '../glob.ts'
 import {
@@ -81,12 +82,25 @@ function describeGroup(policy: CompiledPolicy, proof: PassesWithoutImages): stri
   return toText([
     { ...toOutline(policy), name: '', hash: '' },
     proof,
-    readBy([...policy.variables, ...policy.validations]),
-    mayTrustControllers(policy),
-    everyExpression(policy).some(({ needs }) => needs.includes(NAMESPACE_NEED)),
+    describeReads(policy),
     policy.attestors.filter(({ kind }) => kind === 'unresolved'),
   ])
 }
+
+const describeReads = remember(
+  (policy: CompiledPolicy) =>
+    JSON.stringify([
+      readBy([...policy.variables, ...policy.validations]),
+      mayTrustControllers(policy),
+      everyExpression(policy).some(({ needs }) => needs.includes(NAMESPACE_NEED)),
+    ]),
+  (policy) => [
+    JSON.stringify(policy.matchConstraints.objectSelector),
+    ...[policy.matchConditions, policy.images, policy.variables].map(({ length }) => length),
+    ...policy.validations.map(({ expression }) => expression),
+    ...everyExpression(policy),
+  ],
+)
 
 /** The JSON of parts of a policy, with each expression as its source. */
 function toText(parts: unknown): string {

@@ -1,0 +1,63 @@
+import { beforeAll, expect, test } from 'vitest'
+import { createPayload } from '#cli/commands/bundle/write.ts'
+import { acceptPayload } from '#functions/policy-bundle/accept.ts'
+import { fromUtf8, utf8 } from '#shared/bytes.ts'
+import { createDeployment } from '#shared/deployment/create.ts'
+import { MAX_POLICY_BUNDLE_POLICIES } from '#shared/limits/policy-bundle.ts'
+import { loadPolicies } from '#shared/policy/compile/load.ts'
+import { STAND_IN_SETTINGS } from '#shared/policy/document/stand-in.ts'
+import type { CompiledPolicy } from '#shared/policy/types.ts'
+import { renderVendorPolicies } from '#test/fakes/vendor-policies.ts'
+import { configWith, ISSUED, NOW, newKey } from './setup.ts'
+
+let vendors: readonly CompiledPolicy[]
+beforeAll(async () => {
+  vendors = (await loadPolicies(renderVendorPolicies(4), STAND_IN_SETTINGS)).policies
+})
+
+async function createBundle(count: number, defaults: string) {
+  const source = { url: 'https://policies.example.com/prod.json' }
+  const config = configWith(source, newKey(), {}, { defaults })
+  const policies = Array.from({ length: count }, (_, at) => ({
+    ...vendors[at % 4]!,
+    name: `v${at}`,
+  }))
+  const deployment = await createDeployment(config, policies)
+  return { deployment, payload: createPayload(deployment, { sequence: 1, issuedAt: ISSUED }) }
+}
+
+test.each([
+  ['a new config shares their members', 4, '0.9', true],
+  ['an older config keeps the form that older functions read', 4, '0.8', false],
+  ['an older config shares their members if they would not fit otherwise', 1000, '0.8', true],
+])(
+  'the bundle of similar policies under %s, and is indexed',
+  async (_, count, defaults, shares) => {
+    const { deployment, payload } = await createBundle(count, defaults)
+    expect(fromUtf8(payload).includes('"like":')).toBe(shares)
+    const accepted = await acceptPayload(payload, deployment.config, undefined, NOW)
+    expect(accepted?.deployment.hash).toBe(deployment.hash)
+    expect(accepted?.deployment.index?.groups.map(({ members }) => members.length)).toEqual([count])
+  },
+)
+
+test('more policies than a function can check in time make no bundle', async () => {
+  await expect(createBundle(MAX_POLICY_BUNDLE_POLICIES + 1, '0.9')).rejects.toThrow(
+    '1501 policies are too many for a policy bundle',
+  )
+})
+
+test.each([
+  ['is like itself', { like: 1 }],
+  ['is like a later one', { like: 2 }],
+  ['is like none', { like: -1 }],
+  ['has a text as the position of the other', { like: '0' }],
+  ['has a glob that is none', { matchImageReferences: [{ glob: 'registry.test/[' }] }],
+  ['has an expression that cannot run', { variables: [{ name: 'a', expression: {} }] }],
+])('a bundle is refused in which a policy %s', async (_, change) => {
+  const { deployment, payload } = await createBundle(4, '0.9')
+  const value = JSON.parse(fromUtf8(payload))
+  Object.assign(value.policies[1], change)
+  const accepted = acceptPayload(utf8(JSON.stringify(value)), deployment.config, undefined, NOW)
+  await expect(accepted).rejects.toMatchObject({ code: 'POLICY_BUNDLE_REFUSED' })
+})
