@@ -26,8 +26,8 @@ export interface ExpiringCredential {
 
 /**
  * Caches the cloud credentials of one instance. In-flight lookups are shared within a request,
- * and on a server across requests. A refusal is cached briefly, since an immediate retry would only fill the
- * provider's log. Outages are not cached.
+ * and on a server across requests. A refusal is cached briefly, since an immediate retry would
+ * only fill the provider's log. Outages are not cached.
  */
 export class CredentialCache {
   readonly #now: () => number
