@@ -4,6 +4,7 @@ import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { parseWebhookPath } from '#functions/middleware/webhook-url.ts'
 import { createNameExpander } from '#shared/deployment/url-names.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
+import { STAND_IN_SETTINGS } from '#shared/policy/document/stand-in.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { findShortName } from '#shared/policy/url-short-name.ts'
 import { generateWebhooks } from '#shared/tools/webhook/generate.ts'
@@ -69,10 +70,12 @@ test('a URL is as long for 120 policies as for 12, also if every second one is o
 
 describe('the same policies know the short names', async () => {
   const [denying, auditing] = [renderVendorPolicies(14), renderVendorPolicies(14, 'Audit')]
-  const { policies } = await loadPolicies([
-    { name: 'default-deny.yaml', text: renderDefaultDeny().replace('[Deny]', '[Audit]') },
+  const files = [
+    { name: 'default-deny.yaml', text: renderDefaultDeny() },
     ...denying.map((each, at) => (at % 2 ? each : auditing[at]!)),
-  ])
+  ]
+  const { policies, errors } = await loadPolicies(files, STAND_IN_SETTINGS)
+  expect(errors).toEqual([])
   const expand = createNameExpander({ policies: policies.toReversed() }, {}, nodeHash)
   const service = { kind: 'service', namespace: 'a', name: 'b', path: '/v1/prod/token' } as const
 
