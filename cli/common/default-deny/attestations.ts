@@ -83,7 +83,7 @@ export function explainUnlisted(
       fix: annotate,
     }
   // `required` adds nothing to a policy that verifies each of its images itself.
-  const keep = mayTakeEvidence(policy, policy)
+  const keep = mayTakeEvidence(policy)
     ? ''
     : ` If they should stay denied, set validationConfigurations.required: false, which marks ${policy.name} as a further requirement`
   return {

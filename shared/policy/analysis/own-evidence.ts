@@ -4,12 +4,16 @@ import { DOCKER_HUB } from '../../image/spelling.ts'
 import { COUNTS } from '../image-library.ts'
 import type { CompiledPolicy } from '../types.ts'
 
+const relying = new WeakMap<CompiledPolicy, boolean>()
+
 /**
- * False if evaluating `other` in the same call can never satisfy the `required` of `policy`. In
+ * False if evaluating another policy in the same call can never satisfy this one's `required`. In
  * doubt it is true.
  */
-export function mayTakeEvidence(policy: CompiledPolicy, other: CompiledPolicy): boolean {
-  return policy.required && mayShareImages(policy, other) && !verifiesEveryImage(policy)
+export function mayTakeEvidence(policy: CompiledPolicy): boolean {
+  const mayTake = relying.get(policy) ?? (policy.required && !verifiesEveryImage(policy))
+  relying.set(policy, mayTake)
+  return mayTake
 }
 
 /** False only if no image matches the globs of both policies. */
@@ -18,6 +22,39 @@ export function mayShareImages(one: CompiledPolicy, other: CompiledPolicy): bool
   return listFolders(one).some((folder) =>
     others.some((each) => folder.every((part, at) => part === (each[at] ?? part))),
   )
+}
+
+/**
+ * Returns the test whether `mayShareImages` holds for a policy and any other of `policies`. Its time
+ * does not depend on their number.
+ */
+export function createOverlapTest(
+  policies: readonly CompiledPolicy[],
+): (policy: CompiledPolicy) => boolean {
+  type Owners = Map<string, Set<CompiledPolicy>>
+  const [at, atOrBelow]: [Owners, Owners] = [new Map(), new Map()]
+  const add = (owners: Owners, path: string, policy: CompiledPolicy) =>
+    owners.set(path, (owners.get(path) ?? new Set<CompiledPolicy>()).add(policy))
+  for (const policy of policies) {
+    for (const folder of listFolders(policy)) {
+      add(at, folder.join('/'), policy)
+      for (const path of listPaths(folder)) add(atOrBelow, path, policy)
+    }
+  }
+  return (policy) => {
+    const hasOther = (owners = new Set<CompiledPolicy>()) =>
+      owners.size > (owners.has(policy) ? 1 : 0)
+    return listFolders(policy).some(
+      (folder) =>
+        hasOther(atOrBelow.get(folder.join('/'))) ||
+        listPaths(folder).some((path) => hasOther(at.get(path))),
+    )
+  }
+}
+
+/** The paths of a folder and of all folders above it. */
+function listPaths(folder: readonly string[]): string[] {
+  return ['', ...folder.map((_, at) => folder.slice(0, at + 1).join('/'))]
 }
 
 /** For each glob, the host and the path segments that all of its images start with. */

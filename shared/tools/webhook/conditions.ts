@@ -9,12 +9,13 @@ import { MAX_MATCH_CONDITIONS } from '../../limits/webhook.ts'
 import { denies, failsOpen } from '../../policy/decide.ts'
 import { isQualifiedName } from '../../policy/document/names.ts'
 import type { CompiledCondition, CompiledPolicy } from '../../policy/types.ts'
+import { remember } from '../../remember.ts'
 import { autogenForms, mutatingForms } from './condition-forms.ts'
 import { DIFFERENCES, type Difference } from './differences/find.ts'
 import { findConditionDifferences } from './differences/match-conditions.ts'
 import { neverFails } from './never-fails.ts'
 import { findPlainOrValue } from './or-value.ts'
-import { checksImages, mutates, type PolicySource } from './sources.ts'
+import { checksImages, getForms, mutates, type PolicySource } from './sources.ts'
 import type { WebhookCondition } from './types.ts'
 import { mayConvert } from './versions.ts'
 
@@ -50,7 +51,19 @@ export interface Offloaded {
  * is copied if one fails to compile in the API server. One that reads `namespaceObject`, which
  * webhooks lack, is omitted on its own. `reserved` names the webhook's other conditions.
  */
-export function selectConditions(
+export const selectConditions = remember(findOffloaded, (source, environment, reserved) => [
+  environment,
+  JSON.stringify([reserved, getForms(source).map(describeMatching)]),
+])
+
+/** All that the selection reads of a policy. The policies of many vendors agree in it. */
+function describeMatching(policy: CompiledPolicy) {
+  const { kind, namespace, autogen, failurePolicy, validationActions, matchConstraints } = policy
+  const conditions = policy.matchConditions.map(({ name, expression }) => [name, expression.source])
+  return [kind, namespace, autogen, failurePolicy, validationActions, matchConstraints, conditions]
+}
+
+function findOffloaded(
   source: PolicySource,
   environment: Environment,
   reserved: readonly string[] = [],

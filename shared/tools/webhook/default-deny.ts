@@ -7,7 +7,7 @@ import { isOnTrial } from '../../policy/trial.ts'
 import { groupsOf } from '../grouped.ts'
 import { type Entry, groupIntoEntries, type Prepared } from './entries.ts'
 import { maySelectBoth } from './selectors.ts'
-import { needsOwnWebhook, sharesEvidence } from './sharing.ts'
+import { listNeedingOwnWebhook, listSharingEvidence } from './sharing.ts'
 import type { PolicySource } from './sources.ts'
 import type { WebhookOptions } from './types.ts'
 
@@ -49,9 +49,8 @@ function getKey(
 
 function countSigners(group: readonly Prepared[], options: WebhookOptions): number {
   const sources = group.map(({ source }) => source)
-  return sources.filter(
-    (each) => namesSigner(each.base, options) && !needsOwnWebhook(each, sources),
-  ).length
+  const apart = listNeedingOwnWebhook(sources)
+  return sources.filter((each) => namesSigner(each.base, options) && !apart.has(each)).length
 }
 
 /** The policies in the webhook of a cluster-wide image policy, which is among them. */
@@ -106,12 +105,12 @@ export async function addTrialSigners(
     !(options.needsSignerAnnotation && countsFromOtherWebhook(base, options))
   return policies.map((own) => {
     if (!isTrialOfDefaultDeny(own.source)) return own
-    const keys = listSharing(own.source, denying).map(({ key }) => key)
+    const keys = new Set(listSharing(own.source, denying).map(({ key }) => key))
     const later = policies
       .map(({ source }) => source)
-      .filter((each) => isNamed(each) && keys.includes(each.key))
-    const now = listSharing(own.source, entries).filter(isNamed)
-    const isSame = now.length === later.length && now.every((each) => later.includes(each))
+      .filter((each) => isNamed(each) && keys.has(each.key))
+    const now = new Set(listSharing(own.source, entries).filter(isNamed))
+    const isSame = now.size === later.length && later.every((each) => now.has(each))
     return isSame || (options.needsSignerAnnotation && later.length === 0)
       ? own
       : { ...own, signers: later }
@@ -141,8 +140,9 @@ export async function partFromDefaultDeny(
     const from = sources.find(isEnforced)
     if (from === undefined || identity.failure === 'ignore') continue
     const others = sources.filter(({ base }) => !isDefaultDeny(base))
+    const sharing = listSharingEvidence(others)
     for (const source of others) {
-      if (namesSigner(source.base, options) || sharesEvidence(source, others)) continue
+      if (namesSigner(source.base, options) || sharing.has(source)) continue
       const wantsAttestation = namesSigner(source.base, { needsSignerAnnotation: false })
       parted.set(source, { from, kind: wantsAttestation ? 'attestations' : 'blocks' })
     }

@@ -1,10 +1,10 @@
 import { sha256, toHex, utf8 } from '../../bytes.ts'
 import { type CompiledPolicy, compareTexts } from '../../policy/types.ts'
-import { groupsOf } from '../grouped.ts'
+import { grouped, groupsOf } from '../grouped.ts'
 import type { EntryIdentity } from './names.ts'
 import { toWebhookRules } from './rules.ts'
 import type { Selectors } from './selectors.ts'
-import { needsOwnWebhook, type Traits } from './sharing.ts'
+import { listNeedingOwnWebhook, type Traits } from './sharing.ts'
 import { getForms, type PolicySource } from './sources.ts'
 import type { WebhookCondition, WebhookRule } from './types.ts'
 import { isShadowed, mayConvert } from './versions.ts'
@@ -76,23 +76,26 @@ export async function groupIntoEntries(policies: readonly Prepared[]): Promise<E
       const ofRoute = policies.filter(({ source }) => source.route === route)
       const fine = ofRoute.filter(({ isFineGrained }) => isFineGrained)
       const basic = ofRoute.filter(({ isFineGrained }) => !isFineGrained)
-      const apart = basic.filter((policy) => policy.costsTwin || isShadowedInGroup(policy, basic))
-      const shared = basic.filter((policy) => !apart.includes(policy))
+      const shadowed = listShadowed(basic)
+      const isApart = (policy: Prepared) => policy.costsTwin || shadowed.has(policy)
       return [
         ...fine.filter(({ traits }) => traits === undefined).map(fineEntry),
         ...(await groupByConditions(fine.filter(({ traits }) => traits !== undefined))),
-        ...basicEntries(shared),
-        ...(await groupByRules(apart)),
+        ...basicEntries(basic.filter((policy) => !isApart(policy))),
+        ...(await groupByRules(basic.filter(isApart))),
       ]
     })
-  const parts = (await Promise.all(entries)).flat().map((entry) => splitOffApart(entry, policies))
-  return (await Promise.all(parts)).flat().map((entry) => withSigners(entry, policies))
+  const bySource = new Map(policies.map((each) => [each.source, each]))
+  const listOwn = ({ sources }: Entry) => sources.flatMap((source) => bySource.get(source) ?? [])
+  const parts = (await Promise.all(entries))
+    .flat()
+    .map((each) => splitOffApart(each, listOwn(each)))
+  return (await Promise.all(parts)).flat().map((each) => withSigners(each, listOwn(each)))
 }
 
 /** Gives the policies with `apart` their own webhooks. The others keep the name of the shared one. */
-async function splitOffApart(entry: Entry, policies: readonly Prepared[]): Promise<Entry[]> {
-  const { identity, conditions, sources } = entry
-  const own = policies.filter(({ source }) => sources.includes(source))
+async function splitOffApart(entry: Entry, own: readonly Prepared[]): Promise<Entry[]> {
+  const { identity, conditions } = entry
   if (!own.some(({ apart }) => apart)) return [entry]
   if ('policy' in identity.of) return [{ ...entry, isApartForList: true }]
   const shared = identity.of
@@ -108,9 +111,7 @@ async function splitOffApart(entry: Entry, policies: readonly Prepared[]): Promi
 }
 
 function withSigners(entry: Entry, policies: readonly Prepared[]): Entry {
-  const own = policies
-    .filter(({ signers, signerTimeouts }) => signers ?? signerTimeouts)
-    .filter(({ source }) => entry.sources.includes(source))
+  const own = policies.filter(({ signers, signerTimeouts }) => signers ?? signerTimeouts)
   if (own.length === 0) return entry
   const named = [...new Set(own.flatMap(({ signers = [] }) => signers))]
   return {
@@ -120,18 +121,22 @@ function withSigners(entry: Entry, policies: readonly Prepared[]): Entry {
   }
 }
 
-/** True if the policy is shadowed by another that would share its webhook. */
-export function isShadowedInGroup(policy: Prepared, all: readonly Prepared[]): boolean {
-  const { hash, failure, source } = policy
-  const forms = getForms(source)
-  if (!mayConvert(forms)) return false
-  return all.some(
-    (other) =>
-      other !== policy &&
-      other.hash === hash &&
-      other.failure === failure &&
-      isShadowed(forms, getForms(other.source)),
+/** The policies that are shadowed by another that would share their webhook. */
+export function listShadowed(policies: readonly Prepared[]): Set<Prepared> {
+  const shadowed = groupsOf(policies, ({ hash, failure }) => `${hash} ${failure}`).flatMap(
+    (sharing) => {
+      if (!sharing.some(({ source }) => mayConvert(getForms(source)))) return []
+      // Policies with the same constraints do not shadow each other, and are shadowed by the same.
+      const alike = groupsOf(sharing, ({ source }) =>
+        JSON.stringify(getForms(source).map(({ matchConstraints }) => matchConstraints)),
+      ).map((members) => ({ members, forms: getForms(members[0].source) }))
+      return alike
+        .filter(({ forms }) => mayConvert(forms))
+        .filter((own) => alike.some((other) => other !== own && isShadowed(own.forms, other.forms)))
+        .flatMap(({ members }) => members)
+    },
   )
+  return new Set(shadowed)
 }
 
 export function fineEntry({ source, failure, conditions, selectors }: Prepared): Entry {
@@ -149,11 +154,10 @@ export function fineEntry({ source, failure, conditions, selectors }: Prepared):
 }
 
 function basicEntries(policies: readonly Prepared[]): Entry[] {
-  const hashes = [...new Set(policies.map(({ hash }) => hash))].sort()
-  return hashes.flatMap((hash) => {
-    const ofHash = policies.filter((each) => each.hash === hash)
-    return sharedEntries(ofHash, { selectors: hash, isOnly: hashes.length === 1 })
-  })
+  const groups = [...grouped(policies, ({ hash }) => hash)].sort(([a], [b]) => compareTexts(a, b))
+  return groups.flatMap(([hash, group]) =>
+    sharedEntries(group, { selectors: hash, isOnly: groups.length === 1 }),
+  )
 }
 
 /** Groups policies by selectors and rules. */
@@ -179,9 +183,9 @@ async function groupByConditions(policies: readonly Prepared[]): Promise<Entry[]
     return [hash, conditions, rules, ...Object.values(traits)]
   })
   return [...groups].flatMap(([hash, group]): Entry[] => {
-    const sources = group.map(({ source }) => source)
-    const apart = group.filter(({ source }) => needsOwnWebhook(source, sources))
-    const sharing = group.filter((each) => !apart.includes(each))
+    const leaving = listNeedingOwnWebhook(group.map(({ source }) => source))
+    const apart = group.filter(({ source }) => leaving.has(source))
+    const sharing = group.filter(({ source }) => !leaving.has(source))
     const conditions = group[0]?.conditions ?? []
     const entries =
       sharing.length === 1
@@ -199,10 +203,8 @@ async function groupByHash(
   getKey: (policy: Prepared) => unknown,
 ): Promise<Map<string, Prepared[]>> {
   const byHash = new Map<string, Prepared[]>()
-  for (const policy of policies) {
-    const hash = await hashJson(getKey(policy))
-    byHash.set(hash, [...(byHash.get(hash) ?? []), policy])
-  }
+  for (const group of groupsOf(policies, (each) => JSON.stringify(getKey(each))))
+    byHash.set(await hashJson(getKey(group[0])), group)
   return byHash
 }
 

@@ -1,11 +1,5 @@
 import { describeNames, withUrlRange } from '../../policy/mutation/url-range.ts'
-import {
-  type Entry,
-  fineEntry,
-  isShadowedInGroup,
-  type Prepared,
-  sharedEntries,
-} from './entries.ts'
+import { type Entry, fineEntry, listShadowed, type Prepared, sharedEntries } from './entries.ts'
 import type { Webhook } from './types.ts'
 import { digest } from './url-segment.ts'
 
@@ -14,8 +8,9 @@ import { digest } from './url-segment.ts'
  * order, so only neighbours share one: the policies then run by name, whatever their settings.
  */
 export function groupInOrder(policies: readonly Prepared[]): Entry[] {
+  const shadowed = listShadowed(policies)
   const getGroup = (each: Prepared) =>
-    each.isFineGrained || isShadowedInGroup(each, policies)
+    each.isFineGrained || shadowed.has(each)
       ? undefined
       : `${each.source.route} ${each.failure} ${each.hash}`
   const runs: { group: string | undefined; first: Prepared; members: Prepared[] }[] = []

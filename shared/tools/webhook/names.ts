@@ -1,6 +1,7 @@
 import { DEFAULT_BASE_NAME } from '../../admission/dry-run/report.ts'
 import { sha256, toHex, utf8 } from '../../bytes.ts'
 import { isMutatingScope, type LabelSelector } from '../../policy/types.ts'
+import { grouped } from '../grouped.ts'
 import { mergeSelectors } from './selectors.ts'
 import type { PolicySource } from './sources.ts'
 import type { WebhookOptions, WebhookPhase } from './types.ts'
@@ -46,8 +47,11 @@ export async function entryNames(
   const hashed = new Set<number>()
   // Repeat, because a hashed name can collide with another policy's plain name.
   for (;;) {
+    const equal = grouped(names, (text) => text)
     const clashing = names.flatMap((text, index) =>
-      !hashed.has(index) && (text.length > MAX_NAME_CHARS || isTwiceIn(names, text)) ? [index] : [],
+      !hashed.has(index) && (text.length > MAX_NAME_CHARS || equal.get(text)?.length !== 1)
+        ? [index]
+        : [],
     )
     if (clashing.length === 0) return names
     for (const index of clashing) {
@@ -56,10 +60,6 @@ export async function entryNames(
       hashed.add(index)
     }
   }
-}
-
-function isTwiceIn(names: readonly string[], text: string): boolean {
-  return names.indexOf(text) !== names.lastIndexOf(text)
 }
 
 /** `metadata.name` of a configuration. */

@@ -1,5 +1,6 @@
 import { matchesLabels, NAMESPACE_NAME_LABEL, onlyName } from '../../policy/selector.ts'
 import type { LabelSelector, ResourceRule } from '../../policy/types.ts'
+import { remember } from '../../remember.ts'
 import { matchesResource, type Resource } from './rules.ts'
 import type { WebhookCondition } from './types.ts'
 
@@ -70,8 +71,10 @@ export function describeOwnRequests(
   ]
 }
 
+const listOwnWrites = remember(findOwnWrites, (...inputs) => [JSON.stringify(inputs)])
+
 /** The resources that the API server writes for itself, and that the rules match. */
-function listOwnWrites(rules: readonly ResourceRule[], namespaceSelector: LabelSelector): string[] {
+function findOwnWrites(rules: readonly ResourceRule[], namespaceSelector: LabelSelector): string[] {
   // The API server converts a request for a rule that names another version.
   const anyVersion = rules.map((rule) => ({ ...rule, apiVersions: ['*'] }))
   const isSelected = (name: string) =>

@@ -2,6 +2,7 @@ import type { Environment } from '../../cel/compile/environment.ts'
 import { isOnTrial } from '../../policy/trial.ts'
 import { type CompiledPolicy, isValidatingKind } from '../../policy/types.ts'
 import { NOT_MARKED, NOT_PASSING } from '../apiserver/verified-list.ts'
+import { groupsOf } from '../grouped.ts'
 import { bootstrapCondition } from './bootstrap.ts'
 import { selectConditions } from './conditions.ts'
 import {
@@ -16,7 +17,7 @@ import { describeOwnRequests, namesIpAddresses, ownRequestsCondition } from './o
 import { ownedCondition } from './owned.ts'
 import { mutatingRules, toWebhookRules } from './rules.ts'
 import { resolveSelectors, selectorHash, selectsNothing } from './selectors.ts'
-import { costsTwin, getTraits } from './sharing.ts'
+import { getTraits, listCostingTwin } from './sharing.ts'
 import { checksImages, describePolicy, getForms, mutates, type PolicySource } from './sources.ts'
 import type { WebhookNote, WebhookOptions } from './types.ts'
 import { NOT_LISTED, notTheListCondition } from './verified-list/conditions.ts'
@@ -125,19 +126,17 @@ async function prepareEach(
   )
   if (!options.replacements?.hasDigestMap) return prepared
   const basic = prepared.filter(({ isFineGrained }) => !isFineGrained)
-  return prepared.map((each) => {
-    const peers = basic.filter((other) => isPeer(each, other)).map(({ source }) => source)
-    return basic.includes(each) && costsTwin(each.source, peers, options)
-      ? { ...each, costsTwin: true }
-      : each
-  })
-}
-
-/** True if the two policies share a webhook, provided that neither is fine-grained. */
-function isPeer(one: Prepared, other: Prepared): boolean {
-  return (
-    one.source.route === other.source.route &&
-    one.hash === other.hash &&
-    one.failure === other.failure
+  const webhooks = groupsOf(
+    basic,
+    ({ source, hash, failure }) => `${source.route} ${hash} ${failure}`,
   )
+  const costing = new Set(
+    webhooks.flatMap((peers) =>
+      listCostingTwin(
+        peers.map(({ source }) => source),
+        options,
+      ),
+    ),
+  )
+  return prepared.map((each) => (costing.has(each.source) ? { ...each, costsTwin: true } : each))
 }

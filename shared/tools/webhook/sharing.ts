@@ -1,5 +1,5 @@
 import { listNeeds } from '../../policy/analysis/list-needs.ts'
-import { mayTakeEvidence } from '../../policy/analysis/own-evidence.ts'
+import { createOverlapTest, mayTakeEvidence } from '../../policy/analysis/own-evidence.ts'
 import { deniesBareTags } from '../../policy/bare-tags.ts'
 import { denies } from '../../policy/decide.ts'
 import { isDefaultDeny } from '../../policy/default-deny.ts'
@@ -55,50 +55,48 @@ export function getTraits(
 }
 
 /**
- * True if the policy has to leave `group`, so that no other signer counts for it. A default-deny
+ * The policies that have to leave `group`, so that no other signer counts for them. A default-deny
  * policy may stay, since it verifies nothing that could count for the others.
  */
-export function needsOwnWebhook(source: PolicySource, group: readonly PolicySource[]): boolean {
+export function listNeedingOwnWebhook(group: readonly PolicySource[]): Set<PolicySource> {
   const verifying = group.filter(({ base }) => !isDefaultDeny(base))
-  return !isDefaultDeny(source.base) && mayTrustOthers(source, verifying)
+  return new Set(selectOverlapping(verifying.filter(mayTrustOthers), verifying))
 }
 
 /**
- * True if the signer of another policy in `group` could satisfy this policy's `required`, and so
+ * True if the signer of another policy in its webhook could satisfy this policy's `required`, and so
  * admit an image that the policy denies in a webhook of its own.
  */
-function mayTrustOthers(source: PolicySource, group: readonly PolicySource[]): boolean {
-  return (
-    checksImages(source) &&
-    group.some(
-      (other) =>
-        other !== source && getForms(source).some((form) => mayTakeEvidence(form, other.base)),
-    )
-  )
+function mayTrustOthers(source: PolicySource): boolean {
+  return checksImages(source) && getForms(source).some(mayTakeEvidence)
 }
 
-/** True if parting the policy from `group` could change whether a `required` is satisfied. */
-export function sharesEvidence(source: PolicySource, group: readonly PolicySource[]): boolean {
-  return mayTrustOthers(source, group) || group.some((other) => mayTrustOthers(other, [source]))
+/** Those of `sources` that may share an image with another policy of `others`. */
+function selectOverlapping(sources: readonly PolicySource[], others: readonly PolicySource[]) {
+  if (sources.length === 0 || others.length === 0) return []
+  const overlaps = createOverlapTest(others.map(({ base }) => base))
+  return sources.filter(({ base }) => overlaps(base))
+}
+
+/** The policies whose parting from `group` could change whether a `required` is satisfied. */
+export function listSharingEvidence(group: readonly PolicySource[]): Set<PolicySource> {
+  const trusting = group.filter(mayTrustOthers)
+  return new Set([...selectOverlapping(trusting, group), ...selectOverlapping(group, trusting)])
 }
 
 /**
- * True if this policy admits bare tags in a webhook that pins, and so would keep the others of
- * `group` from getting a twin for the digest map. It stays with them if one relies on another's
+ * The policies that admit bare tags in a webhook that pins, and so would keep the others of `group`
+ * from getting a twin for the digest map. Such a policy stays with them if one relies on another's
  * signers, since parting them would change verdicts.
  */
-export function costsTwin(
-  source: PolicySource,
+export function listCostingTwin(
   group: readonly PolicySource[],
   { onMissing }: WebhookOptions,
-): boolean {
+): PolicySource[] {
   const pinning = group.filter(
     (each) => checksImages(each) && (each.base.mutateDigest || onMissing === 'deny'),
   )
-  return (
-    pinning.includes(source) &&
-    !deniesBareTags(source.base) &&
-    pinning.some(({ base }) => deniesBareTags(base)) &&
-    !sharesEvidence(source, group)
-  )
+  if (!pinning.some(({ base }) => deniesBareTags(base))) return []
+  const sharing = listSharingEvidence(group)
+  return pinning.filter((each) => !deniesBareTags(each.base) && !sharing.has(each))
 }
