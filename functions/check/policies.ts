@@ -27,12 +27,13 @@ export function listOwnPolicies(
   { scope, policies: names, granted }: EngineCall,
   namespace: string | undefined,
 ): CompiledPolicy[] {
+  const named = new Set(names)
   return all.filter(
     (policy) =>
       policy.autogen === undefined &&
       POLICY_SCOPES[policy.kind] === scope &&
       (policy.namespace ?? namespace) === namespace &&
-      (names.length === 0 || names.includes(policy.name)) &&
+      (named.size === 0 || named.has(policy.name)) &&
       (granted?.has(policyKey(policy)) ?? true),
   )
 }
@@ -44,10 +45,10 @@ export function listOtherSigners(
   call: EngineCall,
 ): CompiledPolicy[] {
   if (!own.some(isDefaultDeny)) return []
+  const [taken, signers] = [new Set(own), new Set(call.signers)]
   return listOwnPolicies(all, { ...call, policies: [] }, undefined).filter(
     (policy) =>
-      !own.includes(policy) &&
-      (call.signers?.includes(policy.name) || countsFromOtherWebhook(policy, call)),
+      !taken.has(policy) && (signers.has(policy.name) || countsFromOtherWebhook(policy, call)),
   )
 }
 
@@ -82,10 +83,11 @@ export function selectForQuestion(
   const selected = own.filter((policy) => matchesLabels(getSelector(policy), labels))
   const withheld = selected.filter(
     (policy) =>
-      isPrivate(policy) && (isForeign || (!isSelected && asksLabels(getSelector(policy)))),
+      (isForeign || (!isSelected && asksLabels(getSelector(policy)))) && isPrivate(policy),
   )
+  const left = new Set(withheld)
   const policies = selected
-    .filter((policy) => !withheld.includes(policy))
+    .filter((policy) => !left.has(policy))
     .map((policy) => {
       const { namespaceSelector = {}, ...rest } = policy.matchConstraints
       return asksLabels(namespaceSelector) ? { ...policy, matchConstraints: rest } : policy
@@ -148,9 +150,10 @@ export function listPolicyResults(
 ): Result[] {
   // The engine writes this member of a decision's record.
   const records = (record.policies ?? []) as readonly PolicyRecord[]
+  const byKey = new Map(policies.map((each) => [policyKey(each), each]))
+  const recordsByKey = new Map(records.toReversed().map((each) => [each.policy, each]))
   return (applied?.() ?? []).flatMap((found) => {
-    const policy = policies.find((each) => policyKey(each) === found.policy)
-    const own = records.find((each) => each.policy === found.policy)
+    const [policy, own] = [byKey.get(found.policy), recordsByKey.get(found.policy)]
     return policy
       ? { type: 'policy', name: policyId(policy), ...toResultState(found, own, signed) }
       : []
@@ -159,10 +162,11 @@ export function listPolicyResults(
 
 /** Whether the result denies its Pod in a cluster that enforces. */
 export function deniesPod({ name, state }: Result, policies: readonly CompiledPolicy[]): boolean {
+  if (state !== 'rejected' && state !== 'error') return false
   const policy = policies.find((each) => policyId(each) === name)
   if (policy === undefined || !denies(policy)) return false
   const isIgnored = isMutatingKind(policy.kind) && policy.failurePolicy === 'Ignore'
-  return state === 'rejected' || (state === 'error' && !isIgnored)
+  return state === 'rejected' || !isIgnored
 }
 
 function toResultState(

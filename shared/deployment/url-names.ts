@@ -12,7 +12,7 @@ import { type Deployment, listOutlines } from './deployment.ts'
 export type ExpandNames = (scope: PolicyScope, names: UrlNames) => UrlNames
 
 export function createNameExpander(
-  deployment: Pick<Deployment, 'policies'>,
+  deployment: Pick<Deployment, 'policies' | 'index'>,
   cluster: Pick<ClusterConfig, 'policies'>,
   hash: HashPort,
 ): ExpandNames {

@@ -45,10 +45,14 @@ export function sortForShortNames<Policy extends PolicyOutline>(
   scope: PolicyScope,
 ): Policy[] {
   const groups = new Map<string, Policy[]>()
+  let last: { settings: Settings; key: string } | undefined
   for (const policy of policies) {
     const isNamed = policy.autogen === undefined && policy.mode !== 'JSON'
     if (!isNamed || POLICY_SCOPES[policy.kind] !== scope) continue
-    const key = describeSettings(policy)
+    // In a function, vendors' policies share these values, so a cold start describes them once.
+    if (last === undefined || !haveSameValues(policy, last.settings))
+      last = { settings: policy, key: describeSettings(policy) }
+    const { key } = last
     const group = groups.get(key)
     if (group === undefined) groups.set(key, [policy])
     else group.push(policy)
@@ -58,7 +62,30 @@ export function sortForShortNames<Policy extends PolicyOutline>(
     .flatMap(([, group]) => group.sort((a, b) => compareTexts(a.name, b.name)))
 }
 
-function describeSettings(policy: PolicyOutline): string {
+type Settings = Pick<
+  PolicyOutline,
+  | 'namespace'
+  | 'timeoutSeconds'
+  | 'matchConstraints'
+  | 'validationActions'
+  | 'failurePolicy'
+  | 'matchConditions'
+  | 'mutateDigest'
+>
+
+function haveSameValues(one: Settings, other: Settings): boolean {
+  return (
+    one.matchConstraints === other.matchConstraints &&
+    one.matchConditions === other.matchConditions &&
+    one.validationActions === other.validationActions &&
+    one.namespace === other.namespace &&
+    one.timeoutSeconds === other.timeoutSeconds &&
+    one.failurePolicy === other.failurePolicy &&
+    one.mutateDigest === other.mutateDigest
+  )
+}
+
+function describeSettings(policy: Settings): string {
   const { namespaceSelector, objectSelector } = policy.matchConstraints
   return [
     policy.namespace,
