@@ -55,7 +55,7 @@ export function review(
   const clusterPolicies = perCluster((cluster) => {
     const granted = getClusterPolicies(deployment, cluster, hash)
     const expand = createNameExpander(deployment, cluster, hash)
-    return { granted, readUrl: createUrlReader(granted, expand) }
+    return { granted, readUrl: createUrlReader(cluster, granted, expand) }
   })
   const evaluatesStale = deployment.config.staleWebhooks === 'evaluate'
   return async (c, next) => {

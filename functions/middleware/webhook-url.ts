@@ -1,7 +1,9 @@
 import { Cache } from '#shared/cache.ts'
+import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { ClusterPolicies } from '#shared/deployment/deployment.ts'
 import type { ExpandNames } from '#shared/deployment/url-names.ts'
-import type { PolicyScope } from '#shared/policy/types.ts'
+import { MAX_READABLE_NAMES } from '#shared/limits/webhook.ts'
+import { isImageScope, type PolicyScope } from '#shared/policy/types.ts'
 import { parseUrlSegments, type UrlSegments } from '#shared/policy/url-segments.ts'
 
 /** The URLs that are kept for each cluster. Its API server keeps connections for 200 of each phase. */
@@ -21,6 +23,7 @@ export interface CalledUrl extends UrlSegments {
  * object again, so that no request pays for the number of policies that its webhook has.
  */
 export function createUrlReader(
+  { reportsOwnImages }: ClusterConfig,
   { names }: ClusterPolicies,
   expand: ExpandNames,
 ): (scope: PolicyScope, path: string) => CalledUrl {
@@ -29,7 +32,9 @@ export function createUrlReader(
     const written = parseWebhookPath(path)
     const { policies, signers } = expand(scope, written)
     const unknown = policies.filter((name) => !names[scope].has(name))
-    return { scope, policies, signers, hashes: written.hashes, asked: written.policies, unknown }
+    const asked =
+      reportsOwnImages && isImageScope(scope) ? abridge(written.policies) : written.policies
+    return { scope, policies, signers, hashes: written.hashes, asked, unknown }
   }
   return (scope, path) => {
     const known = kept.get(path, 0)
@@ -38,6 +43,12 @@ export function createUrlReader(
     kept.set(path, url, Number.POSITIVE_INFINITY)
     return url
   }
+}
+
+/** Under `staleWebhooks: deny`, a URL can still name hundreds of vendors. */
+function abridge(names: readonly string[]): readonly string[] {
+  const more = names.length - MAX_READABLE_NAMES
+  return more > 0 ? [...names.slice(0, MAX_READABLE_NAMES), `and ${more} more`] : names
 }
 
 /**

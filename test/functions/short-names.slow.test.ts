@@ -75,6 +75,12 @@ describe('the functions, called by a short name,', () => {
   })
 })
 
+test('a log line names five policies of a URL that has all names', async () => {
+  const own = await release(SIX, { ...DENY, defaults: '0.9' })
+  await (await startCluster(world, pair(own, own)))(images.signed.tagged)
+  expect(own.lines.find((line) => line.asked)?.asked).toEqual([...SIX.slice(0, 5), 'and 1 more'])
+})
+
 describe('status, for the short name of a trial,', () => {
   const ALL = ['a', ...SIX]
   const listOfStatic = async (deployed: Release, applied: Release) => {

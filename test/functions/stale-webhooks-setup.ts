@@ -47,6 +47,7 @@ export interface ReleaseOptions {
   api?: 'up' | 'down'
   trialUntilDeny?: true
   shortUrls?: true
+  defaults?: string
   /** Members of the cluster in the config. */
   cluster?: object
 }
@@ -57,13 +58,21 @@ export type Release = Awaited<ReturnType<typeof createRelease>>
 export async function createRelease(
   world: World,
   documents: readonly object[],
-  { staleWebhooks = 'evaluate', api, trialUntilDeny, shortUrls, cluster }: ReleaseOptions = {},
+  {
+    staleWebhooks = 'evaluate',
+    api,
+    trialUntilDeny,
+    shortUrls,
+    defaults,
+    cluster,
+  }: ReleaseOptions = {},
 ) {
   const server = 'https://kubernetes.example'
   const deployment = await deploymentOf(
     documents,
     {
       staleWebhooks,
+      ...(defaults && { defaults }),
       ...(trialUntilDeny && { trialUntilDeny }),
       registries: { plainHttp: [world.registry.host] },
     },

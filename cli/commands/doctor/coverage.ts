@@ -2,6 +2,7 @@ import { type Diagnosis, fail, ok, warn } from '#cli/common/webhooks/diagnosis.t
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { NAMESPACE_NAME_LABEL } from '#shared/policy/selector.ts'
 import { isImageScope, isMutatingScope } from '#shared/policy/types.ts'
+import { isShortName } from '#shared/policy/url-short-name.ts'
 import { hasNotMarked } from '#shared/tools/apiserver/verified-list.ts'
 import { adviseUpdate, isStaticCluster } from '#shared/tools/fleet/inspect/static-webhooks.ts'
 import {
@@ -55,6 +56,12 @@ interface Difference {
 export function checkCoverage(target: CoverageTarget, applied: AppliedWebhooks): Diagnosis[] {
   const { cluster } = target
   const stale = listStaleWebhooks(target, applied)
+  if (applied.webhooks.some((each) => each.names.some(isShortName) && !stale.includes(each))) {
+    const message =
+      'cannot tell which policies the webhooks have, because their short names stand for other policies than the local ones'
+    const update = adviseUpdate({ ...cluster, tool: applied.tool })
+    return [warn(CHECK, message, `deploy with \`staleWebhooks: evaluate\`, then ${update}`)]
+  }
   const compared = applied.needed.filter(({ phase }) => phase === 'validate' || applied.hasMutating)
   const found = compared.map((need) => {
     const webhooks = findWebhooksFor(need, applied)

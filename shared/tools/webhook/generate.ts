@@ -1,9 +1,7 @@
 import { loadRegex } from '../../cel/regex/load.ts'
-import type { Diagnostic } from '../../errors.ts'
 import { isOnTrial } from '../../policy/trial.ts'
 import { type CompiledPolicy, compareTexts } from '../../policy/types.ts'
 import { markTrial } from '../../policy/url-hashes.ts'
-import { NOT_LISTED, NOT_PASSING } from '../apiserver/verified-list.ts'
 import { withEscapedDollars } from '../substitution.ts'
 import { webhookEnvironment } from './conditions.ts'
 import { type Entry, groupIntoEntries, type Prepared } from './entries.ts'
@@ -33,7 +31,7 @@ import type {
   WebhookPhase,
 } from './types.ts'
 import { createUrlSegments } from './url-segment.ts'
-import { validateWebhookConfiguration } from './validate.ts'
+import { validateOnce } from './validate.ts'
 import { addSettings } from './verified-list/add-settings.ts'
 import { planWithinBudget } from './verified-list/budget.ts'
 import { findList, type planLists } from './verified-list/lists.ts'
@@ -274,33 +272,4 @@ async function buildMutating(policies: readonly Prepared[], run: Run): Promise<W
 
 function sortedByKey(map: Readonly<Record<string, string>>): Record<string, string> {
   return Object.fromEntries(Object.entries(map).sort(([a], [b]) => compareTexts(a, b)))
-}
-
-/**
- * Validates a configuration without compiling the conditions in `compiled` again, and adds its own
- * to them if it is valid. The clusters of one plan have the same version, and their conditions
- * differ only in the hashes of their lists. So a condition with a hash is known by its place.
- */
-function validateOnce(
-  configuration: WebhookConfiguration,
-  options: WebhookOptions,
-  compiled: Set<string>,
-): Diagnostic[] {
-  const untried: string[] = []
-  const withoutCompiled = ({ matchConditions = [], ...webhook }: Webhook): Webhook => ({
-    ...webhook,
-    matchConditions: matchConditions.map((condition) => {
-      const hasHash = [NOT_LISTED, NOT_PASSING].includes(condition.name)
-      const key = hasHash
-        ? `${configuration.kind} ${webhook.name} ${condition.name}`
-        : `CEL ${condition.expression}`
-      if (compiled.has(key)) return { ...condition, expression: 'true' }
-      untried.push(key)
-      return condition
-    }),
-  })
-  const webhooks = configuration.webhooks.map(withoutCompiled)
-  const errors = validateWebhookConfiguration({ ...configuration, webhooks }, options)
-  if (errors.length === 0) for (const key of untried) compiled.add(key)
-  return errors
 }

@@ -1,5 +1,5 @@
 import { sha256 } from '../../bytes.ts'
-import { MAX_WEBHOOK_URL_CHARS } from '../../limits/webhook.ts'
+import { MAX_READABLE_NAMES, MAX_WEBHOOK_URL_CHARS } from '../../limits/webhook.ts'
 import {
   type CompiledPolicy,
   isImageScope,
@@ -14,9 +14,6 @@ import {
 } from '../../policy/url-short-name.ts'
 import type { Entry } from './entries.ts'
 import type { Webhook, WebhookConfiguration, WebhookNote, WebhookOptions } from './types.ts'
-
-/** A URL keeps this many names under `shortUrls`: people can read them, and they cost no more than a short name. */
-const MAX_READABLE_NAMES = 5
 
 /**
  * True if the entry's URL gets a short name. Under `staleWebhooks: deny`, no order of deploying and

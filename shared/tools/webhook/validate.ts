@@ -8,8 +8,9 @@ import { ObjectField } from '../apiserver/kinds/validation/field.ts'
 import { checkObjectMeta } from '../apiserver/kinds/validation/metadata.ts'
 import { dnsSubdomainErrors } from '../apiserver/kinds/validation/names.ts'
 import { causeText, type FieldError } from '../apiserver/status.ts'
+import { NOT_LISTED, NOT_PASSING } from '../apiserver/verified-list.ts'
 import { STATIC_SUFFIX } from './names.ts'
-import type { WebhookConfiguration, WebhookOptions } from './types.ts'
+import type { Webhook, WebhookConfiguration, WebhookOptions } from './types.ts'
 
 /**
  * Lists every reason why the API server would reject a generated configuration, or could not call
@@ -66,4 +67,33 @@ function causeWithoutToken(error: FieldError): string {
   if (!/clientConfig\.(url|service\.path)$/.test(error.path)) return causeText(error)
   // The API server reports a URL that it cannot parse as missing.
   return `${error.type}: ${error.type === 'Required value' ? describeUnparsedUrl() : error.detail}`
+}
+
+/**
+ * Validates a configuration without compiling the conditions in `compiled` again, and adds its own
+ * to them if it is valid. The clusters of one plan have the same version, and their conditions
+ * differ only in the hashes of their lists. So a condition with a hash is known by its place.
+ */
+export function validateOnce(
+  configuration: WebhookConfiguration,
+  options: WebhookOptions,
+  compiled: Set<string>,
+): Diagnostic[] {
+  const untried: string[] = []
+  const withoutCompiled = ({ matchConditions = [], ...webhook }: Webhook): Webhook => ({
+    ...webhook,
+    matchConditions: matchConditions.map((condition) => {
+      const hasHash = [NOT_LISTED, NOT_PASSING].includes(condition.name)
+      const key = hasHash
+        ? `${configuration.kind} ${webhook.name} ${condition.name}`
+        : `CEL ${condition.expression}`
+      if (compiled.has(key)) return { ...condition, expression: 'true' }
+      untried.push(key)
+      return condition
+    }),
+  })
+  const webhooks = configuration.webhooks.map(withoutCompiled)
+  const errors = validateWebhookConfiguration({ ...configuration, webhooks }, options)
+  if (errors.length === 0) for (const key of untried) compiled.add(key)
+  return errors
 }

@@ -124,6 +124,24 @@ describe('doctor, while policies change', () => {
     expect(said).toEqual(expected)
   })
 
+  const LONG = Array.from({ length: 40 }, (_, index) => `${'x'.repeat(200)}${index}`).join(' ')
+
+  // In the cluster, in the functions, in the files; then what "names", "applied" and "coverage" say.
+  test.each([
+    ['is in order', LONG, LONG, LONG, undefined, 'ok', 'ok'],
+    ['would be lost by a deployment', LONG, LONG, `a ${LONG}`, 'fail', 'fail', 'warn'],
+    ['was lost by a deployment', LONG, `a ${LONG}`, `a ${LONG}`, undefined, 'fail', 'warn'],
+    ['is not yet known after a removal', 'a', `a ${LONG}`, LONG, 'fail', 'fail', 'fail'],
+  ])('says that a short name %s', async (_, cluster, functions, files, ...expected) => {
+    await havePolicies(cluster)
+    const applied = await webhooks()
+    await havePolicies(functions)
+    const endpoint = await deploy()
+    await havePolicies(files)
+    const { of } = await doctorWith(endpoint, applied)
+    expect(['names', 'applied', 'coverage'].map((check) => of(check)?.status)).toEqual(expected)
+  })
+
   const STALE = expect.stringMatching(/^warn: the webhooks were not generated from the local files/)
   const ACCEPTED = 'ok: the functions accept the webhooks of the local files: they can be applied'
 

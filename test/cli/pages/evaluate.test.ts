@@ -111,6 +111,15 @@ describe('an image policy', () => {
     })
   })
 
+  test('is evaluated among so many that the webhooks have a short name', async () => {
+    const rename = (at: number) =>
+      imagePolicy(at === 7 ? 'false' : 'true').replace('signed', `${'x'.repeat(200)}-${at}`)
+    const cluster = Array.from({ length: 40 }, (_, at) => rename(at)).join('\n---\n')
+    const object = POD.replace('registry.', 'other.')
+    const { simulations } = await evaluate({ object, cluster })
+    expect(simulations[0]?.result.status.message).toContain('x-7 failed')
+  })
+
   test('admits an image that it does not cover', async () => {
     const object = POD.replace('registry.', 'other.')
     expect((await shown({ object, cluster: imagePolicy(SIGNED) })).headline).toBe('Admitted')

@@ -170,7 +170,7 @@ function listRemoved({ deployment, cluster, hash }: Subject, was: readonly Descr
 /** Reads the URLs as the new version would. */
 function readUrls({ deployment, cluster, hash }: Subject, webhooks: readonly JsonObject[]) {
   const expand = createNameExpander(deployment, cluster, hash)
-  const read = createUrlReader(getClusterPolicies(deployment, cluster, hash), expand)
+  const read = createUrlReader(cluster, getClusterPolicies(deployment, cluster, hash), expand)
   return listUrls([{ webhooks: [...webhooks] }]).map(({ scope, path }) => read(scope, path))
 }
 

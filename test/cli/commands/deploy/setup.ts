@@ -54,7 +54,10 @@ export async function createProject(
     metadata: { name, labels: { 'kubernetes.io/metadata.name': name } },
   }))
   const server = await listen(({ url = '' }, response) => {
-    const admission = url.includes('/mutatingwebhookconfigurations') ? webhooks : []
+    // A configuration is of the kind that its name starts with.
+    const phase = url.includes('/mutatingwebhookconfigurations') ? 'mutate' : 'validate'
+    const isOwn = (each: object) => JSON.stringify(each).includes(`"name":"${phase}.`)
+    const admission = url.includes('webhookconfigurations') ? webhooks?.filter(isOwn) : []
     const others = url.startsWith('/apis/admissionregistration') ? admission : []
     const ofCore = url.includes('/pods') ? pods : namespaces
     const items = /^\/api\/v1\/(pods|namespaces)/.test(url) ? ofCore : others

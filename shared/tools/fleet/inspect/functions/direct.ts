@@ -29,7 +29,6 @@ import { type Deployed, describeDeployed, describeFiles, differsIn } from './com
 import { explainRefusal } from './gateway-errors.ts'
 import {
   type Ask,
-  adviseShortName,
   findUndeployed,
   getWebhookPath,
   listNamedPolicies,
@@ -37,6 +36,7 @@ import {
   POLICIES_UNKNOWN,
   type ShortUrl,
   tryRoutes,
+  tryShortUrls,
   withHashes,
 } from './routes.ts'
 import {
@@ -129,7 +129,8 @@ export async function askDirectly(
     const groups = listNamedPolicies(names)
     for await (const { problem } of tryRoutes(groups, (...route) => reviewRoute(call, ...route)))
       if (problem !== undefined) return stop('down', problem, reports)
-    const refused = await tryShortUrls(call, shortUrls)
+    const ask: Ask = (phase, named) => review(call, phase, named)
+    const refused = await tryShortUrls(shortUrls, ask, call.deployment.config)
     if (refused !== undefined) return stop('other-policies', refused, reports)
     return await comparePolicies(call, groups, reports)
   } catch (thrown) {
@@ -179,20 +180,6 @@ async function readReport(call: Call, phase: Phase): Promise<Deployed | Function
 }
 
 /**
- * Finds a short name that the functions neither know nor take for that of a stale webhook. Equal
- * policies do not settle that, because functions before 0.9.0 know no short name.
- */
-async function tryShortUrls(call: Call, urls: readonly ShortUrl[]): Promise<Problem | undefined> {
-  for (const url of urls) {
-    const { lacking, isEvaluated } = await findUndeployed([url], () => review(call, url.phase, url))
-    if (isEvaluated || lacking?.length === 0) continue
-    const message = `the ${url.phase} function does not know the short name that stands for the policies of a new webhook, because it has other policies or is older than 0.9.0; that webhook would deny everything`
-    return fail('other-policies', message, adviseShortName(call.deployment.config))
-  }
-  return undefined
-}
-
-/**
  * Compares the deployed policies with the files. A difference stops a sync only if the functions
  * would deny requests because a URL names a policy that they lack.
  */
@@ -215,7 +202,7 @@ async function comparePolicies(
   // functions are asked. They treat a URL of MutatingPolicies as stale only if it has hashes.
   const hashes = formatUrlHashes({ policySet, selector: '0', labelWebhooks: '0' })
   const hasHashes = call.deployment.config.staleWebhooks === 'evaluate'
-  const { lacking, isEvaluated } = await findUndeployed(
+  const { lacking, isPartial, isEvaluated } = await findUndeployed(
     groups.map((each) =>
       hasHashes && isMutatingScope(each.scope) ? withHashes(each, hashes) : each,
     ),
@@ -230,7 +217,7 @@ async function comparePolicies(
     return withProblems(fail('other-policies', message, fix))
   }
   const found = lacking
-    ? `these policies are not deployed: ${lacking.toSorted().join(', ')}`
+    ? `these policies are not deployed: ${lacking.toSorted().join(', ')}${isPartial ? ', and perhaps more' : ''}`
     : POLICIES_UNKNOWN
   if (isEvaluated)
     return withProblems(

@@ -53,6 +53,24 @@ export function listShortUrls(urls: readonly WebhookUrl[]): ShortUrl[] {
   )
 }
 
+/**
+ * Finds a short name that the functions neither know nor take for that of a stale webhook. Equal
+ * policies do not settle that, because functions before 0.9.0 know no short name.
+ */
+export async function tryShortUrls(
+  urls: readonly ShortUrl[],
+  ask: Ask,
+  config: Config,
+): Promise<Problem | undefined> {
+  for (const url of urls) {
+    const { lacking, isEvaluated } = await findUndeployed([url], () => ask(url.phase, url))
+    if (isEvaluated || lacking?.length === 0) continue
+    const message = `the ${url.phase} function does not know the short name that stands for the policies of a new webhook, because it has other policies or is older than 0.9.0; that webhook would deny everything`
+    return fail('other-policies', message, adviseShortName(config))
+  }
+  return undefined
+}
+
 /** The way to a short name that the functions may deny. It is safe whatever webhooks are applied. */
 export function adviseShortName({ staleWebhooks }: Config): string {
   return staleWebhooks === 'evaluate'
@@ -118,11 +136,16 @@ export function getWebhookPath(
 
 export const POLICIES_UNKNOWN = 'the validate function did not report its policies'
 
+/** Each missing policy takes about two requests to find, and a project may have added a thousand. */
+const MAX_LACKING = 20
+
 export interface Undeployed {
   /**
    * The policies that are not deployed. Absent if a response was unusable, so that it is unknown.
    */
   lacking?: string[]
+  /** The search ended at `MAX_LACKING` policies, so more may be missing. */
+  isPartial?: true
   /**
    * The functions treated a URL as that of a stale webhook, and evaluated all their policies
    * instead of denying.
@@ -141,7 +164,8 @@ export async function findUndeployed(
   const lacking: string[] = []
   let isEvaluated = false
   const open = groups.filter(({ names }) => names.length > 0)
-  for (const named of open) {
+  for (let named = open.shift(); named !== undefined; named = open.shift()) {
+    if (lacking.length >= MAX_LACKING) return { lacking, isPartial: true, isEvaluated }
     const { scope, names } = named
     if (names.length <= NAMES_AT_ONCE) {
       const response = await ask(getDecidingPhase(scope), named)
@@ -156,7 +180,10 @@ export async function findUndeployed(
     const half = names.length >> 1
     if (half === 0) lacking.push(...names)
     else
-      open.push({ ...named, names: names.slice(0, half) }, { ...named, names: names.slice(half) })
+      open.unshift(
+        { ...named, names: names.slice(0, half) },
+        { ...named, names: names.slice(half) },
+      )
   }
   return { lacking, isEvaluated }
 }

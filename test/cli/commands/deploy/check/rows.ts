@@ -38,7 +38,7 @@ interface Scenario {
   /** The cluster's login may not list Pods if this is null. */
   pods?: (keyof typeof images)[] | null
   isForced?: boolean
-  /** The end of the URL of a mutating webhook that the cluster has. Null if its login may not read webhooks. */
+  /** The end of the URL of a webhook that the cluster has. Null if its login may not read webhooks. */
   route?: string | null
   /** Further labels of its configuration. */
   labels?: Record<string, string>
@@ -55,7 +55,7 @@ interface Scenario {
 function toWebhooks({ route, labels }: Scenario): object[] | null {
   if (route === null) return null
   const metadata = {
-    name: 'mutate.countersign.dev',
+    name: `${route?.includes('/validate/') ? 'validate' : 'mutate'}.countersign.dev`,
     labels: {
       'app.kubernetes.io/managed-by': 'countersign',
       'countersign.dev/cluster': 'prod',

@@ -1,5 +1,5 @@
 import { describe } from 'vitest'
-import { URL_HASH_SUFFIX } from '#shared/policy/types.ts'
+import { SHORT_NAME_SUFFIX, URL_HASH_SUFFIX } from '#shared/policy/types.ts'
 import { DEPLOY_SAYS } from '#test/sentences/deploy.ts'
 import { good, PASSES, signed, testRows, useImages, WARNS } from './rows.ts'
 
@@ -71,6 +71,37 @@ describe('a webhook that names a policy which the new version lacks', () => {
       () => ({ after: good(WARNS), route }),
       '0 deploy',
       new RegExp(`^warning: ${advice}`),
+    ],
+  ])
+})
+
+describe('a webhook with a short name of other policies', () => {
+  const route = `ivpol/validate/0123456789abcdef.p000-001${SHORT_NAME_SUFFIX}`
+  const advice = 'Set `staleWebhooks: evaluate` in the config, and deploy again'
+  const long = () =>
+    Array.from({ length: 40 }, (_, at) => signed({ name: `${'x'.repeat(200)}-${at}` }))
+  testRows([
+    [
+      'stops the deployment under deny',
+      () => ({ after: good(), route }),
+      '1',
+      new RegExp(`^error: prod: the webhooks have a short name .* ${advice}`),
+    ],
+    [
+      'stops nothing under evaluate',
+      () => ({ after: good({ config: { staleWebhooks: 'evaluate' } }), route }),
+      PASSES,
+      /^Comparing/,
+    ],
+    [
+      'is assumed if many policies change and the webhooks cannot be read',
+      () => ({
+        before: { policies: long() },
+        after: { policies: [...long(), signed()] },
+        route: null,
+      }),
+      '2',
+      new RegExp(`^error: prod: its webhooks may have a short name .* ${advice}`, 'm'),
     ],
   ])
 })

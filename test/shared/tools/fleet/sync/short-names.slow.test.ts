@@ -38,6 +38,12 @@ test.each<[string, Scene, (string | RegExp)[]]>([
   expect(rollback !== undefined).toBe(refusal.length === 0)
 })
 
+test('a sync stops looking for undeployed policies after twenty', async () => {
+  const scene = { policies: many(30), config: NEW, earlier: { policies: many(1, 'a') } }
+  const { warnings } = await sync({ ...scene, options: { mode: 'check' } })
+  expect(warnings.join()).toMatch(/not deployed: (p-\d+, ){20}and perhaps more;/)
+})
+
 test.each<[string, [PolicyText[], object], PolicyText[], RegExp[]]>([
   ['nothing if names give way to their short name', [many(6), EVALUATE], many(6), []],
   ['nothing if a short name gives way to one with more policies', [many(6), NEW], many(7), []],
