@@ -29,6 +29,16 @@ export interface Chain {
  * it are left out, and a chain that a macro has duplicated is listed once.
  */
 export function findChains(ast: Node, root: string): Chain[] {
+  const byRoot = known.get(ast) ?? new Map<string, readonly Chain[]>()
+  const chains = byRoot.get(root) ?? listChains(ast, root)
+  known.set(ast, byRoot.set(root, chains))
+  return [...chains]
+}
+
+/** Many policies share an expression, and many analyses ask the same about it. */
+const known = new WeakMap<Node, Map<string, readonly Chain[]>>()
+
+function listChains(ast: Node, root: string): Chain[] {
   const found = new Map<string, Chain>()
   collect(ast, root, found)
   return [...found.values()].sort((a, b) => a.pos[0] - b.pos[0] || b.pos[1] - a.pos[1])

@@ -95,23 +95,25 @@ export function describeDeployment(
     webhooks: hashValue(pick(cluster.webhooks ?? {}, SELECTING), hash),
     settings: hashAdmissionSettings(config, cluster, hash),
   })
+  const variants = new Map<string, CompiledPolicy[]>()
+  for (const policy of policies)
+    variants.set(policyId(policy), [...(variants.get(policyId(policy)) ?? []), policy])
   return {
     ...code,
     clusters: config.clusters.map(describeCluster),
     policies: policies
       .filter(({ autogen }) => autogen === undefined)
-      .map((policy) => describePolicy(policy, policies, hash)),
+      .map((policy) => describePolicy(policy, variants.get(policyId(policy)) ?? [], hash)),
     ...(keys && { pinnedKeys: hashValue([keys, cloud ?? []], hash) }),
   }
 }
 
 function describePolicy(
   policy: CompiledPolicy,
-  all: readonly CompiledPolicy[],
+  own: readonly CompiledPolicy[],
   hash: HashPort,
 ): DescribedPolicy {
   const id = policyId(policy)
-  const own = all.filter((each) => policyId(each) === id)
   // The policy's own hash is left out because it covers the exceptions, and its source because that
   // is only a file name and a line number.
   const variants = own.map(({ hash: _, exceptions: __, source: ___, ...content }) => content)

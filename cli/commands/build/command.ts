@@ -29,6 +29,7 @@ import { type Deployment, getClusterPolicies } from '#shared/deployment/deployme
 import { AdmissionError } from '#shared/errors.ts'
 import { counted } from '#shared/numbers.ts'
 import { type CompiledPolicy, policyKey, policyKeys } from '#shared/policy/types.ts'
+import { joinPolicies } from '#shared/tools/listing.ts'
 import { BUDGETS, compare, countStartBytes, kilobytes, type Measured } from './budgets.ts'
 import { CEL_BUDGETS, type CelBundle, measureCelBundles } from './cel-sizes.ts'
 import { coldStartMs } from './cold-start.ts'
@@ -196,7 +197,7 @@ interface BuildData {
 
 function text(io: Io, { deployment, policies, clusters, bundles, cel = [] }: BuildData): string {
   const { bold, dim } = io.colors
-  const head = `deployment ${deployment.slice(0, 12)}: ${countAndList(policies, 'policy', 'policies')}, ${countAndList(clusters, 'cluster')}`
+  const head = `deployment ${deployment.slice(0, 12)}: ${counted(policies.length, 'policy', 'policies')} (${joinPolicies(policies)}), ${countAndList(clusters, 'cluster')}`
   if (io.env[DEPLOYING_VARIABLE] && cel.length === 0) return `${bold(head)}\n`
   const rows = bundles.map((bundle) => row(io, bundle))
   const size = kilobytes(bundles[0]?.deploymentBytes ?? 0)

@@ -18,6 +18,7 @@ import type { Config, PolicyBundleConfig } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
+import { joinPolicies } from '#shared/tools/listing.ts'
 import {
   type BundleSummary,
   type PolicyBundleVerdict,
@@ -215,7 +216,7 @@ function formatBundle(io: Io, result: PolicyBundleVerdict): string {
 function formatSummary(summary: BundleSummary): string[] {
   const { bytes, bundle, sequence, issuedAt, ageSeconds, expiresAt, pinnedKeys } = summary
   return [
-    row('policies', summary.policies.join(', ')),
+    row('policies', joinPolicies(summary.policies)),
     row('signed', `${issuedAt}, ${age(ageSeconds)} ago`),
     row('expires', expiresAt ?? 'never'),
     row('sequence', String(sequence)),

@@ -1,8 +1,10 @@
 import type { CheckedExpression } from '../../cel/types.ts'
+import { remember } from '../../remember.ts'
 import { everyExpression, loadRuntime, preparePolicy } from '../prepare.ts'
 import type { CompiledPolicy } from '../types.ts'
 import { pathsIn, readByExceptions } from '../update/affected.ts'
 import { isDecidedByCreation } from './creation.ts'
+import { listLogic } from './evidence.ts'
 import { listsImageVolumes } from './image-volumes.ts'
 import type { ListedPolicy } from './members.ts'
 import { Monotonicity } from './monotonicity.ts'
@@ -39,6 +41,28 @@ const ABOUT_IMAGES: ReadonlySet<string> = new Set([
  * run only on a failure.
  */
 export function listNeeds(policy: ListedPolicy): ListNeed[] {
+  return [...findNeedsOnce(policy)]
+}
+
+const findNeedsOnce = remember(findNeeds, (policy) => [
+  ...listLogic(policy),
+  policy.images.length,
+  ...policy.images.flatMap(({ name, expression }) => [name, expression]),
+  ...policy.attestors.flatMap((each, index) =>
+    each.kind === 'unresolved'
+      ? [index, ...each.expressions.map(({ expression }) => expression)]
+      : [],
+  ),
+  findPartial(policy),
+  ...policy.auditAnnotations.map(({ valueExpression }) => valueExpression),
+])
+
+/** An exception that does not skip the policy shortens the lists of `images`, and fills `exceptions`. */
+function findPartial({ exceptions }: ListedPolicy): string | undefined {
+  return exceptions.find((each) => each.images || each.allowedValues)?.name
+}
+
+function findNeeds(policy: ListedPolicy): ListNeed[] {
   const found = new Map<string, ListNeed>()
   const add = (kind: ListNeed['kind'], path: string, all: readonly string[]) => {
     for (const what of all) found.set(`${path}: ${what}`, { kind, path, what })
@@ -51,8 +75,7 @@ export function listNeeds(policy: ListedPolicy): ListNeed[] {
       needs.filter((need) => !ABOUT_IMAGES.has(need)),
     )
   }
-  // An exception that does not skip the policy shortens the lists of `images`, and fills `exceptions`.
-  const partial = policy.exceptions.filter((each) => each.images || each.allowedValues)
+  const partial = findPartial(policy)
   const names = new Map(CREATION_INPUT)
     .set('images', imagesInput(policy.images.map(({ name }) => [name, 'workload'])))
     .set('exceptions', exceptionsInput('increasing'))
@@ -66,7 +89,7 @@ export function listNeeds(policy: ListedPolicy): ListNeed[] {
   const check = (path: string, expression: CheckedExpression, holds: (of: Summary) => boolean) => {
     const summary = analysis.of(expression.ast)
     addReads(path, expression, opaque([summary]).missing)
-    if (!holds(summary)) add('exception', path, partial[0] ? [partial[0].name] : [])
+    if (!holds(summary)) add('exception', path, partial === undefined ? [] : [partial])
   }
 
   for (const [index, { name, expression }] of policy.images.entries()) {

@@ -64,15 +64,18 @@ function compareCluster(
     findings: toFindings(before),
     results: before.answers.flatMap(({ results }) => results),
   }
-  const described = findings.flatMap((finding) =>
-    describeFindings([finding], now.subject, findings).map((problem) => ({
-      finding,
-      kind: isExcused(finding)
-        ? ('note' as const)
-        : classify(finding, problem.level === 'fail', earlier),
-      message: formatProblem(problem),
-    })),
-  )
+  // Only a finding with evidence is a problem, and a project may have a thousand others.
+  const described = findings
+    .filter(({ evidence }) => evidence.length > 0)
+    .flatMap((finding) =>
+      describeFindings([finding], now.subject, findings).map((problem) => ({
+        finding,
+        kind: isExcused(finding)
+          ? ('note' as const)
+          : classify(finding, problem.level === 'fail', earlier),
+        message: formatProblem(problem),
+      })),
+    )
   const broken = described.filter(({ kind }) => kind === 'broken').map(({ finding }) => finding)
   const denials = (before ? listNewDenials(before, now) : []).filter(
     ({ result }) =>

@@ -6,7 +6,7 @@ import {
 } from '../../../../policy/analysis/unknown-fields.ts'
 import { everyExpression } from '../../../../policy/prepare.ts'
 import { type CompiledPolicy, isImagePolicy, policyId } from '../../../../policy/types.ts'
-import { groupsOf } from '../../../grouped.ts'
+import { grouped, groupsOf } from '../../../grouped.ts'
 import { readsRequest } from '../../audit/reads.ts'
 import type { Subject } from '../wanted.ts'
 import { type AskedResult, isLimited, listResults, type PodAnswer } from './ask.ts'
@@ -65,10 +65,11 @@ export function listFindings(
       return [{ id, type, name, ...(attestor && { attestor }), state, evidence }]
     },
   )
+  const byName = grouped(all, ({ name }) => name)
   const ofPolicies = listPodPolicies(subject).flatMap((policy) => {
     const name = policyId(policy)
-    const meaningful = all.filter(
-      (each) => each.type === 'policy' && each.name === name && isMeaningful(each, policy, subject),
+    const meaningful = (byName.get(name) ?? []).filter(
+      (each) => each.type === 'policy' && isMeaningful(each, policy, subject),
     )
     const own = meaningful.filter((each) => !isImagePolicy(policy) || !isDueToRewrite(each))
     const groups = sample.groups.filter((group) => group.policy === name)

@@ -5,14 +5,15 @@ import { apiHost, isReference, parseReference } from '../../../../image/referenc
 import { getName, objectAt, objectsAt, stringAt, withMetadata } from '../../../../json/fields.ts'
 import { type JsonObject, stringifyJson } from '../../../../json.ts'
 import { KIB } from '../../../../limits/units.ts'
-import { getImages } from '../../../../policy/images.ts'
+import { getImages, mayMatchImage } from '../../../../policy/images.ts'
 import { matchesConstraints, matchesPodCreation } from '../../../../policy/match.ts'
-import { loadRuntime, preparePolicy } from '../../../../policy/prepare.ts'
-import { createView } from '../../../../policy/request-view.ts'
+import { loadRuntime, type PreparedPolicy, preparePolicy } from '../../../../policy/prepare.ts'
+import { createView, type RequestView } from '../../../../policy/request-view.ts'
 import { requiresSignature } from '../../../../policy/required-signatures.ts'
 import { matchesLabels } from '../../../../policy/selector.ts'
 import { type CompiledPolicy, isImagePolicy, policyId } from '../../../../policy/types.ts'
 import { getAnnotation, OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '../../../../seal/annotation.ts'
+import { groupsOf } from '../../../grouped.ts'
 import { listImages } from '../../../pod-images.ts'
 import { selectPolicies } from '../../../webhook/cluster-options.ts'
 import { dropDebugContainers, readPod, toPodCreation } from '../../audit/pod.ts'
@@ -164,12 +165,14 @@ export async function createCoverage(
     return { prepared, namespaceSelector }
   }
   const all = await Promise.all(policies.map(prepare))
+  const mayCover = createImageFilter(all.map(({ prepared }) => prepared))
   // A condition that needs a lookup ends in an error, and its policy counts as covering the Pod.
   const lookups = () => () => ({ kind: 'error' as const, message: 'not looked up' })
   return ({ namespace: { name: namespace, labels }, object, sealedImages }) => {
     const request = toPodCreation({ name: getName(object), namespace, object })
     const view = createView(request)
     const matching = all.flatMap(({ prepared, namespaceSelector }) =>
+      mayCover(prepared, view) &&
       (prepared.policy.namespace ?? namespace) === namespace &&
       matchesLabels(namespaceSelector, labels) &&
       matchesConstraints(prepared.policy.matchConstraints, request)
@@ -217,6 +220,28 @@ export async function createCoverage(
         ended,
       }))
     })
+  }
+}
+
+/**
+ * Returns a test that is false for an image policy which matches no image of a request. Policies
+ * with the same extractors share one list of the images, so that each costs only its globs.
+ */
+function createImageFilter(all: readonly PreparedPolicy[]) {
+  const getKey = ({ policy }: PreparedPolicy) =>
+    JSON.stringify(policy.images.map(({ name, expression }) => [name, expression.source]))
+  const forAnyImage = new Map<PreparedPolicy, PreparedPolicy>()
+  for (const same of groupsOf(
+    all.filter(({ policy }) => isImagePolicy(policy)),
+    getKey,
+  )) {
+    const unfiltered = { ...same[0], references: [] }
+    for (const each of same) forAnyImage.set(each, unfiltered)
+  }
+  return (prepared: PreparedPolicy, view: RequestView): boolean => {
+    const unfiltered = forAnyImage.get(prepared)
+    const found = unfiltered && getImages(unfiltered, view)
+    return found?.status !== 'ok' || found.all.some((image) => mayMatchImage(prepared, view, image))
   }
 }
 
