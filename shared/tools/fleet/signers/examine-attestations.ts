@@ -7,7 +7,7 @@ import { type ExaminePorts, toContext } from './ports.ts'
 import type { AttestationType } from './report.ts'
 import { type Identify, searchSources } from './search.ts'
 import { searchAttestations } from './search-attestations.ts'
-import type { KnownAttestor } from './trust.ts'
+import type { KnownAttestor } from './select-attestors.ts'
 
 /** Who has signed an image's attestations. */
 export interface ExaminedAttestations {

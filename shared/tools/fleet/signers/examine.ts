@@ -6,7 +6,7 @@ import { identifySigner, type Signature } from './identify.ts'
 import { type ExaminePorts, toContext } from './ports.ts'
 import { type ListedImage, SIGNER_STATUSES, type SignerStatus } from './report.ts'
 import { type Identify, searchSignatures, searchSources } from './search.ts'
-import type { KnownAttestor } from './trust.ts'
+import type { KnownAttestor } from './select-attestors.ts'
 
 /** Who signed one image. */
 export type Examined = Pick<
@@ -35,10 +35,15 @@ export async function examineImage(
   )
   const verify = (known: KnownAttestor) =>
     ports.live.verifier.verifyImage(image, known.attestor, toContext(known, registry, ports))
+  const isTried = ({ attestor }: KnownAttestor) =>
+    search.signatures.size > 0 || looksElsewhere(attestor)
+  const selected = await ports.trust.selectAttestors(async (known) => {
+    if (!isTried(known)) return false
+    const { status, candidates } = await verify(known)
+    return status !== 'rejected' || candidates.some((each) => isMadeBy(each, known))
+  })
   const results = await Promise.all(
-    ports.trust.attestors
-      .filter(({ attestor }) => search.signatures.size > 0 || looksElsewhere(attestor))
-      .map(async (known) => ({ ...known, verdict: await verify(known) })),
+    selected.filter(isTried).map(async (known) => ({ ...known, verdict: await verify(known) })),
   )
   const verified = results.filter(({ verdict }) => verdict.status === 'verified')
   const signers = [...search.signatures.values()].flatMap((each) =>
@@ -110,12 +115,14 @@ function explainSignature(
 ): Exclude<Signature, { kind: 'keyless' }> | undefined {
   if (signature.kind === 'keyless' || checked.some(({ candidate }) => candidate.verified))
     return undefined
-  const made = checked.find(({ known, candidate }) =>
-    candidate.checks?.some(({ check, passed }) => passed && check === PROOF[known.attestor.kind]),
-  )
+  const made = checked.find(({ known, candidate }) => isMadeBy(candidate, known))
   if (made === undefined) return signature
   const reason = `it was made with the key of ${made.known.names[0]}, but ${made.candidate.detail}`
   return { kind: 'unverified', reason }
+}
+
+function isMadeBy({ checks = [] }: Candidate, { attestor }: KnownAttestor): boolean {
+  return checks.some(({ check, passed }) => passed && check === PROOF[attestor.kind])
 }
 
 /** The check that proves a signature to be the attestor's, whatever fails after it. */

@@ -5,7 +5,8 @@ import { groupsOf } from '../../grouped.ts'
 import { toAnnotations, toAttestorFields } from './known-fields.ts'
 import { getRepositoryName, suggestPolicyName, takeName } from './names.ts'
 import type { AttestationType, ListedImage, SignersReport, SigningIdentity } from './report.ts'
-import { collectTrust, type KnownAttestor, type NamedRoot } from './trust.ts'
+import type { KnownAttestor } from './select-attestors.ts'
+import { collectTrust, type NamedRoot } from './trust.ts'
 
 /** A policy that the signed images of some repositories pass. */
 export interface DraftPolicy {

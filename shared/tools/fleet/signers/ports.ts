@@ -2,7 +2,8 @@ import type { Live } from '../../../engine/host-calls/types.ts'
 import type { RegistrySession } from '../../../registry/types.ts'
 import type { VerificationContext } from '../../../signature/types.ts'
 import { AUDIT_SCOPE } from '../audit/tags.ts'
-import type { KnownAttestor, ProjectTrust } from './trust.ts'
+import type { KnownAttestor } from './select-attestors.ts'
+import type { ProjectTrust } from './trust.ts'
 
 export interface ExaminePorts {
   live: Live

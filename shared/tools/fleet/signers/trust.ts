@@ -2,13 +2,12 @@ import { findCalls } from '../../../policy/analysis/evidence.ts'
 import { moreNeverHurts } from '../../../policy/analysis/signature-counts.ts'
 import type { CosignSpec } from '../../../policy/document/attestors.ts'
 import { type CompiledPolicy, policyKey } from '../../../policy/types.ts'
-import type { CredentialNames } from '../../../registry/types.ts'
 import { createTrust } from '../../../signature/sigstore/trust.ts'
 import type { Trust } from '../../../signature/sigstore/types.ts'
-import type { Attestor, SigstoreTrust } from '../../../signature/types.ts'
+import type { SigstoreTrust } from '../../../signature/types.ts'
 import { distinct, groupsOf } from '../../grouped.ts'
 import type { Login } from '../audit/tags.ts'
-import type { AttestationType } from './report.ts'
+import { createAttestorSelector, type KnownAttestor } from './select-attestors.ts'
 
 /** A trusted root of the config. That of the public-good instance has no `mirror`. */
 export interface NamedRoot {
@@ -22,20 +21,12 @@ export interface KeylessTrust {
   fields: CosignSpec
 }
 
-/** An attestor of the project, with each `policy/name` under which the policies have it. */
-export interface KnownAttestor {
-  attestor: Attestor
-  names: readonly string[]
-  credentials: CredentialNames | undefined
-  /** The attestation types that the policies with this attestor declare. */
-  attestations: readonly AttestationType[]
-}
-
 /** Whom and what a project trusts already. */
 export interface ProjectTrust {
   /** The config's roots come first, so an attestor skips a check only where nothing else verifies. */
   keyless: readonly KeylessTrust[]
   attestors: readonly KnownAttestor[]
+  selectAttestors: ReturnType<typeof createAttestorSelector>
   untried: readonly string[]
   /** The attestors whose signature can make a validation fail, as on a block list. */
   blocking: readonly string[]
@@ -76,6 +67,7 @@ export async function collectTrust(
       })),
     ),
     attestors,
+    selectAttestors: createAttestorSelector(attestors),
     untried: all.filter(({ attestor }) => attestor.kind === 'unresolved').map(({ name }) => name),
     blocking: written.flatMap(listBlocking),
     logins: distinct(written.flatMap(({ credentials }) => (credentials ? [{ credentials }] : []))),

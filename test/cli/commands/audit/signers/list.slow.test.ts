@@ -14,6 +14,7 @@ import { signNotary } from '#test/fakes/publish.ts'
 import { runningPod } from '#test/fakes/running.ts'
 import { certificateOf } from '#test/fakes/signers.ts'
 import { policyText } from '#test/fakes/world.ts'
+import { policyDocument } from '#test/shared/policy/documents.ts'
 import {
   audit,
   byRun,
@@ -105,6 +106,29 @@ describe('the status of an image', () => {
         },
       ],
     )
+  })
+
+  test('names exactly the keyless attestors that verify, among those of many vendors', async () => {
+    const attestors = Array.from({ length: 20 }, (_, at) => {
+      const subjectRegExp = `^https://github.com/vendor-${at === 19 ? 3 : at}/${at === 19 ? '.*' : ''}`
+      const keyless = { identities: [{ issuer: leaf.issuer, subjectRegExp }] }
+      return { name: `vendor${at}`, cosign: { keyless, tuf: { mirror: MIRROR } } }
+    })
+    const images = []
+    for (const owner of ['vendor-3', 'vendor-12', 'stranger'])
+      images.push(await push([byRun({ repository: `${owner}/shop` })]))
+    const policies = [JSON.stringify(policyDocument({ attestors }, 'vendors'))]
+    const report = await list(
+      images.map((image) => podOf(image)),
+      { policies },
+    )
+    expect(
+      images.map(({ digest }) => report.images.find((each) => each.digest === digest)),
+    ).toMatchObject([
+      { status: 'keyless', attestors: ['vendors/vendor3', 'vendors/vendor19'] },
+      { status: 'keyless', attestors: ['vendors/vendor12'] },
+      { status: 'keyless', attestors: [] },
+    ])
   })
 
   test('tells known from unknown Notary signers', async () => {
