@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { renderPolicy } from '#cli/common/sample-policies/init.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
@@ -32,7 +33,7 @@ const SIZE = getSize(0.02)
 /** Each command, and what its output has to say, or its figures would mean nothing. */
 const COMMANDS = [
   ['lint', ['lint'], 'no errors, 0 warnings'],
-  ['build', ['build', '--target=terraform', '--out=built'], 'lambda'],
+  ['build', ['build', '--target=terraform', '--config=aws.yaml', '--out=built'], 'lambda'],
   ['sync', ['sync'], `${SIZE.workloads} entries`],
   ['refresh', ['sync', '--refresh-only'], `${SIZE.workloads} entries`],
   ['status', ['status', '--timeout=30m'], '1 protected'],
@@ -130,6 +131,8 @@ async function startProject(
     },
     settings: { defaults: '0.9', pin: 'pods' },
   })
+  // A build for Lambda refuses an endpoint with a port.
+  workspace.write('aws.yaml', readFileSync(config, 'utf8').replace(`:${port}"`, '"'))
   const write = (name: string, text: string) => workspace.write(`policies/${name}`, text)
   const own = renderPolicy({
     publicKey: world.keys.release,
