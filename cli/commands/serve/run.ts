@@ -7,7 +7,7 @@ import { joinField } from '#cli/common/output/print.ts'
 import { packageBuild, packageVersion } from '#cli/common/package.ts'
 import { listAdmissionVariables } from '#functions/adapters/ports.ts'
 import type { Config } from '#shared/deployment/config.ts'
-import type { Deployment } from '#shared/deployment/deployment.ts'
+import { withIndex } from '#shared/deployment/deployment.ts'
 import type { Diagnostic } from '#shared/errors.ts'
 import { WORKER_KILL_MS } from '#shared/limits/server.ts'
 import { createPolicyIndex } from '#shared/policy/analysis/create-index.ts'
@@ -64,7 +64,9 @@ async function runPrimary(io: Io, options: ServeOptions): Promise<ExitCode> {
   try {
     const notes = [...warnings, ...findQuotedVariables(deployment.config, io.env)]
     logNotes(log, notes, deployment.config, settings)
-    const plan = { deployment: await withIndex(deployment), settings, tls: tls?.pem }
+    // Otherwise the first review of each worker would load every policy, and wait for the index.
+    const index = await createPolicyIndex(deployment.policies)
+    const plan = { deployment: withIndex(deployment, index), settings, tls: tls?.pem }
     answering = await (settings.workers > 1
       ? startPool(plan, output, options.config)
       : startInstance(plan, io.env, log))
@@ -107,12 +109,6 @@ async function runPrimary(io: Io, options: ServeOptions): Promise<ExitCode> {
     process.off('exit', flush)
     flush()
   }
-}
-
-/** Otherwise the first review of each worker would wait for the index, and load every policy. */
-async function withIndex(deployment: Deployment): Promise<Deployment> {
-  const value = await createPolicyIndex(deployment.policies)
-  return Object.defineProperty({ ...deployment }, 'index', { value })
 }
 
 /** A shell and systemd take the quotes off the values in a file, but container tools do not. */

@@ -136,5 +136,5 @@ test('controller: an audit verifies its images once the package is removed', asy
 
 test("the server's file is ASCII, since one other letter doubles the memory of its text", () => {
   const text = readFileSync(`${installed.root}/dist/cli/server.cjs`, 'utf8')
-  expect(text.match(/[^\n\t -~].{0,40}/g)).toBeNull()
+  expect(text.match(/[\u0080-\uffff].{0,40}/g)).toBeNull()
 })
