@@ -20,8 +20,8 @@ export interface Deployment {
   /** The SHA-256 hex of the fields above. It identifies the deployment in log lines. */
   hash: string
   /**
-   * Set in a function, where reading `policies` may load them all. It is not enumerable, so that a
-   * copy with other policies does not keep it.
+   * Set by `serve`, and in a function, where reading `policies` may load them all. It is not
+   * enumerable, so that a copy with other policies does not keep it.
    */
   readonly index?: PolicyIndex
 }
