@@ -9,6 +9,7 @@ import type { CompiledPolicy } from '../../../policy/types.ts'
 import { creatorsOf } from '../../../policy/workload-pod.ts'
 import { grouped } from '../../grouped.ts'
 import { listImages } from '../../pod-images.ts'
+import { mayCoverAny } from '../../webhook/verified-list/filter/overlap.ts'
 import type { ImageList } from '../../webhook/verified-list/lists.ts'
 import type { Listing } from '../audit/listing.ts'
 import { toPodCreation } from '../audit/pod.ts'
@@ -53,7 +54,9 @@ export async function createTagFinder(
     const request = { ...toPodCreation({ name: getName(pod), namespace, object: pod }), userInfo }
     const view = createView(request)
     view.namespace.state = { status: 'known', object: namespaces.get(namespace) ?? null }
+    const mayCover = mayCoverAny(images)
     const matching = pinning
+      .filter(({ prepared }) => mayCover(prepared.policy))
       .filter(({ list }) => isSelected(list, { namespace, pod }, namespaces))
       .map(({ prepared }) => prepared)
       .filter(({ policy }) => (policy.namespace ?? namespace) === namespace)

@@ -4,7 +4,7 @@ import { proveWithoutImages } from '../../../policy/analysis/without-images.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
 import { selectPolicies } from '../../webhook/cluster-options.ts'
 import { findVerifiedLists } from '../../webhook/verified-list/cluster.ts'
-import { selectCovering } from '../../webhook/verified-list/filter/overlap.ts'
+import { mayCoverAny } from '../../webhook/verified-list/filter/overlap.ts'
 import { describeTerm } from '../../webhook/verified-list/filter/plan.ts'
 import type { ImageList } from '../../webhook/verified-list/lists.ts'
 import type { Subject } from '../inspect/wanted.ts'
@@ -59,11 +59,10 @@ export async function carryPastSigners(
     for (const list of lists.filter(({ hash }) => hash !== earlier.hash)) {
       const further = await listFurther(earlier, list)
       if (further === undefined) continue
-      const isUncovered = (image: string) => selectCovering(further, image).length === 0
       const keepsExceptions = hasExceptionsOf(list, earlier)
       const valid = carried
         .filter(({ hash, isExempt }) => hash === earlier.hash && (keepsExceptions || !isExempt))
-        .filter(({ name }) => listEntryReferences(name).every(isUncovered))
+        .filter(({ name }) => !further.some(mayCoverAny(listEntryReferences(name))))
       copies.push(valid.flatMap((entry) => copyEntry(entry, list, now)))
     }
   }

@@ -38,7 +38,10 @@ export function isHashCompatible(hash: string, list: VerifiedList & Partial<Imag
 }
 
 function isHashOf(hash: string, list: VerifiedList & Partial<ImageList>): boolean {
-  return isWithin(hash, list.widestHash ?? list.hash) || hash === list.formerHash
+  // The widest hash grows with the policies, so the usual case comes first.
+  return (
+    hash === list.hash || hash === list.formerHash || isWithin(hash, list.widestHash ?? list.hash)
+  )
 }
 
 /**

@@ -4,6 +4,7 @@ import { AdmissionError, isOutage, toAdmissionError } from '../../../errors.ts'
 import { isPinned } from '../../../image/pin.ts'
 import { isReference } from '../../../image/reference.ts'
 import type { JsonObject } from '../../../json.ts'
+import { listsImageVolumes } from '../../../policy/analysis/image-volumes.ts'
 import { isDefaultDeny, type SignerSetting } from '../../../policy/default-deny.ts'
 import { getImages } from '../../../policy/images.ts'
 import { loadRuntime, type PreparedPolicy, preparePolicy } from '../../../policy/prepare.ts'
@@ -11,6 +12,7 @@ import { createView } from '../../../policy/request-view.ts'
 import { type CompiledPolicy, POLICY_SCOPES, policyKey } from '../../../policy/types.ts'
 import { withOwnListeners } from '../../../timeout.ts'
 import { groupsOf } from '../../grouped.ts'
+import { mayCoverAny } from '../../webhook/verified-list/filter/overlap.ts'
 import type { ImageList } from '../../webhook/verified-list/lists.ts'
 import { getScopeKey } from '../../webhook/verified-list/signers.ts'
 import { CONCURRENT_PODS, createAuditValidate, POD_TIMEOUT_MS } from '../audit/evaluate-pod.ts'
@@ -67,20 +69,26 @@ export async function createNameVerifier(
   const prepared = await Promise.all(
     policies.map(async (policy) => preparePolicy(policy, await loadRuntime(policy))),
   )
+  // An extractor of its own may give a policy images that the entry does not name.
+  const extracting = new Set(
+    policies.filter(({ images }) => !images.every((each) => listsImageVolumes(each.expression))),
+  )
   const getKey = await createPodKey([...policies, ...list.signers.map(applyByName)])
   const limit = pLimit(CONCURRENT_PODS)
   const verdicts = new Map<string, Promise<EntryVerdict>>()
   const verify = async (pod: EntryPod): Promise<EntryVerdict> => {
     await ports.onProgress?.('evaluated', 0)
     try {
+      const mayCover = mayCoverAny(pod.images)
+      const covering = prepared.filter(({ policy }) => extracting.has(policy) || mayCover(policy))
       return (
-        rejectInvalidOrUnpinned(pod, prepared) ??
+        rejectInvalidOrUnpinned(pod, covering) ??
         (await withWorkTimeout(ports, POD_TIMEOUT_MS, 'verifying the images', async (signal) => {
           const all = await Promise.all(
             groups.map((group) => verifyGroup(pod, group, { ...ports, signal })),
           )
           const worst = findWorst(all.flat())
-          const isUncovered = worst.status === 'pass' && !isCovered(pod, prepared)
+          const isUncovered = worst.status === 'pass' && !isCovered(pod, covering)
           return isUncovered ? { ...worst, isUncovered } : worst
         }))
       )

@@ -8,6 +8,7 @@ import { findTags } from '../../../../policy/tags.ts'
 import { type CompiledPolicy, isImagePolicy } from '../../../../policy/types.ts'
 import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '../../../../seal/annotation.ts'
 import { mapImages } from '../../../pod-images.ts'
+import { mayCoverAny } from '../../../webhook/verified-list/filter/overlap.ts'
 import type { ImageList } from '../../../webhook/verified-list/lists.ts'
 import type { Listing, ListingPorts } from '../../audit/listing.ts'
 import { toPodCreation } from '../../audit/pod.ts'
@@ -60,7 +61,10 @@ export async function createSentPodFinder(
       mapImages(written, (image) => (some.includes(image) ? withoutDigest(image) : image))
     const listPinned = () => {
       const view = createView(toPodCreation({ name: '', namespace, object: unpin(maybeTags) }))
-      const tags = pinning.flatMap((each) => findTags(each, view)).map(({ image }) => image)
+      const mayCover = mayCoverAny(maybeTags)
+      const tags = pinning
+        .filter(({ policy }) => mayCover(policy))
+        .flatMap((each) => findTags(each, view).map(({ image }) => image))
       return maybeTags.filter((image) => tags.includes(withoutDigest(image)))
     }
     const pinned = maybeTags.length > 0 ? listPinned() : []

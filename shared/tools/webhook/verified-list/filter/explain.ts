@@ -13,7 +13,7 @@ import {
 import type { ImageList } from '../lists.ts'
 import { type CreatedImage, excludesImage, isUsual } from './apply.ts'
 import { listNamespaces } from './namespaces.ts'
-import { selectCovering } from './overlap.ts'
+import { mayCoverAny } from './overlap.ts'
 import { listExemptTerms, seesEveryImage } from './plan.ts'
 
 export const FIT_EXCEPTIONS =
@@ -41,9 +41,9 @@ export function explainKept(
 ): KeptImage | undefined {
   const created = { namespace, image, time }
   const { anchor, policies, terms } = list.filter
-  const covering = new Set(selectCovering(list.policies, image))
+  const mayCover = mayCoverAny([image])
   const needsNoTerm = (policy: CompiledPolicy) =>
-    anchor !== undefined && !covering.has(policy) && !policies.includes(policyId(policy))
+    anchor !== undefined && !mayCover(policy) && !policies.includes(policyId(policy))
   const spares = (policy: CompiledPolicy) =>
     isUsual(image) &&
     (needsNoTerm(policy) ||

@@ -3,7 +3,7 @@ import { isDefaultDeny } from '../../../../policy/default-deny.ts'
 import { type CompiledPolicy, policyId } from '../../../../policy/types.ts'
 import type { ImageList } from '../lists.ts'
 import { type CreatedImage, excludesImage, isUsual } from './apply.ts'
-import { selectCovering } from './overlap.ts'
+import { mayCoverAny } from './overlap.ts'
 import type { FilterTerm } from './types.ts'
 
 // An image whose exception is past the budget of the match condition stays in the entry's name. A
@@ -38,11 +38,13 @@ export function createOverBudgetFinder(list: ImageList) {
   const findEnd = (created: CreatedImage, matched: CreatedImage) => {
     const matching = terms.filter((term) => excludesImage(term, matched))
     if (matching.length === 0) return 0
-    const ends = selectCovering(verifying, created.image).map((policy) =>
-      matching
-        .filter((term) => term.policy === policyId(policy))
-        .reduce((last, { until = Number.POSITIVE_INFINITY }) => Math.max(last, until), 0),
-    )
+    const ends = verifying
+      .filter(mayCoverAny([created.image]))
+      .map((policy) =>
+        matching
+          .filter((term) => term.policy === policyId(policy))
+          .reduce((last, { until = Number.POSITIVE_INFINITY }) => Math.max(last, until), 0),
+      )
     return Math.min(...ends)
   }
   return (created: CreatedImage): Exemption | undefined => {

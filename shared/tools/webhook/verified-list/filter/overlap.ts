@@ -70,12 +70,9 @@ export function listPolicyStarts(policy: CompiledPolicy): Starts {
   return getCoverage(policy).starts
 }
 
-/** Selects the policies whose `matchImageReferences` may match this image. */
-export function selectCovering(
-  policies: readonly CompiledPolicy[],
-  image: string,
-): CompiledPolicy[] {
-  const texts = spellings(image)
+/** Returns the test whether a policy's `matchImageReferences` may match one of these images. */
+export function mayCoverAny(images: readonly string[]): (policy: CompiledPolicy) => boolean {
+  const texts = images.flatMap((image) => spellings(image))
   const matches = (glob: Glob) => texts.some((text) => glob.matches(text))
-  return policies.filter((policy) => getCoverage(policy).globs?.some(matches) ?? true)
+  return (policy) => getCoverage(policy).globs?.some(matches) ?? true
 }
