@@ -93,7 +93,7 @@ export function createDefaultDeny(): JsonObject {
 }
 
 /** Exempts each unsigned repository in the namespaces that run it. */
-function createExceptions(workloads: readonly Workload[]): JsonObject[] {
+export function createExceptions(workloads: readonly Workload[]): JsonObject[] {
   const uses = workloads.flatMap(({ namespace, template }) =>
     template.spec.containers
       .filter(({ image }) => image.includes(`/${STRANGER}/`))

@@ -1,5 +1,6 @@
 import { printVerdicts, type Verdict } from '../peers/report.ts'
 import { measureCommands } from './commands.ts'
+import { measureListed } from './listed.ts'
 import { parseOptions, type VendorOptions } from './options.ts'
 import { measurePod, POD_CASES } from './pod.ts'
 
@@ -12,6 +13,7 @@ interface Part {
 const PARTS: readonly Part[] = [
   { cases: POD_CASES, measure: measurePod },
   { cases: ['commands'], measure: measureCommands },
+  { cases: ['listed'], measure: measureListed },
 ]
 
 const CASES = PARTS.flatMap(({ cases }) => cases)
