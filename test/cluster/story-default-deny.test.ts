@@ -15,7 +15,10 @@ tellStory(
       steps.denyTooEarly,
     ],
     ['the exceptions end the warnings', steps.addExceptions],
-    ['Deny stops no workload, and a Pod costs two calls', steps.denyByDefault],
+    [
+      'Deny beside 300 more vendors stops no workload, and a Pod costs two calls',
+      steps.denyByDefault,
+    ],
     ["a stranger's image stays out, as scan and simulate say", steps.keepStrangersOut],
     ['every workload comes back while the functions are down', steps.loseFunctions],
     ['every workload comes back while the registry is down', steps.loseRegistry, { only: 'full' }],

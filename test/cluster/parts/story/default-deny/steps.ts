@@ -39,6 +39,7 @@ import {
   SIGNED_BY,
   SIGNING_VENDORS,
   setAction,
+  writeIdleVendors,
 } from './vendors.ts'
 
 /** The names of the workloads that run an image without a signer, as their own or as an injected one. */
@@ -119,8 +120,10 @@ export async function addExceptions(story: Story): Promise<void> {
   })
 }
 
+/** The same deployment adds the idle vendors. The steps before it are quicker without them. */
 export async function denyByDefault(story: Story): Promise<void> {
   const { project } = story
+  writeIdleVendors(story)
   setAction(story, DEFAULT_DENY, 'Deny')
   succeeded(await project.run('lint --strict'))
   const whatIf = await story.whatIf()

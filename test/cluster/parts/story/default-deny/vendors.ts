@@ -1,3 +1,4 @@
+import { renderVendorPolicies } from '#test/fakes/vendor-policies.ts'
 import { succeeded } from '../../workspace.ts'
 import type { Key } from '../builds.ts'
 import type { Story } from '../story.ts'
@@ -55,6 +56,14 @@ export async function printVendorPolicies(story: Story): Promise<void> {
     const print = `--print-policy --images ${globs} --output-file ${nameVendorPolicy(vendor)}`
     succeeded(await story.project.run(`verify ${image} --key ${vendor}.pub ${print}`))
   }
+}
+
+/** The project also trusts this many vendors that run nothing in the cluster. */
+const IDLE_VENDORS = 300
+
+export function writeIdleVendors({ stage }: Story): void {
+  for (const { name, text } of renderVendorPolicies(IDLE_VENDORS))
+    stage.workspace.write(`policies/${name}`, text)
 }
 
 /** Has `audit` print exceptions for a month, and lets these namespaces hold exceptions. */
