@@ -42,7 +42,7 @@ const CHECKS = fc.oneof(
     forEvery(`has(object.metadata.labels) || ${by('release')} > 0`),
     // None of these is proved to pass without images.
     requiring('images.containers.size() > 0'),
-    requiring('object.metadata.?labels.team.orValue("") != "b"'),
+    requiring('object == null || object.metadata.?labels.team.orValue("") != "b"'),
     { auditAnnotations: [{ key: 'count', valueExpression: 'string(images.containers.size())' }] },
   ),
 )
