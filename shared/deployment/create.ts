@@ -80,10 +80,18 @@ function missingPolicies(
       : [
           {
             path: `clusters[${index}].policies[${at}]`,
-            message: `policy "${name}" not found; available policies: ${[...names].join(', ') || 'none'}`,
+            message: `policy "${name}" not found; available policies: ${listAvailable([...names])}`,
           },
         ],
   )
+}
+
+/** A project may have a thousand names, and a message one for each mistake. */
+const MAX_AVAILABLE = 20
+
+function listAvailable(names: readonly string[]): string {
+  const more = names.length > MAX_AVAILABLE ? ` and ${names.length - MAX_AVAILABLE} more` : ''
+  return `${names.slice(0, MAX_AVAILABLE).join(', ') || 'none'}${more}`
 }
 
 /** Rejects unknown exception names, which are probably typos. */
@@ -100,7 +108,7 @@ function missingExceptions(
       : [
           {
             path: `clusters[${index}].exceptions[${at}]`,
-            message: `no exception "${name}" refers to a loaded policy; available exceptions: ${[...names].sort().join(', ') || 'none'}`,
+            message: `no exception "${name}" refers to a loaded policy; available exceptions: ${listAvailable([...names].sort())}`,
           },
         ],
   )
