@@ -2,7 +2,6 @@ import { Command, Option } from 'commander'
 import { configOption } from '#cli/common/config-option.ts'
 import { CommandError } from '#cli/common/errors.ts'
 import { type Cli, type ExitCode, FORMATS, type Format, type Io } from '#cli/common/io.ts'
-import { listErrors } from '#cli/common/output/print.ts'
 import type { SetupFlags } from '#cli/common/webhooks/options.ts'
 import { type ClusterSetup, FLAVOURS, setUpCluster } from '#cli/common/webhooks/setup.ts'
 import { TOKEN_VARIABLE } from '#cli/common/webhooks/token.ts'
@@ -16,7 +15,7 @@ import {
   toYaml,
   writeFiles,
 } from './files.ts'
-import { formatSetup } from './text.ts'
+import { formatSetup, listNotes } from './text.ts'
 
 interface WebhooksOptions extends SetupFlags {
   output?: Format
@@ -164,7 +163,7 @@ function notesText(
     rest.length === 0 || out !== undefined
       ? ''
       : `not printed: ${rest.join(', ')}; --out writes them\n`
-  return `${listErrors(notes)}${hidden}`
+  return `${listNotes(notes)}${hidden}`
 }
 
 const HELP = `

@@ -2,9 +2,10 @@ import type { Io } from '#cli/common/io.ts'
 import { listErrors } from '#cli/common/output/print.ts'
 import type { ImagePolicyWebhookSetup } from '#cli/common/webhooks/image-review.ts'
 import type { ClusterSetup } from '#cli/common/webhooks/setup.ts'
-import { counted } from '#shared/numbers.ts'
+import { counted, numberText } from '#shared/numbers.ts'
+import { groupRepeated } from '#shared/tools/listing.ts'
 import { IMAGE_POLICY_WEBHOOK } from '#shared/tools/webhook/image-policy-webhook.ts'
-import type { Webhook, WebhookConfiguration } from '#shared/tools/webhook/types.ts'
+import type { Webhook, WebhookConfiguration, WebhookNote } from '#shared/tools/webhook/types.ts'
 import type { OutputFile } from './files.ts'
 
 /** A text summary of the webhooks, their rules, the notes and the files. Omits the token. */
@@ -27,9 +28,19 @@ export function formatSetup(
     ...(setup.imagePolicyWebhook === undefined
       ? []
       : [imagePolicyWebhookText(io, setup.imagePolicyWebhook)]),
-    setup.notes.length === 0 ? '' : `${bold('notes')}\n${listErrors(setup.notes)}`,
+    setup.notes.length === 0 ? '' : `${bold('notes')}\n${listNotes(setup.notes)}`,
     where === undefined ? '' : `${bold('files')} in ${where}\n${lines.join('')}`,
   ].join('')
+}
+
+/** Prints a note that many policies get once, at the first of them. */
+export function listNotes(notes: readonly WebhookNote[]): string {
+  const short = groupRepeated(notes, ({ message }) => message).map(([first, ...others]) =>
+    others.length === 0
+      ? first
+      : { ...first, path: `${first.path} and ${numberText(others.length)} more` },
+  )
+  return listErrors(short)
 }
 
 function imagePolicyWebhookText(io: Io, { config }: ImagePolicyWebhookSetup): string {

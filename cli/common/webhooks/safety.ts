@@ -7,6 +7,7 @@ import {
   isValidatingKind,
   policyKeys,
 } from '#shared/policy/types.ts'
+import { joinPolicies } from '#shared/tools/listing.ts'
 import { listPlatformNotes, PLATFORMS } from '#shared/tools/webhook/platforms.ts'
 import { BREAK_GLASS_LABEL, UNVERIFIED_NAMESPACES } from '#shared/tools/webhook/selectors.ts'
 import type { ImagePolicyWebhookSetup } from './image-review.ts'
@@ -54,8 +55,10 @@ export function getSafetyNotes(
   }
   const onTrial = policyKeys(policies.filter((each) => isOnTrial(each, cluster)))
   if (onTrial.length > 0 && !forceIgnore) {
+    // The note is in the written files too, which `--check` compares, so an older config keeps its text.
+    const names = cluster.shortUrls ? joinPolicies(onTrial) : onTrial.join(', ')
     notes.push(
-      `the webhooks of ${onTrial.join(', ')} fail open while their policies do not deny: regenerate the webhooks when you switch those policies to Deny`,
+      `the webhooks of ${names} fail open while their policies do not deny: regenerate the webhooks when you switch those policies to Deny`,
     )
   }
   if (onTrial.length > 0 && imagePolicy) {

@@ -46,6 +46,12 @@ test('with vendors on trial, each summary counts them and names a few, and JSON 
     expect(countNamed((await fleet.run(`${command} -o json`)).out), command).toBe(VENDORS)
   }
   expect(countNamed((await fleet.run('audit --verbose')).out)).toBe(VENDORS)
+  for (const format of ['text', 'yaml']) {
+    const { out, err } = await fleet.run(`webhooks --cluster east --token-placeholder -o ${format}`)
+    const notes = format === 'text' ? out.slice(out.indexOf('\nnotes')) : err
+    expectSummary(notes, /and 19 more {2}match condition.*and 15 more fail open/s)
+    expect(countNamed(out), format).toBeLessThanOrEqual(MAX_NAMED)
+  }
 })
 
 test('the check of a deployment that adds many vendors counts them', async () => {
