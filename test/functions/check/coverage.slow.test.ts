@@ -92,6 +92,16 @@ const ROWS: Row[] = [
     ['note policy-not-tried'],
     STATUS_SAYS.podsNotListed('signed'),
   ],
+  [
+    'the same with many policies',
+    () => ({
+      forbidden: 'pods',
+      policies: Array.from({ length: 11 }, (_, at) => policy({}, {}, `signed-${at}`)),
+    }),
+    'denies',
+    ['note policy-not-tried'],
+    /running images: (signed-\d+,? ){5}and 6 more/,
+  ],
   ['a policy that audits', () => ({ policies: [policy(AUDIT)] }), 'audits 0+0/1', []],
   ['audit mode', () => ({ cluster: { mode: 'audit' } }), 'audits 0+0/1', []],
   [

@@ -14,7 +14,7 @@ import { describeFindings } from '../inspect/check/problems.ts'
 import type { Sample } from '../inspect/check/sample.ts'
 import { listPodPolicies } from '../inspect/check/sampled-pod.ts'
 import { createAsDryRun, type DryRunOutcome } from '../inspect/dry-run/send.ts'
-import { DEPLOY, note, type Problem } from '../inspect/problems.ts'
+import { addPolicies, DEPLOY, note, type Problem } from '../inspect/problems.ts'
 import type { Subject } from '../inspect/wanted.ts'
 import type { ClusterStatus } from './report.ts'
 
@@ -71,9 +71,7 @@ interface Asked {
 function noteUntried({ subject, sample, answers, findings, outcomes }: Asked): Problem[] {
   const policies = listPodPolicies(subject)
   const describe = (why: string, some: readonly CompiledPolicy[], fix?: string) =>
-    some.length === 0
-      ? []
-      : [note('policy-not-tried', `${why}: ${policyKeys(some).join(', ')}`, fix)]
+    some.length === 0 ? [] : [addPolicies(note('policy-not-tried', why, fix), policyKeys(some))]
   const rbac = `countersign rbac --cluster ${subject.cluster.name} --for sync audit`
   const results = answers.flatMap((each) => each.results)
   // Functions that report no build are too old to answer checks.
