@@ -40,7 +40,7 @@ export function explainKept(
   time: number,
 ): KeptImage | undefined {
   const created = { namespace, image, time }
-  const { anchor, policies, terms } = list.filter
+  const { anchor, policies, terms, overBudget } = list.filter
   const mayCover = mayCoverAny([image])
   const needsNoTerm = (policy: CompiledPolicy) =>
     anchor !== undefined && !mayCover(policy) && !policies.includes(policyId(policy))
@@ -60,9 +60,17 @@ export function explainKept(
   const other = list.policies.find((policy) => !spares(policy))
   if (best === undefined || other === undefined) return undefined
   const { name } = best.exception
-  const [cause, fix] = spares(best.policy)
-    ? explainSharing(list, best.policy, other)
-    : explainCause(list, best.policy, best.exception, created)
+  // An exception that fits the budget would not help an image which another policy covers too.
+  const isOverBudget = overBudget.some(
+    (term) => term.policy === policyId(best.policy) && excludesImage(term, created),
+  )
+  const demanding = list.policies.find(
+    (policy) => isOverBudget && mayCover(policy) && found.every((each) => each.policy !== policy),
+  )
+  const [cause, fix] =
+    demanding || spares(best.policy)
+      ? explainSharing(list, best.policy, demanding ?? other)
+      : explainCause(list, best.policy, best.exception, created)
   const message = `the API server cannot apply exception ${name} by itself, because ${cause}`
   return { exception: name, message, fix }
 }

@@ -3,6 +3,7 @@ import { renderDefaultDeny } from '#cli/common/sample-policies/default-deny.ts'
 import { spellings } from '#shared/image/spelling.ts'
 import { compileGlob } from '#shared/policy/glob.ts'
 import { generateObjects } from '#shared/tools/fleet/inspect/wanted.ts'
+import { explainKept } from '#shared/tools/webhook/verified-list/filter/explain.ts'
 import { listGlobStarts, mayOverlap } from '#shared/tools/webhook/verified-list/filter/overlap.ts'
 import { nameVendorRepository } from '#test/fakes/vendor-policies.ts'
 import { Random } from '#test/generator/random.ts'
@@ -41,6 +42,13 @@ test.each<[string, object[], Record<string, boolean>]>([
   expect(images.map((image) => getName([image]) === EMPTY)).toEqual(Object.values(expected))
   const specs = images.map((image) => toSpec([image]))
   expect(await findSkipped([EMPTY], specs)).toEqual(Object.values(expected))
+})
+
+test("past the budget, a vendor's image is kept for its policy, and only another for the budget", async () => {
+  const { list } = await openFilter([DEFAULT_DENY, ...VENDORS, exempting(['*'])], SHARING)
+  const explain = (image: string) => explainKept(list, 'default', image, 0)?.message
+  expect(explain(`${PROJECT}:1`)).toMatch(/policy signed-vendor-6-project-6, which does not exempt/)
+  expect(explain(`${TOOLS}:1`)).toMatch(/too long for a match condition/)
 })
 
 test('no object of a cluster grows with the vendors, apart from the URLs', async () => {
