@@ -7,6 +7,7 @@ import { FIT_EXCEPTIONS } from './filter/explain.ts'
 import { MAX_PATTERN_CHARS, MAX_TOTAL_CHARS, mayShareImage } from './filter/fit.ts'
 import { listRefreshedTerms, listVerifying } from './filter/over-budget.ts'
 import { describeTerm, listExemptTerms } from './filter/plan.ts'
+import type { FilterTerm } from './filter/types.ts'
 import type { ImageList } from './lists.ts'
 import { describeObstacle, type Obstacle } from './obstacles.ts'
 
@@ -62,11 +63,25 @@ function findLostExceptions(list: ImageList): Loss[] {
       (own) => !ofOthers.some(({ term }) => mayShareImage(own, term)),
     ),
   )
-  const keys = new Set(list.filter.overBudget.filter((term) => !listed.has(term)).map(describeTerm))
-  const lost = exempt.filter(({ term }) => keys.has(describeTerm(term)))
-  const names = [...new Set(lost.map(({ name }) => name))]
-  const message = `has exceptions that are ${BUDGET}, so the Pods that need ${listSome(names)} may not come back during an outage: ${FIT_EXCEPTIONS}. \`countersign audit\` names those Pods`
-  return lost.slice(0, 1).map(({ policy }) => ({ policy, message }))
+  const describe = (terms: readonly FilterTerm[], loss: (names: string) => string) => {
+    const keys = new Set(terms.map(describeTerm))
+    const found = exempt.filter(({ term }) => keys.has(describeTerm(term)))
+    const names = listSome(found.map(({ name }) => name))
+    const message = `has exceptions that are ${BUDGET}, so ${loss(names)}`
+    return found.slice(0, 1).map(({ policy }) => ({ policy, message }))
+  }
+  return [
+    ...describe(
+      list.filter.overBudget.filter((term) => !listed.has(term)),
+      (names) =>
+        `the Pods that need ${names} may not come back during an outage: ${FIT_EXCEPTIONS}. \`countersign audit\` names those Pods`,
+    ),
+    ...describe(
+      [...listed],
+      (names) =>
+        `a Pod that needs ${names} comes back during an outage only with images that ran at the last refresh. For new images to come back too, ${FIT_EXCEPTIONS}`,
+    ),
+  ]
 }
 
 function findLostGlobs({ filter, policies }: ImageList): Loss[] {

@@ -73,11 +73,13 @@ describe('a sync names the budget and what is lost', () => {
   )
   const inShop = withCondition("request.namespace == 'shop'")
   const LOST = /past the budget of a match condition, which is 3500 .* need default\/e may not/
+  const NARROWED = /past the budget.* needs default\/e comes back .* only with images that ran/
   const UNCOVERED = /71 policies whose globs are past the budget.*like a sidecar/
 
   // biome-ignore format: one row per line
   test.each<[string, (object | string)[], RegExp[]]>([
-    ['not for a wide exception whose images a refresh lists', [DEFAULT_DENY, ...VENDORS, exempting(undefined, inShop)], []],
+    ['not for an exception that fits', [DEFAULT_DENY, ...VENDORS, exempting([`${TOOLS}:*`], inShop)], []],
+    ['for a wide exception whose images a refresh lists', [DEFAULT_DENY, ...VENDORS, exempting(undefined, inShop)], [NARROWED]],
     ["for a wide exception that a vendor's policy has too", [DEFAULT_DENY, ...VENDORS, ofBoth(['*'])], [LOST]],
     ['for a wide exception of a policy that verifies every image', [covering(['*']), ...plain, exempting(['*'])], [LOST]],
     ['for the images that no policy covers', [covering([`${TOOLS}:*`]), ...plain, exempting([`${TOOLS}:1`])], [UNCOVERED]],
