@@ -14,11 +14,4 @@ export {
   mapStrings,
   setOwn,
 } from './json/value.ts'
-export {
-  canonicalJson,
-  canonicalJsonOfShared,
-  goJson,
-  goJsonInOrder,
-  goJsonString,
-  stringifyJson,
-} from './json/write.ts'
+export { canonicalJson, goJson, goJsonInOrder, goJsonString, stringifyJson } from './json/write.ts'

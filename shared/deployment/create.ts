@@ -1,10 +1,9 @@
-import { sha256, toHex, utf8 } from '../bytes.ts'
 import { AdmissionError, type Diagnostic } from '../errors.ts'
-import { canonicalJsonOfShared, type JsonValue } from '../json.ts'
 import { reviewNeeds } from '../policy/analysis/review-needs.ts'
 import { type OutsideNeed, outsideNeeds } from '../policy/outside.ts'
 import { type CompiledPolicy, isImagePolicy, policyKey } from '../policy/types.ts'
 import type { ClusterConfig, Config } from './config.ts'
+import { hashContent } from './content-hash.ts'
 import type { Deployment } from './deployment.ts'
 import { findImageReviewErrors, toImageReviewCluster } from './image-review-policies.ts'
 
@@ -46,9 +45,7 @@ export async function hashDeployment(
   background: readonly CompiledPolicy[] = [],
 ): Promise<Deployment> {
   const content = { config, policies, ...(background.length > 0 && { background }) }
-  // JSON by construction; interfaces just have no index signature.
-  const hash = toHex(await sha256(utf8(canonicalJsonOfShared(content as unknown as JsonValue))))
-  return { ...content, hash }
+  return { ...content, hash: await hashContent(content) }
 }
 
 /**

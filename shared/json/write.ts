@@ -19,18 +19,6 @@ export function canonicalJson(value: JsonValue): string {
   return write(value, sortedKeys, JSON.stringify)
 }
 
-/** `canonicalJson` for a value that holds the same objects many times. Each is written once. */
-export function canonicalJsonOfShared(value: JsonValue): string {
-  const texts = new Map<JsonValue, string>()
-  const writeOnce = (part: JsonValue): string => {
-    if (typeof part === 'number') return canonicalJson(part)
-    const text = texts.get(part) ?? write(part, sortedKeys, JSON.stringify, writeOnce)
-    texts.set(part, text)
-    return text
-  }
-  return writeOnce(value)
-}
-
 /** Writes JSON as Go does for a map: keys sorted, and `<>&`, U+2028 and U+2029 escaped. */
 export function goJson(value: JsonValue): string {
   return write(value, sortedKeys, goJsonString)
@@ -58,7 +46,6 @@ function write(
   value: JsonValue,
   keys: (object: object) => string[],
   quote: (text: string) => string,
-  writePart?: (part: JsonValue) => string,
 ): string {
   if (value === null || typeof value === 'boolean' || typeof value === 'bigint') return `${value}`
   if (typeof value === 'string') return quote(value)
@@ -66,10 +53,11 @@ function write(
     return Number.isSafeInteger(value) ? writeInteger(value) : writeDouble(value)
   }
   if (value instanceof JsonDouble) return writeDouble(value.value)
-  const inner = writePart ?? ((part: JsonValue) => write(part, keys, quote))
-  if (Array.isArray(value)) return `[${value.map((item) => inner(item)).join(',')}]`
+  if (Array.isArray(value)) return `[${value.map((item) => write(item, keys, quote)).join(',')}]`
   if (!isJsonObject(value)) throw new TypeError(`not a JSON value: ${typeof value}`)
-  const members = keys(value).map((key) => `${quote(key)}:${inner(value[key] as JsonValue)}`)
+  const members = keys(value).map(
+    (key) => `${quote(key)}:${write(value[key] as JsonValue, keys, quote)}`,
+  )
   return `{${members.join(',')}}`
 }
 

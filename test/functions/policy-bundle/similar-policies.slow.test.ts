@@ -1,8 +1,10 @@
+import { createHash } from 'node:crypto'
 import { beforeAll, expect, test } from 'vitest'
 import { createPayload } from '#cli/commands/bundle/write.ts'
 import { acceptPayload } from '#functions/policy-bundle/accept.ts'
 import { fromUtf8, utf8 } from '#shared/bytes.ts'
 import { createDeployment } from '#shared/deployment/create.ts'
+import { canonicalJson, type JsonValue } from '#shared/json.ts'
 import { MAX_POLICY_BUNDLE_POLICIES } from '#shared/limits/policy-bundle.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import { STAND_IN_SETTINGS } from '#shared/policy/document/stand-in.ts'
@@ -60,4 +62,10 @@ test.each([
   Object.assign(value.policies[1], change)
   const accepted = acceptPayload(utf8(JSON.stringify(value)), deployment.config, undefined, NOW)
   await expect(accepted).rejects.toMatchObject({ code: 'POLICY_BUNDLE_REFUSED' })
+})
+
+test.each([0, 1, 8])('the hash of %d policies is that of their canonical JSON', async (count) => {
+  const { hash, ...content } = (await createBundle(count, '0.9')).deployment
+  const text = canonicalJson(content as unknown as JsonValue)
+  expect(hash).toBe(createHash('sha256').update(text).digest('hex'))
 })
