@@ -3,6 +3,7 @@ import { canonicalJson, isJsonObject, type JsonObject, type JsonValue } from '#s
 import { MAX_SETTLE_ROUNDS, MIN_SETTLE_MS } from '#shared/limits/signing.ts'
 import { checkNotFound } from '#shared/registry/absence.ts'
 import { ACCEPT_MANIFESTS, readManifest } from '#shared/registry/manifest.ts'
+import { fallbackTag } from '#shared/registry/referrers.ts'
 import type { Descriptor } from '#shared/registry/types.ts'
 import { wait } from '#shared/timeout.ts'
 import { expectSuccess, type PushTarget, send } from './connection.ts'
@@ -86,11 +87,14 @@ export class SharedTag {
       return { entries: [] }
     }
     expectSuccess(response, `read ${what}`)
-    const { json } = await readManifest(response.body, what)
+    const { json, descriptor } = await readManifest(response.body, what)
     const { list } = this.#shape
     const entries = json[list]
     if (Array.isArray(entries)) return { before: json, entries }
-    const message = `${what} does not contain a list of ${list}, and was not changed`
+    // `cosign copy` gives each manifest the tag of its own referrers. That tag holds nothing to lose.
+    if (this.#tag === fallbackTag(descriptor.digest)) return { entries: [] }
+    const advice = list === 'manifests' ? ': sign with --layout tag, which does not need it' : ''
+    const message = `${what} does not contain a list of ${list}, and was not changed${advice}`
     throw new AdmissionError('REGISTRY_RESPONSE_INVALID', message)
   }
 

@@ -144,6 +144,19 @@ describe('a tag that signers share', () => {
     await pushImage({ url: own.url, repository }, { text: 'another', tag: `sha256-${hex}` })
     const { code, err } = await run(`sign ${image} ${KEY}`)
     expect({ code, err }).toEqual({ code: 2, err: expect.stringContaining('was not changed') })
+    expect(err).toContain('--layout tag')
+    expect((await run(`sign ${image} ${KEY} --layout tag`)).code).toBe(0)
+  })
+
+  test('is written over if it only repeats the image, as after `cosign copy`', async () => {
+    const own = await ownRegistry({ referrersApi: false })
+    const target = { url: own.url, repository: 'copied' }
+    const { digest } = await pushImage(target, { text: 'copied', tag: '1' })
+    const again = await pushImage(target, { text: 'copied', tag: digest.replace(':', '-') })
+    expect(again.digest).toBe(digest)
+    const image = `${own.host}/copied@${digest}`
+    expect((await run(`sign ${image} ${KEY}`)).code).toBe(0)
+    expect(await verdictOf(image)).toBe('verified')
   })
 
   test('is written where the referrers API leads out of the registry', async () => {
