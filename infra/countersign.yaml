@@ -59,7 +59,7 @@ kms:
 #   # Development registries without TLS.
 #   plainHttp: [localhost:5000]
 #   # Registries that answer the path of the referrers API with a page.
-#   noReferrersApi: [registry.k8s.io]
+#   noReferrersApi: [registry.example.com]
 #   credentials:
 #     - host: ghcr.io
 #       usernameEnv: GHCR_USERNAME

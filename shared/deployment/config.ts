@@ -49,7 +49,7 @@ export interface Config {
     credentials: readonly CredentialSource[]
     secrets?: readonly SecretSource[]
     mirrors?: readonly MirrorRule[]
-    /** `DEFAULT_NO_REFERRERS_API` when absent. */
+    /** The registries whose referrers API is not asked. */
     noReferrersApi?: readonly string[]
     /** `TAG_TTL_MS` when absent. */
     tagCacheSeconds?: number

@@ -33,7 +33,7 @@ export interface RegistryClientOptions extends AddressOptions {
   tokenHosts?: Readonly<Record<string, readonly string[]>>
   /** They reach `fetch` as `extraCa`. */
   privateCas?: readonly RegistryCa[] | undefined
-  /** The registries whose referrers API is not asked. Default `DEFAULT_NO_REFERRERS_API`. */
+  /** The registries whose referrers API is not asked. */
   noReferrersApi?: readonly string[] | undefined
   /** Default `REGISTRY_CALL_TIMEOUT_MS`. */
   callTimeoutMs?: number

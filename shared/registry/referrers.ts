@@ -17,8 +17,12 @@ import { getMediaType, OCI_INDEX, readDescriptors } from './manifest.ts'
 import type { RedirectedResponse } from './redirected.ts'
 import { type Descriptor, type Referrers, type Repository, toApiHost } from './types.ts'
 
-/** The front end of registry.k8s.io answers requests to the referrers API with an HTML page. */
-export const DEFAULT_NO_REFERRERS_API: readonly string[] = ['registry.k8s.io']
+/** This registry has the referrers API. Where it does not serve it, its front end answers 404 with a web page. */
+const KUBERNETES_REGISTRY = 'registry.k8s.io'
+
+export function isKubernetesRegistry(host: string): boolean {
+  return toApiHost(host) === KUBERNETES_REGISTRY
+}
 
 /**
  * Statuses that mean the referrers API is not supported. The OCI distribution specification says
@@ -68,11 +72,10 @@ export async function askReferrersApi(
   repository: Repository,
   digest: string,
 ): Promise<Listing & { isAnonymous: boolean }> {
-  const { noReferrersApi: named = DEFAULT_NO_REFERRERS_API } = connection
+  const { noReferrersApi: named = [] } = connection
   const { host } = repository
   if (named.some((each) => toApiHost(each) === toApiHost(host)))
     return { ...NO_API, isAnonymous: false }
-  // Setting the key replaces its default, so the advice repeats the hosts that are listed now.
   // A firewall or an outage gives the same pages. The cost comes first, since long texts are cut.
   const advice = `; if ${host} has no referrers API (otherwise this hides signatures, even from block lists), set registries.noReferrersApi: ${JSON.stringify([...named, host])}`
   const url = connection.urlOf(repository, `referrers/${digest}`)
@@ -80,6 +83,10 @@ export async function askReferrersApi(
     connection.get(repository, request, { pageAdvice: advice, expected: UNSUPPORTED_STATUSES })
   const read = (page: GuardedResponse | undefined) => readPages(page, url, repository, get, advice)
   const first = await unlessTooLarge(get({ ...toRequest(url), staysOnOrigin: true }))
+  const isPage = first?.status === 404 && isWebPage(first)
+  // A config with the key says itself which pages to believe.
+  if (isPage && isKubernetesRegistry(host) && connection.noReferrersApi === undefined)
+    return { ...NO_API, isAnonymous: false }
   const fetch: Get = (request) => connection.fetchFollowing(repository, request)
   const listing = await (first?.leavesTo === undefined
     ? read(first)

@@ -31,7 +31,7 @@ describe('a registry that answers the referrers API with a page', () => {
   const scene = { habits: { referrers: 'a page' }, mark: 'dsse' } as const
 
   test('shows a signature, but cannot show that there is none', async () => {
-    const advice = `set registries.noReferrersApi: ["registry.k8s.io","${world.registry.host}"]`
+    const advice = `set registries.noReferrersApi: ["${world.registry.host}"]`
     expect(await admitBoth(scene)).toEqual(['blocked', expect.stringContaining(advice)])
   })
 

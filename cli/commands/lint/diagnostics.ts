@@ -25,6 +25,7 @@ import {
 import { type ExaminedFolder, selectLinted } from './folders.ts'
 import { findKyvernoNotes } from './kyverno-notes.ts'
 import { findMistakes } from './mistakes/find.ts'
+import { findHiddenReferrers } from './referrers.ts'
 
 export interface LintDiagnostic extends Omit<PolicyError, 'code'> {
   severity: 'error' | 'warning'
@@ -115,7 +116,7 @@ export async function lintFiles(
   const whole = paths.length === 0 ? config?.read?.config : undefined
   const absent = whole && named !== undefined ? findAbsentKeys(named, whole) : []
   const notes = [
-    ...(whole ? findPlaceholders(whole) : []),
+    ...(whole ? [...findPlaceholders(whole), ...findHiddenReferrers(whole)] : []),
     ...absent,
     ...kyverno.notes.map(locatePolicyError).map(joinField),
     ...(warnsOfNew ? [] : newFindings.map(joinField)),

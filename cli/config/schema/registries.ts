@@ -1,7 +1,6 @@
 import * as z from 'zod'
 import { findEcrApi, isHostOf } from '#functions/adapters/registry-credentials/hosts.ts'
 import { TAG_TTL_MS } from '#shared/limits/cache.ts'
-import { DEFAULT_NO_REFERRERS_API } from '#shared/registry/referrers.ts'
 import { checkAzureProof, describeAzureOptions } from './azure.ts'
 import { checkGoogleLogin, describeGoogleLogin } from './google.ts'
 import { checkMirrors, MIRRORS } from './mirrors.ts'
@@ -163,7 +162,7 @@ export const REGISTRIES = z
     noReferrersApi: set(HOST)
       .exactOptional()
       .describe(
-        `Registries and mirrors without the referrers API, whose referrers are read from the fallback tag alone. Needed only if a registry answers that API with a web page or denies access to it. Defaults to [${DEFAULT_NO_REFERRERS_API.join(', ')}].`,
+        'Registries and mirrors without the referrers API, whose referrers are read from the fallback tag alone. Needed only if a registry answers that API with a web page or denies access to it.',
       ),
     tagCacheSeconds: integer(0, MAX_TAG_TTL_MS / 1000)
       .exactOptional()

@@ -81,3 +81,16 @@ test('sign finds its signature with the setting', async () => {
   const { said } = await run('sign IMAGE --key ~/release.key --layout bundle')
   expect(said).toContain('already signed')
 })
+
+test.each([
+  [['registry.k8s.io'], 'remove the key'],
+  [['registry.k8s.io:443', 'registry.example.com'], 'remove that host from the list'],
+  [['registry.example.com'], undefined],
+])(
+  'lint notes registry.k8s.io in the setting %j, and still passes',
+  async (noReferrersApi, step) => {
+    configure({ noReferrersApi })
+    const { code, said } = await run('lint')
+    expect([code, /has the referrers API.*: (.*)/.exec(said)?.[1]]).toEqual([0, step])
+  },
+)

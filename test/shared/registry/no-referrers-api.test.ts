@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import type { FetchPort } from '#shared/ports.ts'
+import { OCI_INDEX, OCI_MANIFEST } from '#shared/registry/manifest.ts'
 import { refuse } from '#test/fakes/front-end.ts'
 import { client, never } from './setup.ts'
 
@@ -27,7 +28,7 @@ test.each<[string, string[] | undefined]>([
 
 test.each<[string, string[] | undefined, string]>([
   ['registry.k8s.io', [], '["registry.k8s.io"]'],
-  ['registry.k8s.io.example.com', undefined, '["registry.k8s.io","registry.k8s.io.example.com"]'],
+  ['registry.k8s.io.example.com', undefined, '["registry.k8s.io.example.com"]'],
   ['a.example.com:5000', ['a.example.com'], '["a.example.com","a.example.com:5000"]'],
 ])('the page of %s is an error if noReferrersApi is %j', async (host, named, value) => {
   await expect(list(host, named)).rejects.toThrow(`set registries.noReferrersApi: ${value}`)
@@ -40,4 +41,29 @@ test.each([200, 400, 403, 410])('a page with status %d names the setting', async
 
 test('the page of an outage does not name the setting', async () => {
   await expect(list('example.com', [], 503)).rejects.toThrow(/answered 503$/)
+})
+
+test.each([200, 400, 403])(
+  'a page of registry.k8s.io with status %d is an error',
+  async (status) => {
+    await expect(list('registry.k8s.io', undefined, status)).rejects.toThrow('noReferrersApi')
+  },
+)
+
+test.each<[string, string[] | undefined, number]>([
+  ['are read', undefined, 1],
+  ['are not read if the config lists that host', ['registry.k8s.io'], 0],
+])('the referrers of registry.k8s.io %s', async (_, noReferrersApi, count) => {
+  const manifests = [{ mediaType: OCI_MANIFEST, digest: `sha256:${'2'.repeat(64)}`, size: 1 }]
+  const fetch: FetchPort = async (url) => {
+    if (url.includes('/referrers/'))
+      return Response.json(
+        { schemaVersion: 2, manifests },
+        { headers: { 'content-type': OCI_INDEX } },
+      )
+    return url.endsWith('/v2/') ? Response.json({}) : refuse(404, 'MANIFEST_UNKNOWN')
+  }
+  const session = client([], { fetch, noReferrersApi }).session(never())
+  const found = await session.referrers({ host: 'registry.k8s.io', repository: 'app' }, DIGEST)
+  expect(found.descriptors).toHaveLength(count)
 })
