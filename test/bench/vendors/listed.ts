@@ -95,6 +95,9 @@ async function syncProject(bench: Bench, count: number): Promise<void> {
     workspace.write(`policies/${name}`, text)
   await startFunctions(workspace, tls, port)
   succeeded(await measureCommand(workspace, ['sync'], getCommandEnv(workspace)))
+  // The functions of the project before this one still run, and may have answered that sync's refresh.
+  await sleep(SETTLE_MS)
+  succeeded(await measureCommand(workspace, ['sync', '--refresh-only'], getCommandEnv(workspace)))
 }
 
 /** Returns a function that brings the webhooks and the verified list back to what they are now. */
