@@ -56,10 +56,7 @@ export function getClusterPolicies(
   cluster: Pick<ClusterConfig, 'policies' | 'exceptions'>,
   hash: HashPort,
 ): ClusterPolicies {
-  const listed = cluster.policies && new Set(cluster.policies)
-  const policies = listOutlines(deployment).filter(
-    (policy) => listed?.has(policyKey(policy)) ?? true,
-  )
+  const policies = listClusterOutlines(deployment, cluster)
   const names = Object.entries(POLICY_SCOPES).map(([kind, scope]) => [
     scope,
     new Set(policies.filter((policy) => policy.kind === kind).map(({ name }) => name)),
@@ -93,4 +90,13 @@ function hashPolicySet(
   const members = policies.map((policy) => [policyId(policy), policy.autogen ?? '', policy.hash])
   const content = [members.map((member) => member.join(' ')).sort(), exceptions?.toSorted() ?? null]
   return toHex(hash.sha256(utf8(JSON.stringify(content)))).slice(0, POLICY_SET_CHARS)
+}
+
+/** Like `listOutlines`, for the policies that one cluster runs. */
+export function listClusterOutlines(
+  deployment: Pick<Deployment, 'policies' | 'index'>,
+  cluster: Pick<ClusterConfig, 'policies'>,
+): PolicyOutline[] {
+  const listed = cluster.policies && new Set(cluster.policies)
+  return listOutlines(deployment).filter((policy) => listed?.has(policyKey(policy)) ?? true)
 }

@@ -1,9 +1,9 @@
-import { type PolicyOutline, type PolicyScope, policyKey } from '../policy/types.ts'
+import type { PolicyOutline, PolicyScope } from '../policy/types.ts'
 import type { UrlNames } from '../policy/url-segments.ts'
 import { findShortName, resolveShortName, sortForShortNames } from '../policy/url-short-name.ts'
 import type { HashPort } from '../ports.ts'
 import type { ClusterConfig } from './config.ts'
-import { type Deployment, listOutlines } from './deployment.ts'
+import { type Deployment, listClusterOutlines } from './deployment.ts'
 
 /**
  * Replaces a short name by the names that it stands for. One that was generated from other policies
@@ -17,14 +17,11 @@ export function createNameExpander(
   hash: HashPort,
 ): ExpandNames {
   const byScope = new Map<PolicyScope, PolicyOutline[]>()
-  const listOwn = () => {
-    const listed = cluster.policies && new Set(cluster.policies)
-    return listOutlines(deployment).filter((each) => listed?.has(policyKey(each)) ?? true)
-  }
   return (scope, names) => {
     const name = findShortName(names)
     if (name === undefined) return names
-    const sorted = byScope.get(scope) ?? sortForShortNames(listOwn(), scope)
+    const sorted =
+      byScope.get(scope) ?? sortForShortNames(listClusterOutlines(deployment, cluster), scope)
     byScope.set(scope, sorted)
     return resolveShortName(name, sorted, hash) ?? names
   }

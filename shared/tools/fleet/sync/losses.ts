@@ -4,6 +4,7 @@ import { canonicalJson, type JsonObject } from '../../../json.ts'
 import { isShortName } from '../../../policy/url-short-name.ts'
 import { NOT_MARKED } from '../../apiserver/verified-list.ts'
 import { groupsOf } from '../../grouped.ts'
+import { joinFirst } from '../../listing.ts'
 import { findGaps } from '../../webhook/gaps.ts'
 import { keepsDigestsOnly } from '../../webhook/keep-digests.ts'
 import { readReach } from '../../webhook/reach.ts'
@@ -45,8 +46,7 @@ export function describeWeakening(
   const known = losing.filter((name) => !isShortName(name))
   if (known.length === 0)
     return `the new webhooks may enforce less, since the short names of the applied ones stand for other policies than these, and ${why}`
-  const more = known.length > MAX_LISTED ? ` and ${known.length - MAX_LISTED} more` : ''
-  return `the new webhooks enforce less for ${known.slice(0, MAX_LISTED).join(', ')}${more}, and ${why}`
+  return `the new webhooks enforce less for ${joinFirst(known, MAX_LISTED)}, and ${why}`
 }
 
 /** Why the functions may run newer policies than the synced ones. Undefined if they do not. */
