@@ -1,4 +1,4 @@
-import { AdmissionError, type Subject } from './errors.ts'
+import { AdmissionError, type ErrorSubject } from './errors.ts'
 import { MAX_HASHED_IN_PLACE_BYTES } from './limits/registry.ts'
 import { quote } from './truncate.ts'
 
@@ -149,7 +149,7 @@ export function digestBytes(digest: string): Bytes | undefined {
 export async function assertDigest(
   bytes: Uint8Array,
   digest: string,
-  what: Subject | string,
+  what: ErrorSubject | string,
 ): Promise<void> {
   const expected = digestBytes(digest)
   if (expected === undefined) {

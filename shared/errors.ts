@@ -123,7 +123,7 @@ export interface FailedCall {
 const CALL_FIELDS = ['host', 'status', 'reason', 'networkCode', 'mirror', 'others'] as const
 
 /** What an error is about. */
-export interface Subject {
+export interface ErrorSubject {
   /** The start of the message, such as `GET ghcr.io/v2/`. */
   what: string
   /** The repository of a registry that `what` names, or a part of which it names. */
@@ -131,7 +131,7 @@ export interface Subject {
 }
 
 /** A message in parts, for a reader who is told the repository in another way. */
-interface MessageParts extends Pick<Subject, 'repository'> {
+interface MessageParts extends Pick<ErrorSubject, 'repository'> {
   /** What has failed, without the subject. */
   detail?: string | undefined
   /** What callers have added, such as advice. */
@@ -143,7 +143,7 @@ const PART_FIELDS = ['repository', 'detail', 'remarks'] as const
 type ErrorOptions = FailedCall & MessageParts & { cause?: unknown; errors?: readonly Diagnostic[] }
 
 /** How the errors of a call are named. */
-export interface CallName extends Subject {
+export interface CallName extends ErrorSubject {
   code: ErrorCode
   host?: string | undefined
 }
@@ -185,15 +185,20 @@ export class AdmissionError extends Error {
   }
 
   /** Returns an error of this class with the message `SUBJECT: DETAIL`. */
-  static about(subject: Subject | string, code: ErrorCode, detail: string, options?: ErrorOptions) {
+  static about(
+    subject: ErrorSubject | string,
+    code: ErrorCode,
+    detail: string,
+    options?: ErrorOptions,
+  ) {
     const { what, repository } =
-      typeof subject === 'string' ? ({ what: subject } as Subject) : subject
+      typeof subject === 'string' ? ({ what: subject } as ErrorSubject) : subject
     return new this(code, `${what}: ${detail}`, { repository, detail, ...options })
   }
 
   /** Like `about`, for a status. `said` starts with it. */
   static answered(
-    subject: Subject | string,
+    subject: ErrorSubject | string,
     code: ErrorCode,
     said: string,
     options?: ErrorOptions,

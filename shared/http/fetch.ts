@@ -1,5 +1,5 @@
 import type { Bytes } from '../bytes.ts'
-import { AdmissionError, type CallName, type Subject } from '../errors.ts'
+import { AdmissionError, type CallName, type ErrorSubject } from '../errors.ts'
 import {
   MAX_ERROR_BYTES,
   MAX_REDIRECTS,
@@ -20,7 +20,7 @@ export interface GuardedRequest {
   /** The start of its error messages. Defaults to the method, host and path. */
   what?: string
   /** The repository whose content is at `url`, for its errors. */
-  repository?: Subject['repository']
+  repository?: ErrorSubject['repository']
   /** Makes the request a POST, of a form or of a body with headers. It is never redirected. */
   post?: URLSearchParams | { headers: Readonly<Record<string, string>>; body: string }
   /** Makes the request a HEAD. Some front ends fail on those alone, so its retry is a GET. */

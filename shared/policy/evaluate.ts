@@ -62,7 +62,7 @@ export function evaluate(
   const about = { images: images.all, ...(images.exempted && { exempted: images.exempted }) }
   const runWith = (own: Host) => {
     const activation = activationOf(prepared, view, images.map, exemption)
-    return decide(new Run(prepared, activation, matchedOnly(prepared, view, own)), about)
+    return decide(new ValidationPass(prepared, activation, matchedOnly(prepared, view, own)), about)
   }
   if (!prepared.policy.isPerPlatform) return runWith(host)
   return evaluateEachPlatform<EvaluationResult>(runWith, host, (message) => ({
@@ -75,7 +75,7 @@ export function evaluate(
 
 /** Runs the validations and the audit annotations of an image policy. */
 function decide(
-  run: Run,
+  run: ValidationPass,
   about: { images: readonly string[]; exempted?: ReadonlyMap<string, string> },
 ): EvaluationResult {
   const verdict = run.validations()
@@ -101,7 +101,7 @@ function evaluateValidating(
   host: Host,
   exemption: PartialExemption | undefined,
 ): EvaluationResult {
-  const run = new Run(prepared, activationOf(prepared, view, {}, exemption), host)
+  const run = new ValidationPass(prepared, activationOf(prepared, view, {}, exemption), host)
   const verdict = run.validations()
   if (verdict.status === 'pending' || verdict.status === 'error') return verdict
   if (prepared.auditAnnotations.length === 0) return verdict
@@ -178,7 +178,7 @@ function matchedOnly(prepared: PreparedPolicy, view: RequestView, host: Host): H
 }
 
 /** State shared by the validations of one pass. */
-class Run {
+class ValidationPass {
   readonly #prepared: PreparedPolicy
   readonly #activation: Activation
   readonly #host: Host

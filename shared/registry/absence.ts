@@ -1,4 +1,4 @@
-import type { AdmissionError, Subject } from '../errors.ts'
+import type { AdmissionError, ErrorSubject } from '../errors.ts'
 import type { GuardedResponse } from '../http/fetch.ts'
 import { getOwn, type JsonObject } from '../json.ts'
 import { MAX_ERROR_BYTES } from '../limits/registry.ts'
@@ -37,7 +37,7 @@ const NOT_ACCEPTED = /accept header does not support|requested media type not fo
 /** The error for a 404, unless the registry itself says by it that the content is not there. */
 export function checkNotFound(
   response: GuardedResponse,
-  what: Subject | string,
+  what: ErrorSubject | string,
 ): AdmissionError | undefined {
   const error = readError(response)
   // The specification makes the body optional.
@@ -63,7 +63,7 @@ export function checkNotFound(
  */
 export function checkNoApi(
   response: GuardedResponse,
-  what: Subject,
+  what: ErrorSubject,
   advice: string,
 ): { error?: AdmissionError; isUnconfirmed?: boolean } {
   const { status, body, headers } = response
@@ -193,7 +193,7 @@ function hasApiHeader({ headers }: GuardedResponse): boolean {
   return headers.get('docker-distribution-api-version') !== null
 }
 
-function foreign(response: GuardedResponse, what: Subject | string): AdmissionError {
+function foreign(response: GuardedResponse, what: ErrorSubject | string): AdmissionError {
   const said = `${response.status} with ${describeBody(response)}, which is not a registry's answer; check the proxy in front of it`
   return UnprovenAbsence.answered(what, 'REGISTRY_UNREACHABLE', said, { status: response.status })
 }

@@ -1,5 +1,5 @@
 import { assertDigest, type Bytes, isDigest } from '../bytes.ts'
-import { AdmissionError, type CallFailure, type Subject } from '../errors.ts'
+import { AdmissionError, type CallFailure, type ErrorSubject } from '../errors.ts'
 import type { CallContext } from '../http/context.ts'
 import type { GuardedRequest, GuardedResponse } from '../http/fetch.ts'
 import { startEarly } from '../lazy.ts'
@@ -146,7 +146,7 @@ export class RegistryApi {
   async #look(
     repository: Repository,
     request: GuardedRequest,
-    what: Subject,
+    what: ErrorSubject,
   ): Promise<Look<GuardedResponse | undefined>> {
     const response = await this.#connection.get(repository, request)
     const { status, isAnonymous } = response
@@ -172,11 +172,11 @@ export class RegistryApi {
   }
 }
 
-function manifestName(repository: Repository, reference: string): Subject {
+function manifestName(repository: Repository, reference: string): ErrorSubject {
   return toSubject(repository, `manifest ${reference.slice(0, 200)}`)
 }
 
-function invalid(what: Subject, detail: string): AdmissionError {
+function invalid(what: ErrorSubject, detail: string): AdmissionError {
   return AdmissionError.about(what, 'REGISTRY_RESPONSE_INVALID', detail)
 }
 

@@ -1,5 +1,5 @@
 import { assertDigest, isDigest } from '../bytes.ts'
-import { AdmissionError, type Subject } from '../errors.ts'
+import { AdmissionError, type ErrorSubject } from '../errors.ts'
 import type { GuardedResponse } from '../http/fetch.ts'
 import type { JsonObject } from '../json.ts'
 import { parseJsonObject } from './json-object.ts'
@@ -26,7 +26,7 @@ export class UnconfirmedManifest extends AdmissionError {
  */
 export async function assertIntact(
   response: GuardedResponse,
-  what: Subject | string,
+  what: ErrorSubject | string,
 ): Promise<void> {
   const { body, headers } = response
   if (body.length === 0) throw brokenResponse(response, what, 'manifest')
@@ -59,7 +59,7 @@ export function tryParseObject({ body }: GuardedResponse): JsonObject | undefine
 /** The error for a 200 with the wrong content. The body is untrusted, so it is not quoted. */
 export function brokenResponse(
   response: GuardedResponse,
-  what: Subject | string,
+  what: ErrorSubject | string,
   expected: string,
 ): AdmissionError {
   const found = describeBody(response)

@@ -1,5 +1,5 @@
 import { fromUtf8 } from '../bytes.ts'
-import { AdmissionError, type Subject } from '../errors.ts'
+import { AdmissionError, type ErrorSubject } from '../errors.ts'
 import { isJsonObject, type JsonObject, type JsonValue } from '../json.ts'
 import { DOCUMENT_BYTES_PER_VALUE, MAX_DOCUMENT_VALUES } from '../limits/registry.ts'
 
@@ -15,7 +15,7 @@ const MIN_DOCUMENT_VALUES = 1000
 /** Throws `REGISTRY_RESPONSE_INVALID` unless the bytes are a JSON object within the limits. */
 export function parseJsonObject(
   bytes: Uint8Array,
-  what: Subject | string,
+  what: ErrorSubject | string,
   maxValues = getMaxValues(bytes),
 ): JsonObject {
   const value = parse(bytes, what, maxValues)
@@ -39,7 +39,7 @@ export function getMaxValues(bytes: Uint8Array): number {
   return Math.min(Math.max(byLength, MIN_DOCUMENT_VALUES), MAX_DOCUMENT_VALUES)
 }
 
-function parse(bytes: Uint8Array, what: Subject | string, maxValues: number): JsonValue {
+function parse(bytes: Uint8Array, what: ErrorSubject | string, maxValues: number): JsonValue {
   try {
     const text = fromUtf8(bytes)
     if (isTooComplex(text, maxValues)) throw new RangeError('nested too deeply, or too many values')

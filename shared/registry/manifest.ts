@@ -1,5 +1,5 @@
 import { type Bytes, isDigest, sha256Digest } from '../bytes.ts'
-import { AdmissionError, type Subject } from '../errors.ts'
+import { AdmissionError, type ErrorSubject } from '../errors.ts'
 import { getOwn, isJsonObject, type JsonObject, type JsonValue } from '../json.ts'
 import { MAX_LAYER_ANNOTATION_BYTES, MAX_MANIFEST_BYTES } from '../limits/registry.ts'
 import type { FetchHeaders } from '../ports.ts'
@@ -21,7 +21,7 @@ export const ACCEPT_MANIFESTS = [...INDEXES, ...MANIFESTS].join(', ')
  * `REGISTRY_RESPONSE_INVALID` when the type is not one of the four known, and when one document can
  * be read both as an index and as a manifest (CVE-2021-41190).
  */
-export async function readManifest(bytes: Bytes, what: Subject | string): Promise<Manifest> {
+export async function readManifest(bytes: Bytes, what: ErrorSubject | string): Promise<Manifest> {
   const digest = await sha256Digest(bytes)
   const json = parseJsonObject(bytes, what)
   // Only OCI's types may go unstated.
@@ -104,6 +104,6 @@ function stringsOf(annotations: JsonObject): Record<string, string> {
   return strings
 }
 
-function invalid(what: Subject | string, detail: string): AdmissionError {
+function invalid(what: ErrorSubject | string, detail: string): AdmissionError {
   return AdmissionError.about(what, 'REGISTRY_RESPONSE_INVALID', detail)
 }

@@ -1,4 +1,4 @@
-import { AdmissionError, type ErrorCode, type Subject } from '../errors.ts'
+import { AdmissionError, type ErrorCode, type ErrorSubject } from '../errors.ts'
 import type { GuardedRequest, GuardedResponse } from '../http/fetch.ts'
 import { getOwn, type JsonObject } from '../json.ts'
 import { MAX_MANIFEST_BYTES } from '../limits/registry.ts'
@@ -173,7 +173,7 @@ export function addTagged(listed: Referrers, index: JsonObject = {}): Referrers 
 export async function addTaggedResponse(
   listed: Referrers,
   tagged: GuardedResponse,
-  what: Subject,
+  what: ErrorSubject,
 ): Promise<Referrers> {
   const error = await assertIntact(tagged, what).catch((thrown: unknown) => {
     if (thrown instanceof UnconfirmedManifest) return thrown
@@ -204,7 +204,11 @@ async function unlessTooLarge<T>(answer: Promise<T>): Promise<T | undefined> {
   }
 }
 
-function readPage(response: GuardedResponse, what: Subject, advice: string): readonly Descriptor[] {
+function readPage(
+  response: GuardedResponse,
+  what: ErrorSubject,
+  advice: string,
+): readonly Descriptor[] {
   if (response.status !== 200) {
     const end = isWebPage(response) ? advice : describeErrorCode(response)
     throw AdmissionError.answered(what, 'REGISTRY_UNREACHABLE', `${response.status}${end}`)
@@ -223,7 +227,7 @@ function parseList(response: GuardedResponse): readonly Descriptor[] | undefined
   return isEmpty || Array.isArray(entries) ? readDescriptors(index) : undefined
 }
 
-function unreadable(what: Subject, detail: string): AdmissionError {
+function unreadable(what: ErrorSubject, detail: string): AdmissionError {
   return AdmissionError.about(what, 'REGISTRY_UNREACHABLE', detail)
 }
 

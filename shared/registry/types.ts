@@ -1,5 +1,5 @@
 import type { Bytes } from '../bytes.ts'
-import type { AdmissionError, Subject } from '../errors.ts'
+import type { AdmissionError, ErrorSubject } from '../errors.ts'
 import type { CallContext } from '../http/context.ts'
 import type { ImageReference } from '../image/types.ts'
 import type { JsonValue } from '../json.ts'
@@ -41,7 +41,7 @@ export function formatRepository({ host, repository }: Repository): string {
 }
 
 /** The subject of an error about a repository, or about a part of it such as `manifest 1.0`. */
-export function toSubject(repository: Repository, part?: string): Subject {
+export function toSubject(repository: Repository, part?: string): ErrorSubject {
   return { what: `${formatRepository(repository)}${part ? `: ${part}` : ''}`, repository }
 }
 

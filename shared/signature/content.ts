@@ -6,7 +6,7 @@ import type { Artifact, OpenedBundle } from './sigstore/types.ts'
 import type { Candidate } from './types.ts'
 
 /** The signed image: its repository and digest, resolved once per request. */
-export interface Subject {
+export interface ImageSubject {
   repository: Repository
   /** `sha256:<64 hex>`. */
   digest: string
@@ -17,7 +17,7 @@ export interface Subject {
 }
 
 /** The repository that holds the signatures of the image. */
-export function getStore({ repository, store }: Subject): Repository {
+export function getStore({ repository, store }: ImageSubject): Repository {
   return store ?? repository
 }
 
@@ -118,7 +118,7 @@ export interface Omission {
 }
 
 /** The subject of a resolved image. It is a copy: take it before the first await. */
-export function toSubject({ repository, descriptor }: LocatedImage): Subject {
+export function toSubject({ repository, descriptor }: LocatedImage): ImageSubject {
   const { host, repository: name } = repository
   return { repository: { host, repository: name }, digest: descriptor.digest }
 }

@@ -1,5 +1,5 @@
 import { AdmissionError } from '../errors.ts'
-import type { Omission, StatedType, Subject } from './content.ts'
+import type { ImageSubject, Omission, StatedType } from './content.ts'
 import { byVersion, type LayoutResult } from './layouts/examine.ts'
 import type { Candidate, Verification } from './types.ts'
 import { chooseError, quote } from './untrusted.ts'
@@ -13,7 +13,7 @@ const MAX_SHOWN = 3
  * read or was omitted, else rejected. `where` says where no signature was found.
  */
 export function conclude(
-  subject: Subject,
+  subject: ImageSubject,
   results: readonly LayoutResult[],
   where: string,
 ): Verification {
@@ -57,7 +57,7 @@ export function summarizeCandidates(candidates: readonly Candidate[]): string {
 }
 
 /** Says which digest was looked up: a signature of an index does not cover its platform manifests. */
-export function describeSubject({ repository, digest }: Subject): string {
+export function describeSubject({ repository, digest }: ImageSubject): string {
   return `${repository.host}/${repository.repository}@${digest}`
 }
 
@@ -76,7 +76,7 @@ export function describeTypes(types: readonly StatedType[]): string {
 }
 
 /** Names the first limit that was hit, and how many items it skipped. */
-export function describeOmitted(omitted: readonly Omission[], subject: Subject): string {
+export function describeOmitted(omitted: readonly Omission[], subject: ImageSubject): string {
   const { what, bound } = omitted[0] ?? {}
   const same = omitted.filter((each) => each.what === what && each.bound === bound)
   const count = same.reduce((sum, each) => sum + each.count, 0)

@@ -22,7 +22,7 @@ export class CheckFailed extends Error {
 }
 
 /** One checked deployment. */
-interface Run {
+interface CheckedDeploy {
   job: Job
   rollout: Rollout
   baseline: Baseline
@@ -65,7 +65,7 @@ interface State {
   advice?: string | undefined
 }
 
-async function deployOrStop(run: Run, state: State): Promise<void> {
+async function deployOrStop(run: CheckedDeploy, state: State): Promise<void> {
   const { job, rollout, baseline } = run
   stopFor(run, await checkFiles(job, baseline))
   state.hasBegun = true
@@ -101,7 +101,7 @@ async function deployOrStop(run: Run, state: State): Promise<void> {
 }
 
 /** Prints the faults, and throws `CheckFailed` if one of them stops the deployment. */
-function stopFor({ job, print }: Run, faults: readonly Fault[]): void {
+function stopFor({ job, print }: CheckedDeploy, faults: readonly Fault[]): void {
   print(faults)
   const stopping = selectStopping(faults, job)
   if (stopping.length === 0) return
@@ -167,7 +167,11 @@ async function goBack(baseline: Baseline, version: NewVersion): Promise<string |
  * Reports if the previous version now fails too. Both versions share their permissions and stored
  * secrets, so the deployment may have broken both.
  */
-async function reportSharedFailures({ job, baseline: { serving }, print }: Run): Promise<void> {
+async function reportSharedFailures({
+  job,
+  baseline: { serving },
+  print,
+}: CheckedDeploy): Promise<void> {
   if (serving?.reply.state !== 'answered') return
   const { version, reply } = serving
   const listLosses = async () => {
@@ -200,7 +204,11 @@ function describeEnd({ io }: Job, { hasBegun, advice }: State, thrown: unknown):
  * Cleans up after a failed deployment, and prints which version is serving. That is read from the
  * platform, because a tool may have stopped halfway or somebody else may have deployed.
  */
-async function reportEnd({ job, rollout, baseline }: Run, { version, advice }: State, end: string) {
+async function reportEnd(
+  { job, rollout, baseline }: CheckedDeploy,
+  { version, advice }: State,
+  end: string,
+) {
   const { io } = job
   const before = baseline.serving?.version.name
   const read = () => rollout.readServing().catch(() => undefined)

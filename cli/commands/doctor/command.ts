@@ -21,7 +21,7 @@ import { counted } from '#shared/numbers.ts'
 import { asksLabels, selectorKey } from '#shared/policy/selector.ts'
 import { type CompiledPolicy, isImagePolicy } from '#shared/policy/types.ts'
 import type { NamedPolicies } from '#shared/tools/fleet/inspect/functions/routes.ts'
-import type { Subject } from '#shared/tools/fleet/inspect/wanted.ts'
+import type { DeployedCluster } from '#shared/tools/fleet/inspect/wanted.ts'
 import { pickTestImage } from '#shared/tools/fleet/test-image.ts'
 import { selectPolicies } from '#shared/tools/webhook/cluster-options.ts'
 import { describeApplied, loadAppliedWebhooks } from './applied.ts'
@@ -104,7 +104,7 @@ async function run(io: Io, options: DoctorOptions): Promise<ExitCode> {
 async function toProbeTarget(
   io: Io,
   options: DoctorOptions,
-): Promise<{ target: ProbeTarget; subject: Subject; endpoint: Config['endpoint'] }> {
+): Promise<{ target: ProbeTarget; subject: DeployedCluster; endpoint: Config['endpoint'] }> {
   const calls = Number(options.calls)
   if (!Number.isInteger(calls) || calls < 1 || calls > MAX_CALLS) {
     throw new CommandError(`--calls: expected a number from 1 to ${MAX_CALLS}`)

@@ -7,14 +7,14 @@ import { describeGitOpsTool } from '#shared/tools/fleet/inspect/cluster/gitops-t
 import { getWebhooks } from '#shared/tools/fleet/inspect/cluster/objects.ts'
 import { listGitOpsProblems } from '#shared/tools/fleet/inspect/gitops-problems.ts'
 import { isStaticCluster } from '#shared/tools/fleet/inspect/static-webhooks.ts'
-import { generateObjects, type Subject } from '#shared/tools/fleet/inspect/wanted.ts'
+import { type DeployedCluster, generateObjects } from '#shared/tools/fleet/inspect/wanted.ts'
 import type { ProbeTarget } from './types.ts'
 
 const CHECK = 'managers'
 
 /** Checks that a GitOps tool alone decides which webhooks the cluster has. Silent without a tool. */
 export async function checkManagers(
-  subject: Subject,
+  subject: DeployedCluster,
   { applied, token }: Pick<ProbeTarget, 'applied' | 'token'>,
   options: { config: string; kubeconfig?: string },
 ): Promise<Diagnosis[]> {

@@ -13,7 +13,7 @@ import { findGitOpsToolOfAny } from '#shared/tools/fleet/inspect/cluster/gitops-
 import { listUrls } from '#shared/tools/fleet/inspect/cluster/installation.ts'
 import { adviseToken } from '#shared/tools/fleet/inspect/gitops-problems.ts'
 import { adviseRemoval, isStaticCluster } from '#shared/tools/fleet/inspect/static-webhooks.ts'
-import { chooseToken, rankToken, type Subject } from '#shared/tools/fleet/inspect/wanted.ts'
+import { chooseToken, type DeployedCluster, rankToken } from '#shared/tools/fleet/inspect/wanted.ts'
 import { describeOutdatedFile } from '#shared/tools/fleet/sync/token.ts'
 import type { ProbeTarget } from './types.ts'
 
@@ -29,7 +29,11 @@ interface Options {
  * The token of the cluster's webhooks, since that is what the cluster calls with, or else its saved
  * one. Throws `CommandError`, with how to give one instead.
  */
-export async function findToken(io: Io, options: Options, subject: Subject): Promise<FoundToken> {
+export async function findToken(
+  io: Io,
+  options: Options,
+  subject: DeployedCluster,
+): Promise<FoundToken> {
   const { cluster } = subject
   const warn = warnOnStderr(io, 'doctor')
   const files = await readSavedTokens(options.config, cluster.name, warn)
@@ -60,7 +64,7 @@ export async function findToken(io: Io, options: Options, subject: Subject): Pro
 async function readAppliedToken(
   io: Io,
   options: Options,
-  subject: Subject,
+  subject: DeployedCluster,
   isOptional: boolean,
 ): Promise<FoundToken | { why: string; isUnread?: true }> {
   const { cluster } = subject

@@ -1,4 +1,4 @@
-import { listWebhookSetups, type Subject, TARGET } from '#cli/common/webhooks/setups.ts'
+import { listWebhookSetups, type ProjectOrPolicies, TARGET } from '#cli/common/webhooks/setups.ts'
 import type { Diagnostic } from '#shared/errors.ts'
 import { counted } from '#shared/numbers.ts'
 import { policyKey } from '#shared/policy/types.ts'
@@ -64,7 +64,7 @@ const CAUSES: Readonly<Record<SplitCause, { field: string; reason: string; fix: 
 }
 
 /** Warns if a new Pod would cost many calls of the functions, in the cluster where it costs most. */
-export async function warnAboutManyCalls(subject: Subject): Promise<Diagnostic[]> {
+export async function warnAboutManyCalls(subject: ProjectOrPolicies): Promise<Diagnostic[]> {
   const costs = await Promise.all(
     listWebhookSetups(subject, { target: TARGET }).map(async (each) => ({
       where: each.cluster === undefined ? '' : ` in cluster ${each.cluster}`,

@@ -2,7 +2,7 @@ import { checkDefaultDeny } from '#cli/common/default-deny/check.ts'
 import { joinField } from '#cli/common/output/print.ts'
 import { findPlaceholders } from '#cli/common/placeholder.ts'
 import { compileFiles, isRefusal } from '#cli/common/policy-folder/load.ts'
-import type { Subject } from '#cli/common/webhooks/setups.ts'
+import type { ProjectOrPolicies } from '#cli/common/webhooks/setups.ts'
 import { type ConfigFiles, readConfig, readPolicySettings } from '#cli/config/files.ts'
 import { toDiagnostic as locatePolicyError, readPolicyFolder } from '#cli/config/policy-files.ts'
 import type { PolicySettings } from '#cli/config/policy-settings.ts'
@@ -89,7 +89,7 @@ export async function lintFiles(
   ]
   // Beside an error, the policies or the config are incomplete, and so are the webhooks.
   const isSound = refusals.length + errors.length + (config?.diagnostics.length ?? 0) === 0
-  const subject: Subject = deployment ?? {
+  const subject: ProjectOrPolicies = deployment ?? {
     ...loaded,
     config: config?.read?.config,
     isPartial: true,
@@ -172,7 +172,7 @@ async function lintCopies(
  * Warns if a Pod would cause many webhook calls. Two policies never do, so most projects skip
  * loading the code that generates webhooks.
  */
-async function lintCalls(subject: Subject): Promise<LintDiagnostic[]> {
+async function lintCalls(subject: ProjectOrPolicies): Promise<LintDiagnostic[]> {
   if (new Set(subject.policies.map(policyId)).size <= 2) return []
   const { warnAboutManyCalls } = await import('./calls.ts')
   const notes = await warnAboutManyCalls(subject)

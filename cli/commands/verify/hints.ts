@@ -9,7 +9,7 @@ import { rewriteLine } from './line.ts'
 import type { Provenance } from './other-evidence.ts'
 import { changeLine, type Note, printNotes } from './policy/advice.ts'
 import type { ImageReport } from './report.ts'
-import type { Run } from './run.ts'
+import type { VerifyRun } from './run.ts'
 import type { LineSigner } from './signer.ts'
 
 /** The Notary signers for which a line is given. Whoever can push can add any number of them. */
@@ -20,7 +20,7 @@ const NOT_FOR_NOTARY =
   /^--(key|type|ca-roots|trusted-root|annotation|policy|policies|attestor|any|(certificate|signature|insecure).*)$/
 
 /** Warns about the trusted roots that the checks use, and about settings that are easy to misread. */
-export function warnOfAttestors(checks: readonly Check[], { io, settings, warn }: Run): void {
+export function warnOfAttestors(checks: readonly Check[], { io, settings, warn }: VerifyRun): void {
   io.err(listErrors(settings.notes()))
   for (const note of new Set(checks.flatMap(({ attestor }) => notesOn(attestor)))) warn(note)
   for (const { attestor, policy } of checks) {
@@ -37,7 +37,7 @@ export async function explainRejection(
   reference: ImageReference,
   signer: LineSigner | undefined,
   report: ImageReport,
-  run: Run,
+  run: VerifyRun,
 ): Promise<void> {
   const { verdict, digest } = report
   if (verdict !== 'rejected' || digest === undefined) return
@@ -64,7 +64,7 @@ export async function explainRejection(
     printNotes(adviseNotary(subject, run), run)
 }
 
-function adviseProvenance({ type, isPerPlatform }: Provenance, run: Run): Note[] {
+function adviseProvenance({ type, isPerPlatform }: Provenance, run: VerifyRun): Note[] {
   const typed = changeLine(run, ['--type'], '--type', type)
   if (!isPerPlatform)
     return ["this signer has attested the image's provenance. To verify that instead, run:", typed]
@@ -77,7 +77,7 @@ function adviseProvenance({ type, isPerPlatform }: Provenance, run: Run): Note[]
   ]
 }
 
-function adviseNotary(subject: string, run: Run): Note[] {
+function adviseNotary(subject: string, run: VerifyRun): Note[] {
   const add = ['--notary-root', 'FILE', '--notary-identity', subject]
   return [
     `the image has a Notary signature that claims to be from ${subject}. If the vendor publishes that name, save the vendor's root certificate as FILE, and run:`,

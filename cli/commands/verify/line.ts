@@ -1,7 +1,7 @@
 import type { Option } from 'commander'
 import { quoteForShell } from '#cli/common/output/shell.ts'
 import { isFurtherValue } from './arguments.ts'
-import type { Run } from './run.ts'
+import type { VerifyRun } from './run.ts'
 
 export interface LineChange {
   /** Asked about each value of each option. `flag` is the long name, such as `--annotation`. */
@@ -18,7 +18,7 @@ interface Part {
 
 /** The user's own command with a change, as a whole line to paste into a shell. */
 export function rewriteLine(
-  { line, flags }: Pick<Run, 'line' | 'flags'>,
+  { line, flags }: Pick<VerifyRun, 'line' | 'flags'>,
   { remove, add = [] }: LineChange,
 ): string {
   const kept = splitLine(line, flags)
@@ -28,7 +28,7 @@ export function rewriteLine(
 }
 
 /** Warns of a line that seems to name several signers or types, where cosign too takes the last. */
-export function warnOfRepeats({ line, flags, warn }: Run): void {
+export function warnOfRepeats({ line, flags, warn }: VerifyRun): void {
   const given = splitLine(line, flags)
     .map(({ flag = '' }) => flag)
     .filter((flag) => /^--(key|type|ca-roots|certificate.*)$/.test(flag))

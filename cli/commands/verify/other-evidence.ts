@@ -8,7 +8,7 @@ import { abortAfter } from '#shared/timeout.ts'
 import { searchSignatures, searchWithOrigin } from '#shared/tools/fleet/signers/search.ts'
 import { runCheck } from './check.ts'
 import { openClients } from './clients.ts'
-import type { Run } from './run.ts'
+import type { VerifyRun } from './run.ts'
 import { type LineSigner, toCheck } from './signer.ts'
 
 /** How long the search may delay the end of a command whose verdict is known, milliseconds. */
@@ -37,7 +37,7 @@ export interface OtherEvidence {
 export async function findOtherEvidence(
   pinned: ImageReference,
   signer: LineSigner | undefined,
-  { io, settings, options: { plainHttp } }: Run,
+  { io, settings, options: { plainHttp } }: VerifyRun,
 ): Promise<OtherEvidence> {
   const signal = abortAfter(TIMEOUT_MS, io.signal)
   const check = signer && (await toCheck(signer, settings.policies))

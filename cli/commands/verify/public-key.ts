@@ -9,7 +9,7 @@ import { sameCode } from '#shared/http/errors.ts'
 import { createGuardedFetch } from '#shared/http/fetch.ts'
 import { importVerifyingKey } from '#shared/signature/keys/key.ts'
 import { publicKeyFromPem } from '#shared/signature/keys/pem.ts'
-import type { Run } from './run.ts'
+import type { VerifyRun } from './run.ts'
 
 /** Bytes of a download. A key has under 2 KiB, and the rest is room to recognize a web page. */
 const MAX_DOWNLOAD_BYTES = 1024 * 1024
@@ -21,12 +21,12 @@ const DOWNLOAD_TIMEOUT_MS = 30_000
 const BLOCK = /^-----BEGIN [A-Z0-9 ]{1,64}-----[^-]*-----END [A-Z0-9 ]{1,64}-----/gm
 
 /** The public key in a file, as one PEM block. */
-export async function readPublicKey(file: string, run: Run): Promise<string> {
+export async function readPublicKey(file: string, run: VerifyRun): Promise<string> {
   return toPem('PUBLIC KEY', extractKey(await readBytes(file, 'KEY_INVALID'), file, run))
 }
 
 /** The public key at a URL, as one PEM block. It shows the key's fingerprint. */
-export async function downloadPublicKey(address: string, run: Run): Promise<string> {
+export async function downloadPublicKey(address: string, run: VerifyRun): Promise<string> {
   if (!URL.canParse(address)) throw badInput('--key is not a valid URL')
   const url = new URL(address)
   if (url.protocol !== 'https:')
@@ -59,7 +59,7 @@ async function download(url: URL, source: string, signal: AbortSignal): Promise<
   return body
 }
 
-function extractKey(bytes: Uint8Array, source: string, { warn }: Run) {
+function extractKey(bytes: Uint8Array, source: string, { warn }: VerifyRun) {
   // The text around the block may be in any encoding, so bytes that are not UTF-8 are no error.
   const text = new TextDecoder(detectEncoding(bytes)).decode(bytes)
   // Others than the vendor may have written a key that a page shows.

@@ -16,7 +16,7 @@ export interface RunOptions {
   plainHttp?: string[]
 }
 
-export interface Run {
+export interface VerifyRun {
   io: Io
   settings: Settings
   options: RunOptions
@@ -31,7 +31,7 @@ export interface Run {
 export async function runChecks(
   reference: ImageReference,
   demands: Demands,
-  { io: { env, signal }, settings, options: { any, plainHttp }, warn }: Run,
+  { io: { env, signal }, settings, options: { any, plainHttp }, warn }: VerifyRun,
 ): Promise<ImageReport & { error?: AdmissionError }> {
   const attestors = demands.checks.map(({ attestor }) => attestor)
   const missing = new Map<string, string>()

@@ -11,7 +11,7 @@ import { createNotaryAttestor } from '#shared/signature/notary/attestor.ts'
 import type { Check } from './demands.ts'
 import { readNotarySigner } from './notary-signer.ts'
 import { downloadPublicKey, readPublicKey } from './public-key.ts'
-import type { Run } from './run.ts'
+import type { VerifyRun } from './run.ts'
 import { isIdentity, isNotary, type SignerOptions } from './signer-options.ts'
 
 const WORKFLOW_CLAIMS = ['Name', 'Ref', 'Repository', 'Sha', 'Trigger'] as const
@@ -44,7 +44,7 @@ export async function toCheck(
  */
 export async function readSigner(
   options: SignerOptions,
-  run: Run,
+  run: VerifyRun,
 ): Promise<LineSigner | undefined> {
   const name = chooseKind(options)
   refuseUnused(options, name)
@@ -126,7 +126,7 @@ function listWorkflowClaims(options: SignerOptions) {
 
 async function signerOf(
   options: SignerOptions,
-  run: Run,
+  run: VerifyRun,
 ): Promise<Pick<CosignSpec, 'key' | 'keyless' | 'certificate'>> {
   const { key, signatureDigestAlgorithm: hashAlgorithm, certificate, certificateChain } = options
   if (key !== undefined)
@@ -161,7 +161,7 @@ async function readKeyless(options: SignerOptions): Promise<NonNullable<CosignSp
   }
 }
 
-async function keyOf(key: string, run: Run): Promise<NonNullable<CosignSpec['key']>> {
+async function keyOf(key: string, run: VerifyRun): Promise<NonNullable<CosignSpec['key']>> {
   if (/^https?:\/\//i.test(key)) return { data: await downloadPublicKey(key, run) }
   if (!/^[a-z0-9]+:\/\//i.test(key)) return { data: await readPublicKey(key, run) }
   // Fail early if the reference lacks a region or a Vault address.

@@ -1,5 +1,5 @@
 import { DEFAULT_DENY_NAME } from '#cli/common/sample-policies/default-deny.ts'
-import type { Subject } from '#cli/common/webhooks/setups.ts'
+import type { ProjectOrPolicies } from '#cli/common/webhooks/setups.ts'
 import type { Diagnostic } from '#shared/errors.ts'
 import { namesSigner } from '#shared/policy/analysis/signers.ts'
 import { isDefaultDeny } from '#shared/policy/default-deny.ts'
@@ -10,7 +10,7 @@ import type { CompiledPolicy } from '#shared/policy/types.ts'
  * for a project that has one.
  */
 export async function checkDefaultDeny(
-  subject: Subject,
+  subject: ProjectOrPolicies,
 ): Promise<{ warnings: Diagnostic[]; notes: Diagnostic[] }> {
   const ended = subject.policies.filter(hasEnded).map(warnOfEnded)
   if (!subject.policies.some(isDefaultDeny)) return { warnings: ended, notes: [] }

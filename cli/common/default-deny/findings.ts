@@ -1,6 +1,6 @@
 import {
   listWebhookSetups,
-  type Subject,
+  type ProjectOrPolicies,
   TARGET,
   type WebhookSetup,
 } from '#cli/common/webhooks/setups.ts'
@@ -54,7 +54,9 @@ interface Verifier {
 }
 
 /** Names each policy that a default-deny policy does not count as its author expects, or counts for too much. */
-export async function findDefaultDenyMistakes(subject: Subject): Promise<DefaultDenyFinding[]> {
+export async function findDefaultDenyMistakes(
+  subject: ProjectOrPolicies,
+): Promise<DefaultDenyFinding[]> {
   const setups = listWebhookSetups(subject, NEW_PROJECT)
   return distinct((await Promise.all(setups.map(findInSetup))).flat())
 }

@@ -19,7 +19,7 @@ export interface WebhookSetup {
 }
 
 /** A project, or only some policies with the config that they are meant for, if there is one. */
-export type Subject =
+export type ProjectOrPolicies =
   | Deployment
   | { policies: readonly CompiledPolicy[]; config?: Config | undefined; isPartial: true }
 
@@ -27,7 +27,10 @@ export type Subject =
  * Lists one setup for each group of clusters whose policies are divided into the same webhooks.
  * Policies without a config get the options of `fallback`.
  */
-export function listWebhookSetups(subject: Subject, fallback: WebhookOptions): WebhookSetup[] {
+export function listWebhookSetups(
+  subject: ProjectOrPolicies,
+  fallback: WebhookOptions,
+): WebhookSetup[] {
   if (!('isPartial' in subject)) return listOfClusters(subject)
   const [first] = subject.config?.clusters ?? []
   if (first === undefined) return [{ policies: subject.policies, options: fallback }]

@@ -9,7 +9,7 @@ import { mergeReasons } from '#shared/engine/messages/merge-reasons.ts'
 import type { PolicyEvent } from '#shared/events/event.ts'
 import { hashTexts } from '#shared/events/stored-report.ts'
 import { printable } from '#shared/text.ts'
-import { getUid, type Subject } from './subject.ts'
+import { getUid, type ReviewSubject } from './subject.ts'
 
 /**
  * The same finding makes one Event in this time, milliseconds, however often a controller retries.
@@ -28,14 +28,14 @@ export type KubeEvent = ReturnType<typeof toKubeEvent>
 /** An Event to write. With `via`, the kind and uid of what it regards are still to be found. */
 export interface QueuedEvent {
   event: KubeEvent
-  via: Subject['via']
+  via: ReviewSubject['via']
 }
 
 /**
  * The Event for a finding, in Kyverno's words. A new object of a controller is one of many, so its
  * Event regards the controller. The name is the same on every instance, so repeats are refused.
  */
-export function toKubeEvent(event: PolicyEvent, subject: Subject) {
+export function toKubeEvent(event: PolicyEvent, subject: ReviewSubject) {
   const { namespace, object, isDenied } = subject
   const controller = subject.isNew ? subject.controller : undefined
   const regarding = { ...(controller ?? object), namespace }
@@ -62,7 +62,10 @@ export function toKubeEvent(event: PolicyEvent, subject: Subject) {
   }
 }
 
-function toNote({ policy, status, message, reasons = [] }: PolicyEvent, subject: Subject): string {
+function toNote(
+  { policy, status, message, reasons = [] }: PolicyEvent,
+  subject: ReviewSubject,
+): string {
   const result = `${policy === undefined ? '' : `policy ${policy} `}${status}`
   const { via, object } = subject
   const what = via === undefined ? object.kind : `${via.resource}/${via.subresource}`

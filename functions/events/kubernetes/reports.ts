@@ -18,7 +18,7 @@ import {
   PROCESSES,
 } from '#shared/events/stored-report.ts'
 import { isValidatingKind } from '#shared/policy/types.ts'
-import { isFinding, type Subject } from './subject.ts'
+import { isFinding, type ReviewSubject } from './subject.ts'
 
 /** Tries of a report that somebody else writes at the same moment, such as another instance. */
 const MAX_TRIES = 3
@@ -43,7 +43,7 @@ export interface ReportUpdate {
  */
 export function toReportUpdate(
   events: readonly PolicyEvent[],
-  subject: Subject,
+  subject: ReviewSubject,
 ): ReportUpdate | undefined {
   const { namespace = '', object, isNew, isDenied } = subject
   const controller =

@@ -16,7 +16,7 @@ import { SinkQueue } from '../queue.ts'
 import { createEvent, type QueuedEvent, REPEAT_AFTER_MS, toKubeEvent } from './events.ts'
 import { RateLimit } from './rate-limit.ts'
 import { hasFindings, type ReportUpdate, toReportUpdate, updateReport } from './reports.ts'
-import { getSubject, isFinding, type Subject } from './subject.ts'
+import { getSubject, isFinding, type ReviewSubject } from './subject.ts'
 
 /** Events that are created at once, one request each. */
 const CONCURRENT_EVENTS = 10
@@ -93,7 +93,7 @@ class ClusterSink {
     }
   }
 
-  async deliver(events: readonly PolicyEvent[], subject: Subject): Promise<void> {
+  async deliver(events: readonly PolicyEvent[], subject: ReviewSubject): Promise<void> {
     const made = events.filter(isFinding).map((event) => toKubeEvent(event, subject))
     const admitted = made.filter(({ metadata }) => this.#admit('events', metadata.name))
     this.#events.add(admitted.map((event) => ({ event, via: subject.via })))
@@ -104,7 +104,7 @@ class ClusterSink {
     return Promise.all([this.#events.end(), this.#reports.end()])
   }
 
-  async #report(events: readonly PolicyEvent[], subject: Subject): Promise<void> {
+  async #report(events: readonly PolicyEvent[], subject: ReviewSubject): Promise<void> {
     const update = this.#config.reports === 'none' ? undefined : toReportUpdate(events, subject)
     const limit = update !== undefined && hasFindings(update) ? 'reports' : 'passes'
     if (update !== undefined && this.#admit(limit, getRepeatKey(update))) {

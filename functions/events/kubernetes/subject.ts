@@ -6,7 +6,7 @@ import { textAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 
 /** What a review is about, in the terms of object references. */
-export interface Subject {
+export interface ReviewSubject {
   /** Undefined for a cluster-scoped object. */
   namespace: string | undefined
   object: Owner
@@ -30,7 +30,10 @@ const OWN_GROUPS = [
  * Undefined if the review must leave no trace in the cluster: a dry run, an ImageReview (which may
  * be one), an object without a name, and Events and reports, whose writes would cause more writes.
  */
-export function getSubject(event: PolicyEvent, request: AdmissionRequest): Subject | undefined {
+export function getSubject(
+  event: PolicyEvent,
+  request: AdmissionRequest,
+): ReviewSubject | undefined {
   const { phase, dryRun, verdict, operation, resource } = event
   const { group, version, kind, name, uid, namespace } = resource
   const isDenied = verdict === 'deny'

@@ -22,7 +22,10 @@ export interface TimeSum {
 /** The additions, subtractions and comparisons that get the time, with their two operands. */
 export type TimeUses = ReadonlyMap<CallNode, readonly [TimeSum, TimeSum]>
 
-type Subject = Pick<CompiledPolicy, 'variables' | 'validations' | 'auditAnnotations' | 'attestors'>
+type PolicyExpressions = Pick<
+  CompiledPolicy,
+  'variables' | 'validations' | 'auditAnnotations' | 'attestors'
+>
 type Scope = ReadonlyMap<string, TimeSum | undefined>
 
 export const COMPARISONS = ['_<_', '_<=_', '_>_', '_>=_']
@@ -31,7 +34,7 @@ export const COMPARISONS = ['_<_', '_<=_', '_>_', '_>=_']
  * Finds what a policy's verdict does with the time. Undefined if that is anything but such a
  * comparison. Message expressions are ignored, since they run only on a failure.
  */
-export function findTimeUses(policy: Subject): TimeUses | undefined {
+export function findTimeUses(policy: PolicyExpressions): TimeUses | undefined {
   const roots = [
     ...policy.validations.map(({ expression }) => expression),
     ...policy.auditAnnotations.map(({ valueExpression }) => valueExpression),
@@ -50,10 +53,10 @@ export function findTimeUses(policy: Subject): TimeUses | undefined {
 class TimeFlow {
   readonly uses = new Map<CallNode, [TimeSum, TimeSum]>()
   hasOtherUse = false
-  readonly #variables: Subject['variables']
+  readonly #variables: PolicyExpressions['variables']
   readonly #known = new Map<string, TimeSum | undefined>()
 
-  constructor(variables: Subject['variables']) {
+  constructor(variables: PolicyExpressions['variables']) {
     this.#variables = variables
   }
 

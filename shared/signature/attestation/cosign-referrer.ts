@@ -1,6 +1,6 @@
 import { AdmissionError } from '../../errors.ts'
 import type { LocatedImage, RegistrySession } from '../../registry/types.ts'
-import type { Subject } from '../content.ts'
+import type { ImageSubject } from '../content.ts'
 import { type CosignSearch, createCosignLayouts } from '../layouts/cosign-places.ts'
 import type { AttestationVerification } from '../types.ts'
 import { keepMalformed, nameVerdict, type Platform, readPlatforms } from './platforms.ts'
@@ -20,7 +20,7 @@ export interface CosignReferrerSearch extends CosignSearch {
  */
 export async function examineCosignReferrers(
   image: LocatedImage,
-  subject: Subject,
+  subject: ImageSubject,
   type: string,
   search: CosignReferrerSearch,
 ): Promise<AttestationVerification> {

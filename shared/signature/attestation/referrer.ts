@@ -2,7 +2,7 @@ import { AdmissionError } from '../../errors.ts'
 import { fieldAt } from '../../json/fields.ts'
 import { startEarly } from '../../lazy.ts'
 import type { Descriptor, Manifest, RegistrySession } from '../../registry/types.ts'
-import { type FoundSignatures, getStore, type Subject } from '../content.ts'
+import { type FoundSignatures, getStore, type ImageSubject } from '../content.ts'
 import { IN_TOTO } from '../dsse.ts'
 import { byVersion, type LayoutResult, type SignatureVerdict } from '../layouts/examine.ts'
 import {
@@ -35,7 +35,7 @@ export interface ReferrerSearch {
   registry: RegistrySession
   tool: keyof typeof TOOLS
   /** Examines the signatures of one referrer in each place that they may be in. Never rejects. */
-  examine(artifact: Descriptor, about: Subject): Promise<readonly LayoutResult[]>
+  examine(artifact: Descriptor, about: ImageSubject): Promise<readonly LayoutResult[]>
   thorough: boolean
   /** Set if nobody will read the payload, so that any referrer that verifies is enough. */
   isAnyEnough?: boolean
@@ -61,7 +61,7 @@ interface Referrer {
  * unverified payload is never read.
  */
 export async function examineReferrers(
-  subject: Subject,
+  subject: ImageSubject,
   type: string,
   { registry, tool, examine, thorough, isAnyEnough = false }: ReferrerSearch,
 ): Promise<AttestationVerification> {
@@ -107,7 +107,7 @@ export function getListedType(referrer: Descriptor): string | undefined {
 }
 
 async function findReferrers(
-  subject: Subject,
+  subject: ImageSubject,
   type: string,
   registry: RegistrySession,
 ): Promise<FoundSignatures<Referrer>> {
@@ -132,7 +132,11 @@ async function findReferrers(
   return { signatures: signatures.toReversed(), ...unlisted(listing), others }
 }
 
-function readReferrer({ json, descriptor }: Manifest, subject: Subject, type: string): Referrer {
+function readReferrer(
+  { json, descriptor }: Manifest,
+  subject: ImageSubject,
+  type: string,
+): Referrer {
   const layers = fieldAt(json, 'layers')
   const [layer] = Array.isArray(layers) ? layers : []
   const artifactType = statedType(json)
@@ -156,7 +160,7 @@ function readReferrer({ json, descriptor }: Manifest, subject: Subject, type: st
 /** The verdict on one referrer from its signatures. Throws when they could not be read. */
 function toVerdict(
   results: readonly LayoutResult[],
-  about: Subject,
+  about: ImageSubject,
   unsigned: string,
 ): SignatureVerdict {
   const [best] = results.filter((each) => each.signer !== undefined).sort(byVersion)

@@ -1,7 +1,7 @@
 import type { Bytes } from '../../bytes.ts'
 import { fieldAt } from '../../json/fields.ts'
 import type { SignatureCheck } from '../check.ts'
-import type { FoundSignatures, SignedContent, Subject } from '../content.ts'
+import type { FoundSignatures, ImageSubject, SignedContent } from '../content.ts'
 import { IN_TOTO, openEnvelope, readEnveloping } from '../dsse.ts'
 import { plainString, valueAt } from '../json-span.ts'
 import { attestationTag } from '../layouts/cosign.ts'
@@ -45,7 +45,7 @@ const MAX_TIME_BYTES = 64
  * payload.
  */
 export async function examineStatements(
-  subject: Subject,
+  subject: ImageSubject,
   predicateType: string,
   { finder, check, maxBytes, thorough }: StatementSources,
 ): Promise<AttestationVerification> {

@@ -1,5 +1,5 @@
 import { AdmissionError } from '../../errors.ts'
-import type { Subject } from '../content.ts'
+import type { ImageSubject } from '../content.ts'
 import type { LayoutResult } from '../layouts/examine.ts'
 import type { AttestationVerification, Candidate, VerifiedPayload } from '../types.ts'
 import { chooseError } from '../untrusted.ts'
@@ -14,7 +14,7 @@ import { byAge, type Examined } from './newest.ts'
 
 /** The requested attestation, for the rejection message. */
 export interface Wanted {
-  subject: Subject
+  subject: ImageSubject
   /** `predicate type https://…`. */
   type: string
 }

@@ -10,9 +10,9 @@ import {
   type FoundSignature,
   type FoundSignatures,
   getStore,
+  type ImageSubject,
   type SignedContent,
   type StatedType,
-  type Subject,
 } from '../content.ts'
 import { readEnveloping } from '../dsse.ts'
 import { plainString, valueAt } from '../json-span.ts'
@@ -48,7 +48,7 @@ const PREDICATE_ANNOTATION = 'dev.sigstore.bundle.predicateType'
  * experimental OCI 1.1 signatures.
  */
 export async function findBundles(
-  subject: Subject,
+  subject: ImageSubject,
   registry: RegistrySession,
   expected: readonly string[] = [SIGN_PREDICATE],
 ): Promise<FoundSignatures> {
@@ -94,7 +94,7 @@ export async function findBundles(
  */
 async function readPayloads(
   descriptor: Descriptor,
-  subject: Subject,
+  subject: ImageSubject,
   registry: RegistrySession,
 ): Promise<FoundSignatures | undefined> {
   if ((listedType(descriptor) ?? OCI11_SIGNATURE) !== OCI11_SIGNATURE) return undefined
@@ -123,7 +123,7 @@ function isUnwanted(stated: JsonValue | undefined, expected: readonly string[]):
 /** The bundle's layer. Of a large one whose annotation tells nothing, the start may show an unwanted type. */
 async function screenedLayer(
   manifest: JsonValue | undefined,
-  subject: Subject,
+  subject: ImageSubject,
   registry: RegistrySession,
   expected: readonly string[],
 ): Promise<Descriptor | undefined> {
@@ -145,7 +145,7 @@ async function screenedLayer(
 /** The claims of the bundles in a manifest whose layers are not those that cosign writes. */
 async function readManifestClaims(
   manifest: JsonValue,
-  subject: Subject,
+  subject: ImageSubject,
   registry: RegistrySession,
   predicateTypes: readonly string[],
 ): Promise<Claim[]> {
@@ -163,7 +163,7 @@ async function readManifestClaims(
 
 function download(
   layer: Descriptor,
-  subject: Subject,
+  subject: ImageSubject,
   registry: RegistrySession,
   expected: readonly string[],
 ): Promise<Bytes> {
@@ -176,7 +176,7 @@ function download(
 
 async function readReferrer(
   layer: Descriptor | undefined,
-  subject: Subject,
+  subject: ImageSubject,
   registry: RegistrySession,
   expected: readonly string[],
 ): Promise<SignedContent | undefined> {
@@ -217,7 +217,10 @@ function isBundleType(mediaType: JsonValue | undefined): boolean {
   return typeof mediaType === 'string' && mediaType.startsWith(BUNDLE_PREFIX)
 }
 
-async function imageManifestBytes(subject: Subject, registry: RegistrySession): Promise<Bytes> {
+async function imageManifestBytes(
+  subject: ImageSubject,
+  registry: RegistrySession,
+): Promise<Bytes> {
   const manifest = await registry.manifest(subject.repository, subject.digest)
   if (manifest === undefined) {
     const message = `${subject.repository.host}/${subject.repository.repository}: manifest ${subject.digest} was not found, and a message signature cannot be checked without it`

@@ -5,7 +5,7 @@ import type { JsonValue } from '../../json.ts'
 import { MAX_BLOB_BYTES } from '../../limits/registry.ts'
 import { MAX_CHAIN_CERTIFICATES } from '../../limits/signature.ts'
 import type { RegistrySession } from '../../registry/types.ts'
-import { getStore, type LayerEvidence, type Subject } from '../content.ts'
+import { getStore, type ImageSubject, type LayerEvidence } from '../content.ts'
 import { type Enveloping, preAuthenticationEncoding, readEnveloping } from '../dsse.ts'
 import { SIGSTORE_HASHES } from '../keys/key.ts'
 import { fromAnyBase64 } from '../spelling.ts'
@@ -99,7 +99,7 @@ export function readLayerClaims(
 /** The blobs of a manifest's first layers. One that is malformed, missing or too large is undefined. */
 export function downloadLayers(
   layers: readonly JsonValue[],
-  subject: Subject,
+  subject: ImageSubject,
   registry: RegistrySession,
 ): Promise<(Bytes | undefined)[]> {
   const download = async (layer: JsonValue) => {

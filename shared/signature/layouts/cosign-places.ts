@@ -1,6 +1,6 @@
 import { SIGNATURE_BATCH } from '../../limits/signature.ts'
 import type { SignatureCheck } from '../check.ts'
-import type { FoundSignature, FoundSignatures, Subject } from '../content.ts'
+import type { FoundSignature, FoundSignatures, ImageSubject } from '../content.ts'
 import { SIGN_PREDICATE } from '../statement.ts'
 import { signatureTag } from './cosign.ts'
 import type { Finder } from './discover.ts'
@@ -20,7 +20,7 @@ export interface CosignSearch {
  * signatures too.
  */
 export function createCosignLayouts(
-  subject: Subject,
+  subject: ImageSubject,
   { finder, check, thorough }: CosignSearch,
   predicateTypes: readonly string[] = [],
 ): CosignLayouts {

@@ -7,10 +7,10 @@ import type { Descriptor, Manifest, RegistrySession } from '../../registry/types
 import {
   type FoundSignatures,
   getStore,
+  type ImageSubject,
   type LayerEvidence,
   type Omission,
   type SignedContent,
-  type Subject,
 } from '../content.ts'
 import { IN_TOTO, openEnvelope, readEnveloping } from '../dsse.ts'
 import { readStatement, SIGN_PREDICATE, stringMembers } from '../statement.ts'
@@ -64,7 +64,7 @@ export function attestationTag(digest: string, prefix = ''): string {
  * what the registry throws, and `SIGNATURE_MALFORMED` when the tag holds no image manifest.
  */
 export async function findTagSignatures(
-  subject: Subject,
+  subject: ImageSubject,
   registry: RegistrySession,
 ): Promise<FoundSignatures> {
   const tag = signatureTag(subject.digest, subject.tagPrefix)
@@ -80,7 +80,7 @@ export async function findTagSignatures(
  * the limit the oldest are omitted. Throws as `findTagSignatures` does.
  */
 export async function findTagAttestations(
-  subject: Subject,
+  subject: ImageSubject,
   registry: RegistrySession,
   expected: readonly string[],
 ): Promise<FoundSignatures> {
@@ -112,7 +112,7 @@ export async function findTagAttestations(
 /** The manifest under a tag, with an error if it may not be the one that is stored. */
 async function readTag(
   tag: string,
-  subject: Subject,
+  subject: ImageSubject,
   registry: RegistrySession,
 ): Promise<Pick<FoundSignatures, 'error'> & { manifest: Manifest | undefined }> {
   try {
@@ -130,7 +130,7 @@ async function readTag(
  */
 export function payloadsIn(
   manifest: Manifest,
-  subject: Subject,
+  subject: ImageSubject,
   registry: RegistrySession,
   source: Candidate['source'] = 'referrer',
 ): FoundSignatures {
@@ -160,7 +160,7 @@ function surplus(layers: readonly unknown[], what: string): Omission[] {
 /** Throws the error of a layer again, with the layer's claims if its form is not supported. */
 function throwWithClaims(
   layer: JsonValue,
-  subject: Subject,
+  subject: ImageSubject,
   registry: RegistrySession,
   predicateTypes: readonly string[],
 ): (thrown: unknown) => never {
@@ -179,7 +179,7 @@ function throwWithClaims(
 
 async function readPayloadLayer(
   layer: JsonValue,
-  subject: Subject,
+  subject: ImageSubject,
   registry: RegistrySession,
 ): Promise<SignedContent> {
   const descriptor = descriptorOf(layer, SIMPLE_SIGNING)
@@ -202,7 +202,7 @@ async function readPayloadLayer(
 /** Reads an `.att` layer. The signature is in the envelope, and the signature annotation is empty. */
 async function readEnvelopeLayer(
   layer: JsonValue,
-  subject: Subject,
+  subject: ImageSubject,
   registry: RegistrySession,
   expected: readonly string[],
 ): Promise<SignedContent> {

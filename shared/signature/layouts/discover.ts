@@ -1,20 +1,20 @@
 import { once } from '../../lazy.ts'
 import type { RegistrySession } from '../../registry/types.ts'
-import type { FoundSignature, FoundSignatures, Subject } from '../content.ts'
+import type { FoundSignature, FoundSignatures, ImageSubject } from '../content.ts'
 import { findBundles } from './bundle-referrers.ts'
 import { findTagAttestations, findTagSignatures } from './cosign.ts'
 
 /** Discovers, reads and parses an image's signatures once per request, for all attestors. */
 export interface Finder {
   /** Under the `.sig` tag. */
-  underTag(subject: Subject): Promise<FoundSignatures>
+  underTag(subject: ImageSubject): Promise<FoundSignatures>
   /** Under the `.att` tag: statements of one of these types. */
-  underAttestationTag(subject: Subject, expected: readonly string[]): Promise<FoundSignatures>
+  underAttestationTag(subject: ImageSubject, expected: readonly string[]): Promise<FoundSignatures>
   /**
    * Among the referrers: Sigstore bundles with a statement of one of these types, or a signature of
    * the manifest.
    */
-  amongReferrers(subject: Subject, expected: readonly string[]): Promise<FoundSignatures>
+  amongReferrers(subject: ImageSubject, expected: readonly string[]): Promise<FoundSignatures>
 }
 
 /** One `Finder` per registry session, collected with the session. */
@@ -26,7 +26,7 @@ export class Finders {
     if (known !== undefined) return known
     const found = new Map<string, Promise<FoundSignatures>>()
     const findOnce = (
-      subject: Subject,
+      subject: ImageSubject,
       kind: readonly unknown[],
       find: () => Promise<FoundSignatures>,
     ) => {

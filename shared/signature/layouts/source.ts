@@ -2,14 +2,14 @@ import { parseReference } from '../../image/reference.ts'
 import type { ImageReference } from '../../image/types.ts'
 import { toRepository } from '../../registry/resolve.ts'
 import type { LocatedImage, RegistrySession } from '../../registry/types.ts'
-import type { Subject } from '../content.ts'
+import type { ImageSubject } from '../content.ts'
 import type { Attestor } from '../types.ts'
 
 /** The subject with the attestor's `cosign.source` applied: signature repository and tag prefix. */
 export function withSource(
-  about: Pick<Subject, 'repository' | 'digest'>,
+  about: Pick<ImageSubject, 'repository' | 'digest'>,
   attestor: Attestor,
-): Subject {
+): ImageSubject {
   if (attestor.kind === 'notary' || attestor.source === undefined) return about
   const { repository, tagPrefix } = attestor.source
   return {

@@ -2,7 +2,7 @@ import { AdmissionError, unreachable } from '../../errors.ts'
 import { fieldAt } from '../../json/fields.ts'
 import { MAX_NOTARY_ENVELOPE_BYTES } from '../../limits/signature.ts'
 import type { Descriptor, Manifest, RegistrySession } from '../../registry/types.ts'
-import type { FoundSignatures, Subject } from '../content.ts'
+import type { FoundSignatures, ImageSubject } from '../content.ts'
 import { examineLayout, type Layout, type SignatureVerdict } from '../layouts/examine.ts'
 import {
   assertSubject,
@@ -38,7 +38,7 @@ export const NOTARY_TYPE = 'application/vnd.cncf.notary.signature'
 export interface NotaryImage {
   /** The descriptor that a signature's `targetArtifact` must match. */
   artifact: Descriptor
-  subject: Subject
+  subject: ImageSubject
   registry: RegistrySession
   /** Epoch milliseconds. */
   now: number
@@ -182,7 +182,7 @@ function detailOf(outcomes: readonly { detail: string }[]): string {
 /** The Notary Project signatures among the referrers of an image. Throws what the registry throws. */
 export async function findNotarySignatures(
   artifact: Descriptor,
-  subject: Subject,
+  subject: ImageSubject,
   registry: RegistrySession,
 ): Promise<FoundSignatures<NotarySignature>> {
   const listing = await listReferrers(registry, subject.repository, subject.digest)
@@ -202,7 +202,7 @@ function isMaybeSignature(descriptor: Descriptor): boolean {
 async function readReferrer(
   { json }: Manifest,
   artifact: Descriptor,
-  subject: Subject,
+  subject: ImageSubject,
   registry: RegistrySession,
 ): Promise<NotarySignature | undefined> {
   const stated = statedType(json)

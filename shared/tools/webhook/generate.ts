@@ -41,7 +41,7 @@ import { type PassingList, planPassing, splitByLists } from './verified-list/pas
 import { splitOffPinning } from './verified-list/pinning.ts'
 import { planTwins } from './verified-list/plan-twins.ts'
 import { buildTwins, isTwin } from './verified-list/twin.ts'
-import { buildWebhook, buildWithShortName, type Run } from './webhook.ts'
+import { buildWebhook, buildWithShortName, type WebhookInputs } from './webhook.ts'
 
 /**
  * Generates a cluster's webhook configurations, following Kyverno's webhook controller. The output
@@ -197,7 +197,7 @@ export function ivpolsNeedingMutation(sources: readonly PolicySource[]): PolicyS
 async function buildConfiguration(
   phase: WebhookPhase,
   policies: readonly Prepared[],
-  run: Run,
+  run: WebhookInputs,
 ): Promise<WebhookConfiguration> {
   const { options, hashes } = run
   const { baseName = DEFAULT_BASE_NAME, labels, annotations } = options
@@ -255,7 +255,10 @@ async function groupChecks(policies: readonly Prepared[], passing: readonly Pass
   return (await Promise.all(shared.map((each) => splitByLists(each, passing)))).flat()
 }
 
-async function buildMutating(policies: readonly Prepared[], run: Run): Promise<Webhook[]> {
+async function buildMutating(
+  policies: readonly Prepared[],
+  run: WebhookInputs,
+): Promise<Webhook[]> {
   const { options, hashes } = run
   const entries = groupInOrder(policies.filter(({ source }) => mutates(source)))
   const identities = entries.map(({ identity }) => identity)

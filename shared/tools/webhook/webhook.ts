@@ -25,7 +25,7 @@ import { matchesOwnedWorkloads } from './verified-list/passing/requests.ts'
 import { matchesWorkload, PODS } from './workloads.ts'
 
 /** What all webhooks of a cluster are built from. */
-export interface Run {
+export interface WebhookInputs {
   options: WebhookOptions
   lists: readonly PlannedList[]
   passing: readonly PassingList[]
@@ -39,7 +39,7 @@ export function buildWebhook(
   entry: Entry,
   { name, segment }: { name: string; segment: string | undefined },
   phase: WebhookPhase,
-  run: Run,
+  run: WebhookInputs,
 ): Webhook {
   const { options } = run
   const { identity, matchPolicy, selectors, policies, signers } = entry
@@ -113,7 +113,7 @@ function isMapped({ digestMap }: PlannedList, sources: readonly PolicySource[]):
 function getConditions(
   { conditions, identity, sources, rules, selectors }: Entry,
   phase: WebhookPhase,
-  { options, lists, passing }: Run,
+  { options, lists, passing }: WebhookInputs,
 ): WebhookCondition[] {
   const bootstrap = identity.failure === 'fail' ? bootstrapCondition(options) : undefined
   const ownRequests = ownRequestsCondition(rules, selectors.namespaceSelector)

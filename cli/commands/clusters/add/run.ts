@@ -44,7 +44,7 @@ interface ClusterJob {
   cluster: ClusterConfig
 }
 
-interface Run {
+interface AddRun {
   io: Io
   flags: AddFlags
   policies: readonly CompiledPolicy[]
@@ -68,7 +68,15 @@ export async function addClusters(
   const entries = readDocument(yaml).clusters
   const policies = listWantedLogins(flags).length === 0 ? [] : await readPolicies(io, flags)
   const { clusters, failures, placeholder } = await selectClusters(io, entries, names, flags)
-  const run: Run = { io, flags, policies, entries, placeholder, planned: yaml, toDeploy: new Set() }
+  const run: AddRun = {
+    io,
+    flags,
+    policies,
+    entries,
+    placeholder,
+    planned: yaml,
+    toDeploy: new Set(),
+  }
   const empty = () => ({ facts: [], changes: [], warnings: [] })
   const plans: Plan[] = []
   for (const selected of clusters) {
@@ -90,7 +98,7 @@ export async function addClusters(
 }
 
 function describeNextSteps(
-  { planned, toDeploy }: Run,
+  { planned, toDeploy }: AddRun,
   selected: readonly Selected[],
   changed: readonly string[],
 ): string {
@@ -127,7 +135,7 @@ async function readPolicies(io: Io, { config }: AddFlags): Promise<readonly Comp
 }
 
 /** Fills in the plan of one cluster. It changes nothing. */
-async function planCluster(run: Run, plan: Plan, selected: Selected): Promise<void> {
+async function planCluster(run: AddRun, plan: Plan, selected: Selected): Promise<void> {
   const { io, flags, placeholder } = run
   const { name, found } = selected
   const entry = run.entries.find((each) => each.name === name)

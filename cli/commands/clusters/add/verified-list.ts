@@ -13,7 +13,7 @@ import {
   VALIDATING,
 } from '#shared/tools/fleet/inspect/cluster/objects.ts'
 import { PINNING_COST } from '#shared/tools/fleet/inspect/problems.ts'
-import type { Subject } from '#shared/tools/fleet/inspect/wanted.ts'
+import type { DeployedCluster } from '#shared/tools/fleet/inspect/wanted.ts'
 import {
   applyAccount,
   describeWrite,
@@ -139,7 +139,10 @@ function createsRole({ action, object }: Write): boolean {
  * Returns the name of another deployment's webhook configuration that uses the verified list. The
  * role's label names only the cluster, so it does not show which deployment uses the role.
  */
-async function findOtherList(client: KubeClient, subject: Subject): Promise<string | undefined> {
+async function findOtherList(
+  client: KubeClient,
+  subject: DeployedCluster,
+): Promise<string | undefined> {
   const configurations = await client.list(getWebhookCollection(VALIDATING), (item) => item)
   const found = listOtherDeployments(configurations, subject).find(
     (each) => listVerifiedListConditions([each]).length > 0,

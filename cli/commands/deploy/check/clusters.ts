@@ -18,7 +18,7 @@ import {
 import { listPodPolicies } from '#shared/tools/fleet/inspect/check/sampled-pod.ts'
 import { readApplied } from '#shared/tools/fleet/inspect/cluster/applied.ts'
 import { listNamespaces } from '#shared/tools/fleet/inspect/dry-run/namespaces.ts'
-import type { Subject } from '#shared/tools/fleet/inspect/wanted.ts'
+import type { DeployedCluster } from '#shared/tools/fleet/inspect/wanted.ts'
 import type { Job } from '../job.ts'
 
 /** Clusters that are read at once. Each costs a kubectl process. */
@@ -31,7 +31,7 @@ const SAMPLES_OF_ALIKE_CLUSTERS = 2
 
 /** What `deploy` has read of a cluster before it changes anything. */
 export interface ReadCluster {
-  subject: Subject
+  subject: DeployedCluster
   /** Absent if the cluster could not be reached, or its context leads to another cluster. */
   client?: KubeClient
   /** Our webhook configurations in it. Absent if they could not be read. */
@@ -118,7 +118,7 @@ export async function tryCluster<Result>(
   }
 }
 
-async function readCluster(subject: Subject, client: KubeClient): Promise<ReadCluster> {
+async function readCluster(subject: DeployedCluster, client: KubeClient): Promise<ReadCluster> {
   const webhooks = await readApplied(subject, client).then(
     ({ own }) => ({ applied: own }),
     (thrown) => {

@@ -30,7 +30,7 @@ import {
   adviseUpdate,
   isStaticCluster,
 } from '#shared/tools/fleet/inspect/static-webhooks.ts'
-import type { Subject } from '#shared/tools/fleet/inspect/wanted.ts'
+import type { DeployedCluster } from '#shared/tools/fleet/inspect/wanted.ts'
 import { selectPolicies } from '#shared/tools/webhook/cluster-options.ts'
 import { mayOverfillUrl } from '#shared/tools/webhook/short-names.ts'
 import type { ReadCluster } from './clusters.ts'
@@ -161,14 +161,17 @@ export function checkAppliedWebhooks(
  * Lists the serving version's policies that the new one lacks, because a webhook that still names
  * one would deny every request. Empty under `staleWebhooks: evaluate`.
  */
-function listRemoved({ deployment, cluster, hash }: Subject, was: readonly DescribedPolicy[]) {
+function listRemoved(
+  { deployment, cluster, hash }: DeployedCluster,
+  was: readonly DescribedPolicy[],
+) {
   if (deployment.config.staleWebhooks === 'evaluate') return []
   const kept = new Set(selectPolicies(deployment, cluster, hash).map(policyId))
   return was.flatMap(({ id, key }) => (kept.has(id) ? [] : key))
 }
 
 /** Reads the URLs as the new version would. */
-function readUrls({ deployment, cluster, hash }: Subject, webhooks: readonly JsonObject[]) {
+function readUrls({ deployment, cluster, hash }: DeployedCluster, webhooks: readonly JsonObject[]) {
   const expand = createNameExpander(deployment, cluster, hash)
   const read = createUrlReader(cluster, getClusterPolicies(deployment, cluster, hash), expand)
   return listUrls([{ webhooks: [...webhooks] }]).map(({ scope, path }) => read(scope, path))
@@ -179,7 +182,7 @@ function readUrls({ deployment, cluster, hash }: Subject, webhooks: readonly Jso
  * the new one does not know.
  */
 function mayLoseShortName(
-  { deployment }: Subject,
+  { deployment }: DeployedCluster,
   was: readonly DescribedPolicy[],
   is: readonly DescribedPolicy[],
 ): boolean {
@@ -196,7 +199,7 @@ function mayLoseShortName(
   return deployment.config.staleWebhooks !== 'evaluate' && isLong && format(was) !== format(is)
 }
 
-function listMissingPolicies(subject: Subject, webhooks: readonly JsonObject[]): string[] {
+function listMissingPolicies(subject: DeployedCluster, webhooks: readonly JsonObject[]): string[] {
   const evaluates = subject.deployment.config.staleWebhooks === 'evaluate'
   const lost = readUrls(subject, webhooks).flatMap((url) => {
     // If the URL of a webhook for MutatingPolicies has no hashes, the functions run exactly the
@@ -211,7 +214,7 @@ function listMissingPolicies(subject: Subject, webhooks: readonly JsonObject[]):
  * Returns the URLs of the Pod webhooks that were generated for another set of policies. Under
  * `staleWebhooks: evaluate`, the new version evaluates its own policies for their calls.
  */
-function selectForStale(subject: Subject, webhooks: readonly JsonObject[]): CalledUrl[] {
+function selectForStale(subject: DeployedCluster, webhooks: readonly JsonObject[]): CalledUrl[] {
   const { deployment, cluster, hash } = subject
   if (deployment.config.staleWebhooks !== 'evaluate') return []
   const { policySet } = getClusterPolicies(deployment, cluster, hash)
@@ -220,7 +223,7 @@ function selectForStale(subject: Subject, webhooks: readonly JsonObject[]): Call
 }
 
 /** The policies for Pods that a stale webhook runs, and whose error denies. */
-function listPoliciesRunBy(subject: Subject, { scope }: CalledUrl): CompiledPolicy[] {
+function listPoliciesRunBy(subject: DeployedCluster, { scope }: CalledUrl): CompiledPolicy[] {
   return listPodPolicies(subject).filter((policy) =>
     isMutatingKind(policy.kind)
       ? POLICY_SCOPES[policy.kind] === scope && policy.failurePolicy === 'Fail'
@@ -228,7 +231,7 @@ function listPoliciesRunBy(subject: Subject, { scope }: CalledUrl): CompiledPoli
   )
 }
 
-function listUndecidable(subject: Subject, url: CalledUrl): CompiledPolicy[] {
+function listUndecidable(subject: DeployedCluster, url: CalledUrl): CompiledPolicy[] {
   const { deployment, cluster, hash } = subject
   if (cluster.api !== undefined) return []
   const stale = readStaleUrl(url, deployment, getClusterPolicies(deployment, cluster, hash), hash)
@@ -242,7 +245,7 @@ function listUndecidable(subject: Subject, url: CalledUrl): CompiledPolicy[] {
   )
 }
 
-function listUnordered(subject: Subject, url: CalledUrl): CompiledPolicy[] {
+function listUnordered(subject: DeployedCluster, url: CalledUrl): CompiledPolicy[] {
   const share = isMutatingScope(url.scope) ? findOwnShare(subject, url) : undefined
   if (share === undefined) return []
   return listPoliciesRunBy(subject, url).filter(({ name, isReinvoked }) =>
@@ -250,7 +253,7 @@ function listUnordered(subject: Subject, url: CalledUrl): CompiledPolicy[] {
   )
 }
 
-function findOwnShare({ deployment, cluster, hash }: Subject, url: CalledUrl) {
+function findOwnShare({ deployment, cluster, hash }: DeployedCluster, url: CalledUrl) {
   const { names } = getClusterPolicies(deployment, cluster, hash)
   return findShare(url, [...names[url.scope]], hash)
 }
@@ -260,7 +263,7 @@ function findOwnShare({ deployment, cluster, hash }: Subject, url: CalledUrl) {
  * already evaluates a new image policy, but no applied mutating webhook pins images for it yet.
  */
 function listUnpinned(
-  subject: Subject,
+  subject: DeployedCluster,
   applied: readonly JsonObject[],
   stale: readonly CalledUrl[],
 ) {

@@ -11,7 +11,7 @@ import { listAdmissionObjects } from '#shared/tools/fleet/inspect/cluster/instal
 import { listNamespaces } from '#shared/tools/fleet/inspect/dry-run/namespaces.ts'
 import { listReports, testGroups } from '#shared/tools/fleet/inspect/dry-run/send.ts'
 import { groupStaticWebhooks } from '#shared/tools/fleet/inspect/dry-run/static-groups.ts'
-import { generateObjects, type Subject } from '#shared/tools/fleet/inspect/wanted.ts'
+import { type DeployedCluster, generateObjects } from '#shared/tools/fleet/inspect/wanted.ts'
 import type { Job } from '../job.ts'
 
 // Static webhooks and ImagePolicyWebhook are configured in the API server's own files. No
@@ -27,7 +27,10 @@ const MAX_METRICS_BYTES = 256 * MIB
  * Detects static webhooks by sending a dry-run Pod, and seeing whether the functions answer for
  * this cluster. Throws if the result is unclear, as when the Pod is refused.
  */
-export async function hasStaticWebhooks(subject: Subject, client: KubeClient): Promise<boolean> {
+export async function hasStaticWebhooks(
+  subject: DeployedCluster,
+  client: KubeClient,
+): Promise<boolean> {
   const { cluster } = subject
   const [{ wanted }, stored, namespaces] = await Promise.all([
     generateObjects(subject, 'token', undefined),

@@ -10,7 +10,7 @@ const LATE_INTERVALS = 1.5
 /** How many line numbers share one integer. More would no longer be a small integer for V8. */
 const WORD_BITS = 30
 
-interface Run {
+interface LinesOfRun {
   /** A bit for each line that was read, so that a repeated line does not hide a lost one. */
   seen: Map<number, number>
   lines: number
@@ -19,7 +19,7 @@ interface Run {
 
 /** The runs of one cluster. Lines may come in any order, and more than once. */
 export class Runs {
-  readonly #runs = new Map<number, Run>()
+  readonly #runs = new Map<number, LinesOfRun>()
   #hasOtherTimes = false
 
   /** Notes a run outside the report's period. */
@@ -95,11 +95,11 @@ const NOT_THEN: Fault = {
   message: 'no inventory: the logs have runs only at other times',
 }
 
-function hasAllLines({ lines, end }: Run): boolean {
+function hasAllLines({ lines, end }: LinesOfRun): boolean {
   return lines === end?.lines
 }
 
-function findFault({ lines, end }: Run): Fault | undefined {
+function findFault({ lines, end }: LinesOfRun): Fault | undefined {
   if (end === undefined)
     return { type: 'lost-lines', message: 'the run lacks its last line, and may lack others' }
   if (end.error !== undefined)

@@ -5,7 +5,7 @@ import type { CompiledPolicy, PolicyAttestor } from '#shared/policy/types.ts'
 import type { SignerIdentity } from '#shared/signature/types.ts'
 import { checksOf } from '../demands.ts'
 import type { ImageReport } from '../report.ts'
-import { type Run, runChecks } from '../run.ts'
+import { runChecks, type VerifyRun } from '../run.ts'
 import { splitValidations } from '../validations.ts'
 import { Refusal } from './advice.ts'
 
@@ -22,7 +22,7 @@ const ignore = () => undefined
 export async function checkPolicy(
   text: string,
   image: ImageReference,
-  run: Run,
+  run: VerifyRun,
 ): Promise<CompiledPolicy> {
   if (text.includes('PRIVATE KEY-----'))
     throw new Refusal(
@@ -65,7 +65,7 @@ export async function checkPolicy(
 export async function tryAttestors(
   policies: readonly CompiledPolicy[],
   image: ImageReference,
-  run: Run,
+  run: VerifyRun,
   isTried: (attestor: PolicyAttestor) => boolean = () => true,
 ): Promise<ImageReport> {
   const checks = policies.flatMap((policy) =>

@@ -11,7 +11,7 @@ import type { SignerIdentity } from '#shared/signature/types.ts'
 import type { Keyless } from '#shared/tools/fleet/signers/github.ts'
 import { widenSubject } from '#shared/tools/fleet/signers/refs.ts'
 import { listOutlines } from '#shared/tools/pattern-outlines.ts'
-import type { Run } from '../run.ts'
+import type { VerifyRun } from '../run.ts'
 import { changeLine, Refusal } from './advice.ts'
 
 export const PATTERN = '--certificate-identity-regexp'
@@ -24,7 +24,7 @@ const WHOLE_OWNER = /^\^https:\/\/github\.com\/[\w-]+\//
  * Throws `Refusal` for an identity that strangers can match, or that `lint` would warn of. `seen` is
  * the identity that has signed the image, and may therefore be such a stranger.
  */
-export function checkIdentity(keyless: Keyless, seen: SignerIdentity, run: Run): void {
+export function checkIdentity(keyless: Keyless, seen: SignerIdentity, run: VerifyRun): void {
   const { issuer, issuerRegExp, subject, subjectRegExp } = keyless.identities[0] ?? {}
   const mistake = subject && explainSubject(issuer, subject, PATTERN)
   if (mistake) throw new Refusal(`--certificate-identity: ${mistake}`)

@@ -5,7 +5,7 @@ import { writeOutput } from '#cli/common/output/file.ts'
 import { renderPrintedPolicy } from '#cli/common/printed-policy/render.ts'
 import type { ImageReference } from '#shared/image/types.ts'
 import { denies } from '#shared/policy/decide.ts'
-import type { Run } from '../run.ts'
+import type { VerifyRun } from '../run.ts'
 import type { LineSigner } from '../signer.ts'
 import { addToFile } from './add-to.ts'
 import { printNotes, Refusal } from './advice.ts'
@@ -21,7 +21,7 @@ export async function printPolicy(
   reference: ImageReference,
   signer: LineSigner | undefined,
   options: PrintOptions,
-  run: Run,
+  run: VerifyRun,
 ): Promise<ExitCode> {
   const { addTo } = options
   const nothing = addTo === undefined ? 'no policy is printed' : `${addTo} is not changed`

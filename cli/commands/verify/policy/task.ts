@@ -9,7 +9,7 @@ import {
   suggestPolicyName,
   takeName,
 } from '#shared/tools/fleet/signers/names.ts'
-import type { Run } from '../run.ts'
+import type { VerifyRun } from '../run.ts'
 import type { PrintOptions } from './options.ts'
 
 /** What `--print-policy` or `--add-to` is asked to do. */
@@ -21,14 +21,14 @@ export interface Task {
   /** The names that policies have already. */
   names: readonly string[]
   options: PrintOptions
-  run: Run
+  run: VerifyRun
 }
 
 /** Throws `POLICY_INVALID` if the project's policies do not load. */
 export async function readTask(
   reference: ImageReference,
   options: PrintOptions,
-  run: Run,
+  run: VerifyRun,
 ): Promise<Task> {
   const { folder, projectPolicies, config } = run.settings
   // `lint` reports the notes on files, such as the empty one that the shell has made for the output.

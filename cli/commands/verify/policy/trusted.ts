@@ -15,7 +15,7 @@ import { toAttestorFields } from '#shared/tools/fleet/signers/known-fields.ts'
 import type { DraftAttestor, DraftPolicy } from '#shared/tools/fleet/signers/policies.ts'
 import { explainRejection, warnOfAttestors } from '../hints.ts'
 import type { ImageReport } from '../report.ts'
-import { type Run, runChecks } from '../run.ts'
+import { runChecks, type VerifyRun } from '../run.ts'
 import { type LineSigner, toCheck } from '../signer.ts'
 import { printOnStderr } from '../text.ts'
 import { changeLine, Refusal } from './advice.ts'
@@ -49,7 +49,7 @@ export async function findTrusted(
   reference: ImageReference,
   signer: LineSigner,
   options: PrintOptions,
-  run: Run,
+  run: VerifyRun,
 ): Promise<Trusted | undefined> {
   const { policies: loading, config, projectPolicies } = run.settings
   const checks = [await toCheck(signer, loading)]
@@ -143,7 +143,7 @@ export function isOfOtherOwner(seen: SignerIdentity): boolean {
 }
 
 /** Of several valid signatures, one may be by a stranger who has called the vendor's workflow. */
-function chooseSignature(report: ImageReport, run: Run): SignerIdentity {
+function chooseSignature(report: ImageReport, run: VerifyRun): SignerIdentity {
   const all = [...report.attestors, ...(report.attestations ?? [])]
     .flatMap(({ signatures }) => signatures)
     .filter(({ verified }) => verified)
@@ -165,7 +165,7 @@ function chooseSignature(report: ImageReport, run: Run): SignerIdentity {
 function refuseUnsafeLine(
   { fields, notaryIdentities, type }: LineSigner,
   seen: SignerIdentity,
-  run: Run,
+  run: VerifyRun,
 ): void {
   if ('notary' in fields && notaryIdentities === undefined) {
     throw new Refusal(

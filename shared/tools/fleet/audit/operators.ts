@@ -26,7 +26,7 @@ import { isEvaluatedAs, listEvaluatedImages, Replay } from './replay.ts'
 import type { AuditWarning } from './report.ts'
 import type { OwnedWarning } from './warnings.ts'
 
-interface Run
+interface OperatorAudit
   extends Pick<Listing, 'cluster' | 'shared'>,
     Pick<EvaluationPorts, 'signal' | 'pauses'> {
   instance: InstanceState
@@ -77,7 +77,7 @@ export async function warnOfOperators(
 }
 
 /** A Pod that would be denied, or that cannot be evaluated, has a finding and needs no warning. */
-async function examinePod(pod: RunningPod, run: Run): Promise<AuditWarning[]> {
+async function examinePod(pod: RunningPod, run: OperatorAudit): Promise<AuditWarning[]> {
   const examine = async (signal: AbortSignal) => {
     const images = pod.containers.map(({ image }) => image)
     const { pins, exempt } = await listPins(pod, images, { ...run, signal })
@@ -118,7 +118,7 @@ async function examinePod(pod: RunningPod, run: Run): Promise<AuditWarning[]> {
 async function listPins(
   pod: RunningPod,
   images: readonly string[],
-  { cluster, shared: { plan }, instance, signal }: Run,
+  { cluster, shared: { plan }, instance, signal }: OperatorAudit,
 ): Promise<{ pins: Pin[]; exempt: Pin[] }> {
   const request = toCreateRequest(pod, images)
   const view = createView(request)

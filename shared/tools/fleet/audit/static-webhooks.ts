@@ -6,7 +6,7 @@ import { listNamespaces } from '../inspect/dry-run/namespaces.ts'
 import { findStaticWebhooks, type StaticSearch } from '../inspect/functions/through-static.ts'
 import { formatProblem } from '../inspect/problems.ts'
 import { isStaticCluster } from '../inspect/static-webhooks.ts'
-import { generateObjects, type Subject } from '../inspect/wanted.ts'
+import { type DeployedCluster, generateObjects } from '../inspect/wanted.ts'
 
 /**
  * Tests the static webhooks of a cluster that stores none, if its config names them. The config
@@ -14,7 +14,7 @@ import { generateObjects, type Subject } from '../inspect/wanted.ts'
  */
 export async function checkStaticWebhooks(
   client: KubeClient,
-  subject: Subject,
+  subject: DeployedCluster,
   applied: AppliedWebhooks,
 ): Promise<AppliedWebhooks> {
   if (applied.state !== 'missing' || !isStaticCluster(subject.cluster)) return applied
@@ -29,7 +29,7 @@ export async function checkStaticWebhooks(
   return { ...applied, state: found?.state ?? 'unknown' }
 }
 
-async function search(client: KubeClient, subject: Subject): Promise<StaticSearch> {
+async function search(client: KubeClient, subject: DeployedCluster): Promise<StaticSearch> {
   const [{ wanted }, stored, namespaces] = await Promise.all([
     generateObjects(subject, 'token', undefined),
     listAdmissionObjects(client),

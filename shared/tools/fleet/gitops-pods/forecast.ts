@@ -4,14 +4,14 @@ import type { JsonObject } from '../../../json.ts'
 import { listContents } from '../audit/contents.ts'
 import { createPlanner } from '../audit/plans.ts'
 import { createApiSource, createDumpSource } from '../audit/resources.ts'
-import type { Subject } from '../inspect/wanted.ts'
+import type { DeployedCluster } from '../inspect/wanted.ts'
 import { openNativePolicies } from '../native/open.ts'
 import { NATIVE_KINDS } from '../native/read.ts'
 import { createPredictor } from '../verified-list/forecast/predict.ts'
 import { listReplacedWorkloads } from '../verified-list/workloads.ts'
 import type { GitOpsWorkload } from './find.ts'
 
-export interface Reader extends Subject {
+export interface Reader extends DeployedCluster {
   client: KubeClient
   /** The webhooks of the files are about to be applied, so the stored ones do not count. */
   assumesSync?: boolean

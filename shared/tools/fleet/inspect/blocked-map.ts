@@ -11,7 +11,7 @@ import { selectPolicies } from '../../webhook/cluster-options.ts'
 import { findVerifiedLists, type VerifiedLists } from '../../webhook/verified-list/cluster.ts'
 import { matchesWorkload, PODS } from '../../webhook/workloads.ts'
 import { fail, formatProblem, type Problem } from './problems.ts'
-import type { Subject } from './wanted.ts'
+import type { DeployedCluster } from './wanted.ts'
 
 /** A problem names at most this many policies. */
 const MAX_NAMES = 5
@@ -39,7 +39,7 @@ const OR_TURN_OFF = "or remove tags from the cluster's replacements"
  * Says why the digest map that a cluster asks for cannot work. It needs only the files. Audit mode
  * has no such problem, and neither has a cluster in which no image policy denies yet.
  */
-export async function findBlockedMap(subject: Subject): Promise<BlockedMap[]> {
+export async function findBlockedMap(subject: DeployedCluster): Promise<BlockedMap[]> {
   const { deployment, cluster, hash } = subject
   if (!cluster.replacements?.tags || cluster.mode === 'audit') return []
   const policies = selectPolicies(deployment, cluster, hash).filter(checksNewPods)
@@ -78,7 +78,7 @@ export async function findBlockedMap(subject: Subject): Promise<BlockedMap[]> {
 }
 
 /** The same problems, as one line each. */
-export async function warnOfBlockedMap(subject: Subject): Promise<string[]> {
+export async function warnOfBlockedMap(subject: DeployedCluster): Promise<string[]> {
   return (await findBlockedMap(subject)).map(({ problem }) => formatProblem(problem))
 }
 
@@ -94,7 +94,7 @@ function pinsTags(policy: CompiledPolicy): boolean {
   return policy.mutateDigest && deniesBareTags(policy)
 }
 
-function failsClosed(policy: CompiledPolicy, { cluster }: Subject): boolean {
+function failsClosed(policy: CompiledPolicy, { cluster }: DeployedCluster): boolean {
   const isOpen = cluster.webhooks?.forceIgnore || isOnTrial(policy, cluster)
   return policy.failurePolicy === 'Fail' && !isOpen
 }

@@ -11,10 +11,10 @@ import { describeObject, findObject } from './cluster/objects.ts'
 import { listStuck } from './cluster/stuck-entries.ts'
 import { type Commands, fail, note, type Problem } from './problems.ts'
 import { isStaticCluster } from './static-webhooks.ts'
-import type { Subject } from './wanted.ts'
+import type { DeployedCluster } from './wanted.ts'
 
 /** Makes the advice of a run fit the GitOps tool that applies these objects, if one does. */
-export function withGitOpsTool<Run extends Subject & { commands: Commands }>(
+export function withGitOpsTool<Run extends DeployedCluster & { commands: Commands }>(
   run: Run,
   stored: readonly JsonObject[],
 ): Run {

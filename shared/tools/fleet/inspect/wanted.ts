@@ -20,7 +20,7 @@ import { noteListBlockedByLaterWebhooks } from './dry-run/later-webhooks.ts'
 import { formatProblem, type Problem } from './problems.ts'
 
 /** One cluster of a deployment. */
-export interface Subject {
+export interface DeployedCluster {
   deployment: Deployment
   cluster: ClusterConfig
   hash: HashPort
@@ -32,7 +32,7 @@ export interface Subject {
  * Returns the index of a token among the cluster's tokens, oldest first, or -1 if it is not one of
  * them.
  */
-export function rankToken({ cluster, hash }: Subject, token: string): number {
+export function rankToken({ cluster, hash }: DeployedCluster, token: string): number {
   return cluster.tokens.indexOf(toTokenHash(token, hash))
 }
 
@@ -49,7 +49,7 @@ export interface ListedToken {
 
 /** Returns the newest of these tokens that the config lists for the cluster, if there is one. */
 export function chooseToken(
-  subject: Subject,
+  subject: DeployedCluster,
   candidates: readonly string[],
 ): ListedToken | undefined {
   const { tokens } = subject.cluster
@@ -66,7 +66,7 @@ export function chooseToken(
  * `stored` is called later, so that Pods on the verified list must not skip ours.
  */
 export async function generateObjects(
-  { deployment, cluster, hash }: Subject,
+  { deployment, cluster, hash }: DeployedCluster,
   token: string,
   caBundle: string | undefined,
   stored: readonly JsonObject[] = [],

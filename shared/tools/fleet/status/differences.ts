@@ -4,7 +4,7 @@ import { ENDS_SOON_MS } from '../audit/ending-exceptions.ts'
 import { describeFiles, differsIn } from '../inspect/functions/compare.ts'
 import { type CodeVersion, formatVersion } from '../inspect/functions/version.ts'
 import { DEPLOY, fail, note, type Problem, PUBLISH } from '../inspect/problems.ts'
-import type { Subject } from '../inspect/wanted.ts'
+import type { DeployedCluster } from '../inspect/wanted.ts'
 
 const SAME_CODE =
   'deploy this build of Countersign (a server needs a new image), or run status with the build that is deployed'
@@ -17,7 +17,7 @@ const DEV_SETTINGS =
  */
 export function listSettingsProblems(
   reports: readonly FunctionReport[],
-  subject: Subject & CodeVersion & { now: number },
+  subject: DeployedCluster & CodeVersion & { now: number },
 ): Problem[] {
   const files = describeFiles(subject)
   const builds = reports.filter((each) => differsIn(each, files, 'build')).map(formatVersion)
@@ -71,7 +71,10 @@ export function listSettingsProblems(
  * because the verified list works without a redeployment. Only the pinning of a workload's old tags
  * needs one, and that changes no verdict.
  */
-function noteOldTags(reports: readonly FunctionReport[], { cluster }: Subject): Problem | false {
+function noteOldTags(
+  reports: readonly FunctionReport[],
+  { cluster }: DeployedCluster,
+): Problem | false {
   const isSet = cluster.replacements !== undefined
   const differs = ({ phase, replacements }: FunctionReport) =>
     phase === 'mutate' && (replacements !== undefined) !== isSet

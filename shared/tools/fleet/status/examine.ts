@@ -45,7 +45,7 @@ export interface StatusOptions extends Caller, CodeVersion, Lagging {
   timeoutMs: number
 }
 
-interface Run extends StatusOptions {
+interface StatusRun extends StatusOptions {
   client: KubeClient
   mask: TokenMask
   /** The policies that stop listed Pods during an outage, as computed from the files. */
@@ -53,7 +53,8 @@ interface Run extends StatusOptions {
 }
 
 /** What one step has found. Its problems are added to the earlier ones, and its other fields replace theirs. */
-export type Findings = Partial<ClusterStatus> & Pick<Run, 'tool'> & { isDryRunDenied?: boolean }
+export type Findings = Partial<ClusterStatus> &
+  Pick<StatusRun, 'tool'> & { isDryRunDenied?: boolean }
 
 type Recorder = (found: Findings) => void
 
@@ -61,7 +62,7 @@ type Recorder = (found: Findings) => void
  * Reads the cluster and tries its webhooks. It passes on the findings of each step at once, so that
  * a timeout keeps what was found before it.
  */
-export async function examine(start: Run, record: Recorder): Promise<void> {
+export async function examine(start: StatusRun, record: Recorder): Promise<void> {
   const { deployment, cluster, client, hash, mask } = start
   const { platform } = cluster
   const [applied, namespaces, notes] = await Promise.all([
@@ -124,7 +125,7 @@ export async function examine(start: Run, record: Recorder): Promise<void> {
  * with the endpoint's certificate.
  */
 async function getCaBundle(
-  { readCaBundle, commands }: Run,
+  { readCaBundle, commands }: StatusRun,
   applied: Applied,
 ): Promise<Findings & { caBundle: string | undefined }> {
   try {
@@ -139,7 +140,7 @@ async function getCaBundle(
 
 /** `ofForecast` holds only for webhooks that match the files, since the refresh has assumed those. */
 async function checkVerifiedList(
-  run: Run,
+  run: StatusRun,
   { own }: Applied,
 ): Promise<Record<'ofList' | 'ofForecast', Findings>> {
   const { cluster, obstacles } = run
@@ -166,7 +167,7 @@ async function checkVerifiedList(
  * cluster.
  */
 async function checkRunningPods(
-  run: Run,
+  run: StatusRun,
   comparison: DryRunComparison,
   known: Omit<Known, 'outcomes'>,
 ): Promise<Findings> {
@@ -178,13 +179,13 @@ async function checkRunningPods(
 }
 
 /** It reads nothing in a cluster where an outage stops nothing, as during a trial. */
-async function checkGitOpsPods(run: Run, { wanted }: Omit<Known, 'outcomes'>) {
+async function checkGitOpsPods(run: StatusRun, { wanted }: Omit<Known, 'outcomes'>) {
   const hasClosed = wanted.flatMap(getWebhooks).some((each) => each.failurePolicy !== 'Ignore')
   if (!hasClosed && !run.cluster.imageReview) return []
   return noteGitOpsPods({ ...run, update: run.commands.update, read: async () => run })
 }
 
-function hasLogins({ deployment, cluster }: Run): boolean {
+function hasLogins({ deployment, cluster }: StatusRun): boolean {
   return listFunctionLogins(deployment.config, cluster).length > 0
 }
 
@@ -193,7 +194,7 @@ function hasLogins({ deployment, cluster }: Run): boolean {
  * result has `comparison` if there are any.
  */
 async function testStaticWebhooks(
-  run: Run,
+  run: StatusRun,
   applied: Applied,
   wanted: readonly JsonObject[],
   namespaces: readonly Namespace[],
@@ -224,7 +225,7 @@ async function testStaticWebhooks(
 }
 
 function describeComparison(
-  run: Run,
+  run: StatusRun,
   { state, reports, problems, outcomes }: DryRunComparison,
 ): Findings & Pick<ClusterStatus, 'problems'> {
   const { deployment, cluster, now } = run

@@ -13,12 +13,12 @@ import { joinPolicies, MAX_NAMED_POLICIES } from '../../listing.ts'
 import { selectPolicies } from '../../webhook/cluster-options.ts'
 import { note, type Problem } from '../inspect/problems.ts'
 import { adviseUpdate } from '../inspect/static-webhooks.ts'
-import type { Subject } from '../inspect/wanted.ts'
+import type { DeployedCluster } from '../inspect/wanted.ts'
 
 // Finds the mistakes in the files that leave a cluster open although everything is deployed and synced.
 
 /** `now` is epoch milliseconds. */
-type Timed = Subject & { now: number }
+type Timed = DeployedCluster & { now: number }
 
 /** The exceptions in force that exempt every request from this policy. */
 export function listWideExceptions(
@@ -72,14 +72,14 @@ export function noteSkippedPolicies(skipped: readonly SkippedPolicy[]): Problem[
 }
 
 /** The image policies of the project that `clusters[].policies` leaves out. */
-export function listUnlistedPolicies({ deployment, cluster }: Subject): CompiledPolicy[] {
+export function listUnlistedPolicies({ deployment, cluster }: DeployedCluster): CompiledPolicy[] {
   return deployment.policies.filter(
     (each) =>
       isImagePolicy(each) && !each.autogen && cluster.policies?.includes(policyKey(each)) === false,
   )
 }
 
-export function adviseListing({ cluster, tool }: Subject): string {
+export function adviseListing({ cluster, tool }: DeployedCluster): string {
   return `add it to the cluster's policies in the config, then deploy and ${adviseUpdate({ ...cluster, tool }, 'sync')}`
 }
 
@@ -87,7 +87,7 @@ export function adviseListing({ cluster, tool }: Subject): string {
  * Notes that no image policy of the cluster applies to new Pods. A project without any image policy
  * gets no note, because it is presumably not meant to verify images.
  */
-function noteNoImagePolicy(subject: Subject, own: readonly CompiledPolicy[]): Problem[] {
+function noteNoImagePolicy(subject: DeployedCluster, own: readonly CompiledPolicy[]): Problem[] {
   if (own.some(({ matchConstraints }) => matchesPodCreation(matchConstraints))) return []
   if (own.length > 0)
     return [

@@ -18,7 +18,7 @@ import type { Commands } from '../inspect/problems.ts'
 /** The time for a direct call that only explains a failure, in milliseconds. */
 const EXPLAIN_MS = 5000
 
-interface Run extends Caller, Lagging {
+interface WebhookCaller extends Caller, Lagging {
   client: KubeClient
   commands: Commands
   version: string
@@ -32,7 +32,7 @@ interface Test {
 
 /** Sends the dry-run Pod. If a webhook fails open, a direct call finds out why. */
 export async function testStoredWebhooks(
-  run: Run,
+  run: WebhookCaller,
   { own, listed }: Applied,
   { namespaces, caBundle, triesLogins }: Test,
 ): Promise<DryRunComparison> {
@@ -62,7 +62,7 @@ export async function testStoredWebhooks(
  * throttled.
  */
 function findHiddenCause(
-  run: Run,
+  run: WebhookCaller,
   credentials: Credentials,
 ): Promise<FunctionsComparison | undefined> {
   const ask = (signal: AbortSignal) => askDirectly({ ...run, signal }, credentials)

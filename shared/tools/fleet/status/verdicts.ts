@@ -15,7 +15,7 @@ import type { Sample } from '../inspect/check/sample.ts'
 import { listPodPolicies } from '../inspect/check/sampled-pod.ts'
 import { createAsDryRun, type DryRunOutcome } from '../inspect/dry-run/send.ts'
 import { addPolicies, DEPLOY, note, type Problem } from '../inspect/problems.ts'
-import type { Subject } from '../inspect/wanted.ts'
+import type { DeployedCluster } from '../inspect/wanted.ts'
 import type { ClusterStatus } from './report.ts'
 
 /**
@@ -23,7 +23,7 @@ import type { ClusterStatus } from './report.ts'
  * cluster.
  */
 export async function askForVerdicts(
-  subject: Subject & { client: KubeClient },
+  subject: DeployedCluster & { client: KubeClient },
   sample: Sample,
   outcomes: readonly DryRunOutcome[],
 ): Promise<Pick<ClusterStatus, 'checks' | 'problems'>> {
@@ -38,7 +38,7 @@ export async function askForVerdicts(
 
 /** Returns the options with which questions go through the cluster's API server. */
 export function createAskOptions(
-  { client, cluster }: Subject & { client: KubeClient },
+  { client, cluster }: DeployedCluster & { client: KubeClient },
   outcomes: readonly DryRunOutcome[],
 ): AskOptions & Required<Pick<AskOptions, 'isOwn'>> {
   const send: SendPod = async (pod) => {
@@ -59,7 +59,7 @@ export function createAskOptions(
 }
 
 interface Asked {
-  subject: Subject
+  subject: DeployedCluster
   sample: Sample
   answers: readonly PodAnswer[]
   findings: readonly CheckFinding[]

@@ -15,7 +15,7 @@ import {
 import type { Obstacle } from '../../webhook/verified-list/obstacles.ts'
 import { readMap } from '../digest-map/role.ts'
 import { type Commands, fail, note, type Problem, unknown } from '../inspect/problems.ts'
-import type { Subject } from '../inspect/wanted.ts'
+import type { DeployedCluster } from '../inspect/wanted.ts'
 import { formatSetupCommand } from '../rbac/verified-list.ts'
 import { asksFor, listVerifiedListConditions } from '../verified-list/conditions.ts'
 import { type Grant, reviewGrant } from '../verified-list/grant.ts'
@@ -41,7 +41,7 @@ export const STATIC_WEBHOOKS_IGNORE_LIST = note(
   'replace them with those of `countersign sync`, or remove clusters[].replacements from the config',
 )
 
-interface Reader extends Subject {
+interface Reader extends DeployedCluster {
   client: KubeClient
   commands: Commands
   /** Epoch milliseconds. */
@@ -60,7 +60,7 @@ interface ExaminedList {
  * files.
  */
 export async function listObstacles(
-  subject: Subject,
+  subject: DeployedCluster,
 ): Promise<{ obstacles: ListStatus['obstacles']; problems: Problem[] }> {
   const { obstacles } = await findVerifiedLists(subject)
   return {

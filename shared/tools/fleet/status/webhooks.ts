@@ -18,7 +18,7 @@ import { PROBLEM_TYPES } from '../inspect/problem-types.ts'
 import { type Commands, fail, note, type Problem, unknown } from '../inspect/problems.ts'
 import { describeSecondSet } from '../inspect/static-problems.ts'
 import { isStaticCluster } from '../inspect/static-webhooks.ts'
-import type { Subject } from '../inspect/wanted.ts'
+import type { DeployedCluster } from '../inspect/wanted.ts'
 import type { WebhooksState } from './report.ts'
 
 /**
@@ -29,7 +29,7 @@ export function examineWebhooks(
   { own: stored, listed }: Applied,
   wanted: readonly JsonObject[],
   { changes, unstated }: Differences,
-  { deployment, cluster, hash, tool, commands }: Subject & { commands: Commands },
+  { deployment, cluster, hash, tool, commands }: DeployedCluster & { commands: Commands },
 ): { state: WebhooksState; problems: Problem[] } {
   const { sync, update, kubectl } = commands
   const opened = findOpened(stored, wanted, createNameExpander(deployment, cluster, hash))

@@ -18,7 +18,7 @@ import { formatMapDeletion, MAP_KINDS } from '../rbac/digest-map.ts'
 import { NoRightError } from '../role-store.ts'
 import { listVerifiedListConditions } from '../verified-list/conditions.ts'
 import { record } from './run.ts'
-import type { Run, SyncResult } from './types.ts'
+import type { ClusterRun, SyncResult } from './types.ts'
 
 // These are the steps of a sync and a removal that concern the objects of the digest map.
 
@@ -27,7 +27,7 @@ import type { Run, SyncResult } from './types.ts'
  * because the webhooks and the list protect such a cluster all the same.
  */
 export async function refuseUnsupportedMap(
-  { client, cluster }: Run,
+  { client, cluster }: ClusterRun,
   result: SyncResult,
   status: SyncResult['status'],
 ): Promise<SyncResult['status']> {
@@ -39,7 +39,10 @@ export async function refuseUnsupportedMap(
 }
 
 /** Names the command that deletes the map, in the sync that takes its twins away. */
-export async function warnOfLeftMap({ client, cluster }: Run, { own }: Applied): Promise<string[]> {
+export async function warnOfLeftMap(
+  { client, cluster }: ClusterRun,
+  { own }: Applied,
+): Promise<string[]> {
   if (cluster.replacements?.tags || !own.flatMap(getWebhooks).some(hasNotMarked)) return []
   const kinds = await readMapObjects(client, cluster).then(
     (objects) => objects.map(({ kind }) => kind),
@@ -64,7 +67,7 @@ interface MapRemoval {
 }
 
 /** The deletions of the map's objects, unless the verified list is another deployment's. */
-export async function planMapRemoval(run: Run, { all, own }: Applied): Promise<MapRemoval> {
+export async function planMapRemoval(run: ClusterRun, { all, own }: Applied): Promise<MapRemoval> {
   const { client, cluster } = run
   if (listVerifiedListConditions(all).length > listVerifiedListConditions(own).length)
     return { changes: [] }
@@ -92,7 +95,7 @@ type Ending = Pick<SyncResult, 'changes' | 'warnings' | 'error'>
  * right. Any other login empties the map: without webhooks, nothing answers the policy's mark, so
  * it would give every new Pod the digest of the last refresh for ever.
  */
-export async function removeMap(run: Run, { changes, unread }: MapRemoval): Promise<Ending> {
+export async function removeMap(run: ClusterRun, { changes, unread }: MapRemoval): Promise<Ending> {
   if (unread) return { changes: [], ...(await emptyKeptMap(run, unread)) }
   const kinds = changes.map(({ kind }) => kind)
   for (const [at, kind] of kinds.entries())
@@ -105,7 +108,7 @@ export async function removeMap(run: Run, { changes, unread }: MapRemoval): Prom
   return { changes, warnings: [] }
 }
 
-async function emptyKeptMap(run: Run, kept: Kept): Promise<Omit<Ending, 'changes'>> {
+async function emptyKeptMap(run: ClusterRun, kept: Kept): Promise<Omit<Ending, 'changes'>> {
   // The map changes no Pod once one of its three objects is gone.
   if (kept.kinds.length < MAP_KINDS.length) return { warnings: [describeKeptMap(kept)] }
   const store = openMap(run)

@@ -19,7 +19,7 @@ import {
 import { isStaticCluster } from '../inspect/static-webhooks.ts'
 import { describeTransfer, getPreconditions, patchMetadata } from './ownership.ts'
 import { describeApplied, record, runSteps } from './run.ts'
-import type { RemovalOptions, Run, SyncResult } from './types.ts'
+import type { ClusterRun, RemovalOptions, SyncResult } from './types.ts'
 import { ifChanged } from './writer.ts'
 
 const GUIDE = 'docs/guides/gitops.md#webhooks-from-git'
@@ -71,7 +71,7 @@ function refuseByConfig(cluster: ClusterConfig): void {
     )
 }
 
-async function planStep({ client, cluster }: Run, stored: JsonObject): Promise<Step> {
+async function planStep({ client, cluster }: ClusterRun, stored: JsonObject): Promise<Step> {
   const object = describeObject(stored)
   const tool = findGitOpsTool(stored)
   const applies = tool?.entries.find((entry) => entry.operation === 'Apply')
@@ -151,7 +151,7 @@ function listLostParts(object: JsonObject, left: JsonObject): string[] {
  * A tool that sees no difference does not apply. Taking the objects back removes its marks, so that
  * it does, and deletes the entries that Git has dropped.
  */
-function adviseApplying({ cluster: { name } }: Run, own: readonly JsonObject[]): string {
+function adviseApplying({ cluster: { name } }: ClusterRun, own: readonly JsonObject[]): string {
   const tool = findGitOpsToolOfAny(own)?.name
   const commit = `Commit the webhooks with a placeholder for the token (${GUIDE}), let ${tool ?? 'your tool'} apply them, and run this again`
   if (tool === undefined) return commit

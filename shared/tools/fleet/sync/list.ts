@@ -17,7 +17,7 @@ import { type RefreshOptions, refreshList } from '../verified-list/refresh.ts'
 import type { ListResult } from '../verified-list/result.ts'
 import { CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES } from '../verified-list/role.ts'
 import { openList, THE_ROLE } from '../verified-list/store.ts'
-import type { Findings, Run, SyncResult, SyncRun } from './types.ts'
+import type { ClusterRun, Findings, SyncResult, SyncRun } from './types.ts'
 
 // These are the steps of a sync and a removal that change the verified list.
 
@@ -151,7 +151,7 @@ const DELETE = `run \`kubectl delete clusterrolebinding/${VERIFIED_BINDING} clus
 type Deletions = Pick<SyncResult, 'changes' | 'warnings'>
 
 /** The deletions of the role and its binding, unless they are another deployment's. */
-export async function planListRemoval(run: Run, { all, own }: Applied): Promise<Deletions> {
+export async function planListRemoval(run: ClusterRun, { all, own }: Applied): Promise<Deletions> {
   const { client, cluster } = run
   if (listVerifiedListConditions(all).length > listVerifiedListConditions(own).length)
     return { changes: [], warnings: [] }
@@ -172,7 +172,7 @@ export async function planListRemoval(run: Run, { all, own }: Applied): Promise<
 /**
  * Returns the deletions that were made. An object that stays has no effect without the webhooks.
  */
-export async function removeList(run: Run, changes: readonly Change[]): Promise<Deletions> {
+export async function removeList(run: ClusterRun, changes: readonly Change[]): Promise<Deletions> {
   const done: Change[] = []
   try {
     for (const { kind, collection, name } of LIST_OBJECTS) {

@@ -8,7 +8,7 @@ import type { Namespace } from '../inspect/dry-run/namespaces.ts'
 import { LAG_MS } from '../inspect/functions/ask-again.ts'
 import { TokenMask } from '../inspect/mask.ts'
 import { rollOut } from './roll-out.ts'
-import type { Findings, Plan, Run, SyncResult } from './types.ts'
+import type { ClusterRun, Findings, Plan, SyncResult } from './types.ts'
 
 // These are the steps that a sync and a removal share.
 
@@ -90,7 +90,7 @@ export function describeApplied({ own, others }: Applied): Findings {
  * back, and returns the `error`.
  */
 export async function write(
-  run: Run,
+  run: ClusterRun,
   { stored, wanted }: Plan,
   namespaces: readonly Namespace[],
   { waitsForToken = false } = {},

@@ -3,7 +3,7 @@ import { AdmissionError } from '../../../errors.ts'
 import { isUrlToken } from '../../webhook/url.ts'
 import type { Applied } from '../inspect/cluster/applied.ts'
 import { listUrls } from '../inspect/cluster/installation.ts'
-import { chooseToken, rankToken, type Subject } from '../inspect/wanted.ts'
+import { chooseToken, type DeployedCluster, rankToken } from '../inspect/wanted.ts'
 import { areTokensDeployed } from './functions.ts'
 import type { SyncRun } from './types.ts'
 
@@ -31,7 +31,7 @@ export function describeGettingToken({ name }: ClusterConfig): string {
 }
 
 /** Throws `CONFIG_INVALID` unless the token is one of the cluster's. */
-export function checkToken(subject: Subject, token: string, source: string): void {
+export function checkToken(subject: DeployedCluster, token: string, source: string): void {
   if (rankToken(subject, token) < 0 || !isUrlToken(token))
     throw new AdmissionError('CONFIG_INVALID', describeUnlistedToken(source, subject.cluster))
 }
@@ -111,7 +111,7 @@ async function chooseSaved(
 
 /** The warning about a saved token that is not the one in use. */
 export function describeOutdatedFile(
-  subject: Subject,
+  subject: DeployedCluster,
   { file, token }: { file: string; token: string },
 ): string {
   const why =

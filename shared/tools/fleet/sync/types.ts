@@ -7,7 +7,7 @@ import type { Caller } from '../inspect/functions/direct.ts'
 import type { FunctionsState } from '../inspect/functions/through-cluster.ts'
 import type { CodeVersion } from '../inspect/functions/version.ts'
 import type { TokenMask } from '../inspect/mask.ts'
-import type { Subject } from '../inspect/wanted.ts'
+import type { DeployedCluster } from '../inspect/wanted.ts'
 import type { RefreshPorts } from '../verified-list/refresh.ts'
 import type { ListResult } from '../verified-list/result.ts'
 import type { Transfer } from './ownership.ts'
@@ -77,12 +77,12 @@ export interface SyncResult {
 /** What one step has found. Its warnings are added to the earlier ones, and its other fields replace theirs. */
 export type Findings = Partial<SyncResult>
 
-export interface Run extends Subject, RemovalOptions {
+export interface ClusterRun extends DeployedCluster, RemovalOptions {
   client: KubeClient
   mask: TokenMask
 }
 
-export type SyncRun = Run & SyncOptions
+export type SyncRun = ClusterRun & SyncOptions
 
 export interface Plan {
   stored: readonly JsonObject[]

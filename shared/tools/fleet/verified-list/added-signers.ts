@@ -7,7 +7,7 @@ import { findVerifiedLists } from '../../webhook/verified-list/cluster.ts'
 import { mayCoverAny } from '../../webhook/verified-list/filter/overlap.ts'
 import { describeTerm } from '../../webhook/verified-list/filter/plan.ts'
 import type { ImageList } from '../../webhook/verified-list/lists.ts'
-import type { Subject } from '../inspect/wanted.ts'
+import type { DeployedCluster } from '../inspect/wanted.ts'
 import { listEntryReferences } from './entry-pod.ts'
 import { carryOver, copyEntry, keepLongest, type Lists } from './hashes.ts'
 import type { Entry, StoredList } from './role.ts'
@@ -23,14 +23,14 @@ const NAME_CHARS = 8
 /** The record takes at most half of what the API server allows for an object's annotations. */
 const MAX_RECORDED = 16_000
 
-function listSigners({ deployment, cluster, hash }: Subject) {
+function listSigners({ deployment, cluster, hash }: DeployedCluster) {
   return selectPolicies(deployment, cluster, hash)
     .filter((policy) => !policy.autogen && namesSigner(policy))
     .map(({ name }) => ({ name, digits: toHex(hash.sha256(utf8(name))).slice(0, NAME_CHARS) }))
 }
 
 /** Returns the new value of `StoredList.signers`. Only a cluster with default deny has one. */
-export function recordSigners(subject: Subject, { lists }: Lists): string | undefined {
+export function recordSigners(subject: DeployedCluster, { lists }: Lists): string | undefined {
   if (!lists.some(({ hasDefaultDeny }) => hasDefaultDeny)) return undefined
   const all = listSigners(subject).map(({ digits }) => digits)
   return all.length === 0 || all.length > MAX_RECORDED ? undefined : all.sort().join('')
@@ -38,7 +38,7 @@ export function recordSigners(subject: Subject, { lists }: Lists): string | unde
 
 /** Adds to the stored entries their copies for the lists that have since gained signers' policies. */
 export async function carryPastSigners(
-  subject: Subject,
+  subject: DeployedCluster,
   { lists }: Lists,
   { entries, signers }: StoredList,
   now: number,

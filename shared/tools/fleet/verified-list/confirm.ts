@@ -24,7 +24,7 @@ import {
 import { type CodeVersion, formatVersion } from '../inspect/functions/version.ts'
 import { hideUrlTokens, UNKNOWN_TOKEN } from '../inspect/mask.ts'
 import { DEPLOY, formatProblem, PUBLISH } from '../inspect/problems.ts'
-import { generateObjects, type Subject } from '../inspect/wanted.ts'
+import { type DeployedCluster, generateObjects } from '../inspect/wanted.ts'
 
 // A refresh may add entries only if the functions run the policies and settings that it verified
 // with. This file confirms that.
@@ -61,7 +61,7 @@ export interface Confirmation {
 }
 
 /** Describes the policy set and the settings of the files, in the format of `running`. */
-export function describeRunning(subject: Subject): string {
+export function describeRunning(subject: DeployedCluster): string {
   return formatRunning(describeFiles(subject))
 }
 
@@ -96,7 +96,7 @@ export async function confirmFiles(options: ConfirmOptions): Promise<Confirmatio
 }
 
 /** Only under `evaluate` does a URL name its policy set. A direct call says nothing about webhooks. */
-function hasCurrentUrls(comparison: FunctionsComparison, { deployment }: Subject): boolean {
+function hasCurrentUrls(comparison: FunctionsComparison, { deployment }: DeployedCluster): boolean {
   return (
     deployment.config.staleWebhooks === 'evaluate' &&
     'outcomes' in comparison &&
@@ -177,7 +177,7 @@ function hasValidate(reports: readonly Deployed[]): boolean {
 
 export function confirmAnswer(
   { state, reports: all, problems, obstacle }: FunctionsComparison,
-  subject: Subject & CodeVersion,
+  subject: DeployedCluster & CodeVersion,
 ): Confirmation {
   const files = describeFiles(subject)
   // Another deployment's webhooks may answer the same dry-run Pod, so their reports are ignored.
@@ -219,7 +219,7 @@ const SAME_CODE =
 /** Names the first difference between the functions and this refresh, and what to do about it. */
 function explainDifference(
   reports: readonly Deployed[],
-  subject: Subject & CodeVersion,
+  subject: DeployedCluster & CodeVersion,
 ): string | undefined {
   const files = describeFiles(subject)
   const hasBundle = reports.some(({ source }) => source === 'bundle')

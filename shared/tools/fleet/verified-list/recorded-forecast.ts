@@ -3,7 +3,7 @@ import { toHex, utf8 } from '../../../bytes.ts'
 import { objectsAt, stringsAt } from '../../../json/fields.ts'
 import { canonicalJson, type JsonObject } from '../../../json.ts'
 import { formatMapRules, type MappedTag } from '../../webhook/digest-map/format.ts'
-import type { Subject } from '../inspect/wanted.ts'
+import type { DeployedCluster } from '../inspect/wanted.ts'
 import { describeRunning } from './confirm.ts'
 import { type Lists, listHashes } from './hashes.ts'
 import { findFirstEnd, formatEnd, formatRules, HOUR_MS, type StoredList } from './role.ts'
@@ -34,7 +34,7 @@ type Counted = Pick<StoredList, 'entries' | 'neededUntil'> & {
  * cannot read the webhooks also keeps an equal count of one that can, or the two would take turns.
  */
 export function formatForecast(
-  subject: Subject,
+  subject: DeployedCluster,
   files: Lists,
   { entries, neededUntil, count: { lacksWebhooks, ...count }, mapped }: Counted,
   { stored, now }: { stored: string | undefined; now: number },
@@ -63,7 +63,7 @@ export function formatForecast(
  * and no entry that it relies on has expired.
  */
 export function readForecast(
-  subject: Subject & { now: number },
+  subject: DeployedCluster & { now: number },
   files: Lists,
   { role, forecast = '', edited }: StoredList,
   mapped: readonly MappedTag[] = [],
@@ -91,7 +91,7 @@ export function readForecast(
 
 /** Rules under other hashes are left out, because the webhooks of these files do not read them. */
 function hashBasis(
-  subject: Subject,
+  subject: DeployedCluster,
   files: Lists,
   rules: readonly JsonObject[],
   mapped: readonly MappedTag[],

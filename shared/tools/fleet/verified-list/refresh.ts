@@ -17,7 +17,7 @@ import {
   isListBound,
   type StoredList,
 } from './role.ts'
-import { type RefreshOptions, type Round, type Run, verifyRound } from './round.ts'
+import { type RefreshOptions, type RefreshRun, type Round, verifyRound } from './round.ts'
 import { openList, type StoreOfList, THE_ROLE } from './store.ts'
 import { describeUnsynced } from './unsynced.ts'
 import { dropRejected, listUnused } from './update.ts'
@@ -74,7 +74,7 @@ export async function refreshList(options: RefreshOptions): Promise<ListResult> 
 }
 
 async function refresh(
-  run: Run & { map: MapRefresh },
+  run: RefreshRun & { map: MapRefresh },
   warn: (message: string) => void,
   rounds: Round[],
 ): Promise<Outcome> {
@@ -148,7 +148,7 @@ const NOT_DEPLOYED: RefreshProblem = {
     'the verified list was written for other policies or exceptions, so with the webhooks from these files no Pod can be replaced during an outage: deploy these files, and run `countersign sync` again',
 }
 
-function describeRound(run: Run, round: Round, entries: readonly Entry[]): Outcome {
+function describeRound(run: RefreshRun, round: Round, entries: readonly Entry[]): Outcome {
   const { stored, functions, neededUntil } = round
   // The registry or the credentials of a deleted workload may be gone too, so an unused entry that
   // cannot be verified is not reported.
@@ -197,7 +197,7 @@ function describeRound(run: Run, round: Round, entries: readonly Entry[]): Outco
   return { entries, neededUntil, summary, problems }
 }
 
-function describeUnbound({ cluster }: Run): RefreshProblem {
+function describeUnbound({ cluster }: RefreshRun): RefreshProblem {
   const message = `ClusterRoleBinding ${VERIFIED_BINDING} is missing or was changed, so the verified list is not used and every Pod needs the functions. Unless you did that on purpose, ${describeSetup(cluster)}`
   return { level: 'excusable', message }
 }

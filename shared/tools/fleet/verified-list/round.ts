@@ -45,7 +45,7 @@ export interface RefreshOptions extends ConfirmOptions, RefreshPorts {
   willSync?: boolean | undefined
 }
 
-export interface Run extends RefreshOptions {
+export interface RefreshRun extends RefreshOptions {
   store: StoreOfList
   /** What a round needs of `MapRefresh`. */
   map: {
@@ -72,7 +72,7 @@ export interface Round {
 }
 
 export async function verifyRound(
-  run: Run,
+  run: RefreshRun,
   files: Lists,
   stored: StoredList,
   warn: (message: string) => void,
@@ -135,7 +135,7 @@ export async function verifyRound(
 
 /** A count that fails must not keep the entries from being renewed or revoked. */
 async function countWorkloads(
-  run: Run,
+  run: RefreshRun,
   {
     entries,
     results,

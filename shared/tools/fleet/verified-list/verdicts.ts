@@ -1,7 +1,7 @@
 import type { MappedTag } from '../../webhook/digest-map/format.ts'
 import type { ImageList } from '../../webhook/verified-list/lists.ts'
 import type { OwnerChoices } from '../digest-map/types.ts'
-import type { Subject } from '../inspect/wanted.ts'
+import type { DeployedCluster } from '../inspect/wanted.ts'
 import type { Entry } from './role.ts'
 
 /**
@@ -92,7 +92,7 @@ export interface EntryResults {
    * would. It gives undefined if not every workload was looked at.
    */
   count?: (
-    files: Subject,
+    files: DeployedCluster,
     entries: readonly Entry[],
     mapped?: readonly MappedTag[],
   ) => Promise<RefreshedCount | undefined>

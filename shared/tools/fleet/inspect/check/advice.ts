@@ -2,7 +2,7 @@ import type { Config } from '../../../../deployment/config.ts'
 import { PLAIN_HTTP_ADVICE } from '../../../../http/address.ts'
 import { parseReference } from '../../../../image/reference.ts'
 import { type CompiledPolicy, getDraft } from '../../../../policy/types.ts'
-import type { Subject } from '../wanted.ts'
+import type { DeployedCluster } from '../wanted.ts'
 import type { Evidence } from './findings.ts'
 import { getRegistry } from './sampled-pod.ts'
 
@@ -21,7 +21,11 @@ const KEY_RIGHTS: Readonly<Record<string, string>> = {
     "give the functions' service account the roles cloudkms.viewer and cloudkms.verifier on it",
 }
 
-export function adviseOnError(result: Evidence, policy: CompiledPolicy, subject: Subject): string {
+export function adviseOnError(
+  result: Evidence,
+  policy: CompiledPolicy,
+  subject: DeployedCluster,
+): string {
   const { code, host = 'the host' } = result
   switch (code) {
     case undefined:
@@ -74,7 +78,7 @@ function adviseOnKey({ attestor }: Evidence, policy: CompiledPolicy): string {
 function adviseOnLogin(
   { host = '', answer: { pod } }: Evidence,
   policy: CompiledPolicy,
-  { deployment: { config }, cluster }: Subject,
+  { deployment: { config }, cluster }: DeployedCluster,
 ): string {
   const [, account, region] = ECR_HOST.exec(host) ?? []
   const hasAmazon = config.registries.credentials.some(({ kind }) => kind === 'amazon')

@@ -3,7 +3,7 @@ import { hashPath } from '../../../../admission/dry-run/pod.ts'
 import { type JsonObject, stringifyJson } from '../../../../json.ts'
 import { policyId } from '../../../../policy/types.ts'
 import { selectPolicies } from '../../../webhook/cluster-options.ts'
-import type { Subject } from '../wanted.ts'
+import type { DeployedCluster } from '../wanted.ts'
 import { type AskedPod, createCheckPod, createTestPod, isRunning } from './question.ts'
 import { MAX_SAMPLED_WORKLOADS, type Sample, type SampleGroup } from './sample.ts'
 
@@ -68,7 +68,7 @@ export interface AskedResult extends CheckResult {
  * policy is asked about further Pods only until one passes. It throws what `send` throws.
  */
 export async function askForChecks(
-  subject: Subject,
+  subject: DeployedCluster,
   { groups, namespaces }: Sample,
   options: AskOptions,
 ): Promise<PodAnswer[]> {
@@ -114,7 +114,7 @@ export async function askForChecks(
 
 /** Returns the distinct test Pods, each with the policies that it is meant for. */
 function listTestPods(
-  { deployment, cluster, hash }: Subject,
+  { deployment, cluster, hash }: DeployedCluster,
   namespaces: Sample['namespaces'],
 ): Map<AskedPod, string[]> {
   const distinct = new Map<string, [AskedPod, string[]]>()
@@ -185,7 +185,7 @@ export function listResults({ results }: PodAnswer, policy: string): CheckResult
 }
 
 async function askAbout(
-  subject: Subject,
+  subject: DeployedCluster,
   pod: AskedPod,
   policies: readonly string[],
   { send, isOwn = () => true, fallback }: AskOptions,
@@ -219,7 +219,7 @@ async function askAbout(
   return { ...own, results: [...own.results, ...added] }
 }
 
-function nameSecret(result: CheckResult, { deployment, hash }: Subject): CheckResult {
+function nameSecret(result: CheckResult, { deployment, hash }: DeployedCluster): CheckResult {
   if (result.type !== 'secret') return result
   const variables = deployment.config.secrets?.variables ?? []
   const known = variables.find(({ name }) => hashPath(name, hash) === result.name)

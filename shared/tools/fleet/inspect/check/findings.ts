@@ -8,7 +8,7 @@ import { everyExpression } from '../../../../policy/prepare.ts'
 import { type CompiledPolicy, isImagePolicy, policyId } from '../../../../policy/types.ts'
 import { grouped, groupsOf } from '../../../grouped.ts'
 import { readsRequest } from '../../audit/reads.ts'
-import type { Subject } from '../wanted.ts'
+import type { DeployedCluster } from '../wanted.ts'
 import { type AskedResult, isLimited, listResults, type PodAnswer } from './ask.ts'
 import { isRunning } from './question.ts'
 import type { Sample } from './sample.ts'
@@ -49,7 +49,7 @@ export interface Evidence extends AskedResult {
 
 /** Summarizes the answers for each key, stored secret, registry and policy. */
 export function listFindings(
-  subject: Subject,
+  subject: DeployedCluster,
   sample: Sample,
   answers: readonly PodAnswer[],
 ): CheckFinding[] {
@@ -127,7 +127,11 @@ function lacksVerdict(answer: PodAnswer, policy: string): boolean {
  * False for a result that is a side effect of the check itself, such as a missing pull secret in
  * the fallback namespace, and so says nothing about the policy.
  */
-function isMeaningful(result: Evidence, policy: CompiledPolicy, { cluster }: Subject): boolean {
+function isMeaningful(
+  result: Evidence,
+  policy: CompiledPolicy,
+  { cluster }: DeployedCluster,
+): boolean {
   const { state, code, cause, phase, answer } = result
   if (state === 'withheld' || state === 'exempt') return false
   // A running image may have been deleted from its registry since it was pulled, which is no fault

@@ -9,7 +9,7 @@ import {
 import { selectPolicies } from '../../../webhook/cluster-options.ts'
 import type { ProblemType } from '../problem-types.ts'
 import { fail, note, type Problem, unknown } from '../problems.ts'
-import type { Subject } from '../wanted.ts'
+import type { DeployedCluster } from '../wanted.ts'
 import { adviseOnError, adviseOnSeal, adviseOnSecret } from './advice.ts'
 import type { CheckFinding, Evidence } from './findings.ts'
 import { isRunning } from './question.ts'
@@ -20,7 +20,7 @@ import { isRunning } from './question.ts'
  */
 export function describeFindings(
   findings: readonly CheckFinding[],
-  subject: Subject,
+  subject: DeployedCluster,
   all = findings,
 ): Problem[] {
   const { deployment, cluster, hash } = subject
@@ -45,7 +45,7 @@ function getLevel({ state, isLimited }: CheckFinding): typeof note {
   return state === 'fails' || state === 'rejects-all' ? fail : note
 }
 
-function isEnforced(policy: CompiledPolicy, { cluster }: Subject): boolean {
+function isEnforced(policy: CompiledPolicy, { cluster }: DeployedCluster): boolean {
   return cluster.mode !== 'audit' && denies(policy)
 }
 
@@ -67,7 +67,7 @@ function describeSealOrSecretFinding(
   finding: CheckFinding,
   first: Evidence,
   policies: readonly CompiledPolicy[],
-  subject: Subject,
+  subject: DeployedCluster,
 ): Problem {
   const { config } = subject.deployment
   const isSeal = finding.type === 'seal'
@@ -95,7 +95,7 @@ function describePolicyFinding(
   finding: CheckFinding,
   first: Evidence,
   policy: CompiledPolicy,
-  subject: Subject,
+  subject: DeployedCluster,
 ): [type: ProblemType, message: string, fix: string] {
   const { type, state, registry, evidence } = finding
   const name = `${isImagePolicy(policy) ? 'policy' : policy.kind} ${policyKey(policy)}`

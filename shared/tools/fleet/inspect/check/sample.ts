@@ -15,7 +15,7 @@ import { grouped } from '../../../grouped.ts'
 import { readReach } from '../../../webhook/reach.ts'
 import { getWebhooks } from '../cluster/objects.ts'
 import type { Namespace } from '../dry-run/namespaces.ts'
-import { generateObjects, type Subject } from '../wanted.ts'
+import { type DeployedCluster, generateObjects } from '../wanted.ts'
 import {
   createCoverage,
   isEvaluated,
@@ -76,7 +76,7 @@ export interface RunningPods extends Pick<Sample, 'seen' | 'namespaces'> {
   pods: SampledPod[]
 }
 
-type Reader = Subject & { client: KubeClient; now: number }
+type Reader = DeployedCluster & { client: KubeClient; now: number }
 
 /** Chooses running Pods for each policy and registry, in a limited number of requests. */
 export async function sampleRunningPods(
@@ -108,7 +108,7 @@ export async function readRunningPods(
 
 /** Chooses, for each policy and registry, some of the Pods that the webhooks would get. */
 export async function chooseSample(
-  subject: Subject & { now: number },
+  subject: DeployedCluster & { now: number },
   { pods, seen, namespaces }: RunningPods,
 ): Promise<Sample> {
   const { deployment, cluster, hash, now } = subject
@@ -156,7 +156,10 @@ function listRewriteTargets({ rewrites }: SampledPod): string[] {
   return [...new Set(rewrites?.map(({ to }) => to.replace(/[^/]*$/, '')))]
 }
 
-async function selectCovered(subject: Subject, all: readonly Namespace[]): Promise<Namespace[]> {
+async function selectCovered(
+  subject: DeployedCluster,
+  all: readonly Namespace[],
+): Promise<Namespace[]> {
   const { wanted } = await generateObjects(subject, 'token', undefined)
   const selectors = wanted.flatMap(getWebhooks).map((each) => readReach(each).namespaceSelector)
   return all.filter(({ labels }) => selectors.some((selector) => matchesLabels(selector, labels)))

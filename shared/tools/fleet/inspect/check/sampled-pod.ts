@@ -18,7 +18,7 @@ import { listImages } from '../../../pod-images.ts'
 import { selectPolicies } from '../../../webhook/cluster-options.ts'
 import { dropDebugContainers, readPod, toPodCreation } from '../../audit/pod.ts'
 import type { Namespace } from '../dry-run/namespaces.ts'
-import type { Subject } from '../wanted.ts'
+import type { DeployedCluster } from '../wanted.ts'
 
 /**
  * The largest Pod that is asked about, in characters. It travels in an annotation, and all
@@ -66,7 +66,7 @@ export interface ImageRewrite {
 /**
  * Lists the cluster's policies that match the creation of a Pod, without their autogen variants.
  */
-export function listPodPolicies({ deployment, cluster, hash }: Subject): CompiledPolicy[] {
+export function listPodPolicies({ deployment, cluster, hash }: DeployedCluster): CompiledPolicy[] {
   return selectPolicies(deployment, cluster, hash).filter(
     ({ autogen, matchConstraints }) => !autogen && matchesPodCreation(matchConstraints),
   )

@@ -10,7 +10,7 @@ import {
 } from '../../../webhook/names.ts'
 import { parseWebhookUrl } from '../../../webhook/url.ts'
 import type { TokenMask } from '../mask.ts'
-import { chooseToken, type ListedToken, rankToken, type Subject } from '../wanted.ts'
+import { chooseToken, type DeployedCluster, type ListedToken, rankToken } from '../wanted.ts'
 import { findUnstatedChoices } from './flag-choices.ts'
 import {
   findInstallation,
@@ -55,7 +55,7 @@ export interface Differences {
 
 /** Reads our objects in a cluster, and gives every token in it to the mask. Throws `CLUSTER_REFUSED`. */
 export async function readApplied(
-  subject: Subject,
+  subject: DeployedCluster,
   client: KubeClient,
   mask?: TokenMask,
 ): Promise<Applied> {
@@ -73,13 +73,13 @@ export async function readApplied(
 /** Lists the configurations of other deployments that know the cluster by the same name. */
 export function listOtherDeployments(
   configurations: readonly JsonObject[],
-  subject: Subject,
+  subject: DeployedCluster,
 ): JsonObject[] {
   return splitByDeployment(configurations, getIdentity(subject)).others
 }
 
 /** Returns the names and tests by which this cluster's objects are recognized. */
-function getIdentity(subject: Subject): Identity {
+function getIdentity(subject: DeployedCluster): Identity {
   const { deployment, cluster } = subject
   const baseName = cluster.webhooks?.baseName ?? DEFAULT_BASE_NAME
   const endpoints = expandEndpoint(getClusterEndpoint(deployment.config, cluster))

@@ -4,7 +4,7 @@ import { objectsAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import type { Term } from '../../../webhook/platforms.ts'
 import { parseWebhookUrl } from '../../../webhook/url.ts'
-import type { Subject } from '../wanted.ts'
+import type { DeployedCluster } from '../wanted.ts'
 import { listOtherDeployments } from './applied.ts'
 import { runsMutations } from './objects.ts'
 import { listAddedTerms } from './platform-terms.ts'
@@ -32,7 +32,7 @@ export interface AppliedWebhooks {
  */
 export async function checkWebhooks(
   client: KubeClient,
-  subject: Subject,
+  subject: DeployedCluster,
   key: 'context' | 'controller.server',
 ): Promise<AppliedWebhooks> {
   const { cluster, deployment } = subject
@@ -55,7 +55,7 @@ export async function checkWebhooks(
   )
 }
 
-async function listWebhooks(client: KubeClient, subject: Subject) {
+async function listWebhooks(client: KubeClient, subject: DeployedCluster) {
   const { platform } = subject.cluster
   const read = (configuration: JsonObject) => {
     const terms = listAddedTerms(configuration, { platform })
@@ -80,7 +80,7 @@ async function listWebhooks(client: KubeClient, subject: Subject) {
 }
 
 /** Lists the configurations of one resource, without those of other deployments. */
-async function listOwn(client: KubeClient, subject: Subject, resource: string) {
+async function listOwn(client: KubeClient, subject: DeployedCluster, resource: string) {
   const all = await client.list({ ...WEBHOOKS, resource }, (item) => item)
   const others = listOtherDeployments(all, subject)
   return all.filter((each) => !others.includes(each))

@@ -5,7 +5,7 @@ import { findPlatformRisks, PLATFORMS } from '../../../webhook/platforms.ts'
 import { listShownPlatforms, readVersion } from '../../recognize.ts'
 import { note, type Problem } from '../problems.ts'
 import { adviseUpdate } from '../static-webhooks.ts'
-import type { Subject } from '../wanted.ts'
+import type { DeployedCluster } from '../wanted.ts'
 
 /**
  * Returns a note if the cluster runs on another platform than its config names, and one for each
@@ -40,7 +40,7 @@ export async function notePlatform(client: KubeClient, cluster: ClusterConfig): 
  */
 export async function noteVersion(
   client: KubeClient,
-  { cluster, tool }: Pick<Subject, 'cluster' | 'tool'>,
+  { cluster, tool }: Pick<DeployedCluster, 'cluster' | 'tool'>,
 ): Promise<Problem[]> {
   if (cluster.kubernetes === undefined) return []
   const { kubernetes } = await readVersion(client).catch((thrown) => {

@@ -4,7 +4,7 @@ import type { JsonObject } from '../../../../json.ts'
 import { DEFAULT_BASE_NAME, STATIC_SUFFIX } from '../../../webhook/names.ts'
 import { listUrls } from '../cluster/installation.ts'
 import { describeFiles } from '../functions/compare.ts'
-import type { Subject } from '../wanted.ts'
+import type { DeployedCluster } from '../wanted.ts'
 import type { OwnReport } from './other-deployments.ts'
 import { groupWebhooks, listNames, type WebhookGroup } from './webhook-groups.ts'
 
@@ -16,7 +16,7 @@ import { groupWebhooks, listNames, type WebhookGroup } from './webhook-groups.ts
 export function groupStaticWebhooks(
   wanted: readonly JsonObject[],
   stored: readonly JsonObject[],
-  subject: Subject,
+  subject: DeployedCluster,
 ): WebhookGroup[] {
   const { hash } = subject
   const ownReport = describeOwnReport(subject)
@@ -33,7 +33,7 @@ export function groupStaticWebhooks(
   }))
 }
 
-export function describeOwnReport(subject: Subject): OwnReport {
+export function describeOwnReport(subject: DeployedCluster): OwnReport {
   const { policySet, config } = describeFiles(subject)
   return { baseName: subject.cluster.webhooks?.baseName ?? DEFAULT_BASE_NAME, policySet, config }
 }

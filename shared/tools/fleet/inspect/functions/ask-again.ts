@@ -1,4 +1,4 @@
-import type { Subject } from '../wanted.ts'
+import type { DeployedCluster } from '../wanted.ts'
 import { describeFiles, differsIn } from './compare.ts'
 import type { FunctionsComparison } from './through-cluster.ts'
 
@@ -34,7 +34,7 @@ export async function askAgain<Answer>(
 /** Whether the functions differ from the files in a way that a deployment changes. */
 export function runsOtherFiles(
   { reports }: FunctionsComparison,
-  subject: Subject & { version?: string },
+  subject: DeployedCluster & { version?: string },
 ): boolean {
   const files = describeFiles(subject)
   return reports.some(

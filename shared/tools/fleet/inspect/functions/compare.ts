@@ -2,7 +2,7 @@ import type { FunctionReport } from '../../../../admission/dry-run/report.ts'
 import { getClusterPolicies } from '../../../../deployment/deployment.ts'
 import { describePinnedKeys } from '../../../../deployment/key-hashes.ts'
 import { hashAccess, hashSettings } from '../../../../deployment/settings-hash.ts'
-import type { Subject } from '../wanted.ts'
+import type { DeployedCluster } from '../wanted.ts'
 import { type CodeVersion, isOtherBuild } from './version.ts'
 
 // This is the only place that compares what a function runs with the files. Sync, status, the
@@ -37,7 +37,7 @@ export type Difference =
   | 'settings'
   | 'pinned-keys'
 
-export function describeFiles(subject: Subject & Partial<CodeVersion>): Files {
+export function describeFiles(subject: DeployedCluster & Partial<CodeVersion>): Files {
   const { deployment, cluster, hash, version, build } = subject
   return {
     cluster: cluster.name,

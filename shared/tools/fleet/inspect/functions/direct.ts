@@ -24,7 +24,7 @@ import type { SendPod } from '../check/ask.ts'
 import { createDryRunReview } from '../dry-run/request.ts'
 import { fail, formatProblem, note, type Problem, unknown } from '../problems.ts'
 import { adviseUpdate } from '../static-webhooks.ts'
-import type { Subject } from '../wanted.ts'
+import type { DeployedCluster } from '../wanted.ts'
 import { type Deployed, describeDeployed, describeFiles, differsIn } from './compare.ts'
 import { explainRefusal } from './gateway-errors.ts'
 import {
@@ -47,7 +47,7 @@ import {
 } from './through-cluster.ts'
 
 /** What is needed to call the functions of a cluster from this machine. */
-export interface Caller extends Subject {
+export interface Caller extends DeployedCluster {
   fetch: FetchPort
   trustingFetch?: TrustingFetch | undefined
   signal: AbortSignal

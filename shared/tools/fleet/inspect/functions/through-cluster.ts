@@ -7,7 +7,7 @@ import { DRY_RUN_IMAGE } from '../dry-run/pod.ts'
 import { type DryRunOutcome, listReports, testGroups } from '../dry-run/send.ts'
 import type { WebhookGroup } from '../dry-run/webhook-groups.ts'
 import { type Commands, DEPLOY, fail, note, type Problem, PUBLISH, unknown } from '../problems.ts'
-import type { Subject } from '../wanted.ts'
+import type { DeployedCluster } from '../wanted.ts'
 import {
   compareWithFiles,
   type Deployed,
@@ -43,7 +43,7 @@ export interface DryRunComparison extends FunctionsComparison {
 
 /** Asks the functions by a dry-run Pod, which the API server sends to these webhooks. */
 export async function askThroughCluster(
-  subject: Subject & { client: KubeClient; commands?: Commands },
+  subject: DeployedCluster & { client: KubeClient; commands?: Commands },
   groups: readonly WebhookGroup[],
   namespaces: readonly Namespace[],
   { triesLogins = false } = {},

@@ -11,7 +11,7 @@ import {
   isStaticCluster,
   STATIC_GUIDE,
 } from '../static-webhooks.ts'
-import type { Subject } from '../wanted.ts'
+import type { DeployedCluster } from '../wanted.ts'
 import { askAgain, type Lagging, runsOtherFiles } from './ask-again.ts'
 import { askThroughCluster, type DryRunComparison } from './through-cluster.ts'
 
@@ -20,7 +20,7 @@ export type StaticSearch =
   | { state: 'static'; comparison: DryRunComparison }
   | { state: 'missing' | 'unknown'; problem: Problem; outcomes: readonly DryRunOutcome[] }
 
-type Searcher = Subject & { client: KubeClient; commands?: Commands } & Lagging
+type Searcher = DeployedCluster & { client: KubeClient; commands?: Commands } & Lagging
 
 interface Known {
   /** The objects that the files need. */

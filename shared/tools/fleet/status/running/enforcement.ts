@@ -8,7 +8,7 @@ import { selectPolicies } from '../../../webhook/cluster-options.ts'
 import { type AskedPod, createCheckPod, createTestPod } from '../../inspect/check/question.ts'
 import { getRegistry, type SampledPod } from '../../inspect/check/sampled-pod.ts'
 import { DRY_RUN_IMAGE } from '../../inspect/dry-run/pod.ts'
-import type { Subject } from '../../inspect/wanted.ts'
+import type { DeployedCluster } from '../../inspect/wanted.ts'
 import { pickTestImage } from '../../test-image.ts'
 import { listWideExceptions } from '../gaps.ts'
 import type { Coverage, Enforcement } from '../report.ts'
@@ -51,7 +51,7 @@ export function countCoverage(survey: Survey, unchecked: ReadonlySet<SampledPod>
 
 /** Returns the enforcement of a cluster whose functions run the files' policies in enforce mode. */
 export function getEnforcement(
-  subject: Subject & { now: number },
+  subject: DeployedCluster & { now: number },
   { policies }: Survey,
   coverage: Coverage | undefined,
 ): Enforcement {
@@ -71,7 +71,7 @@ export function getEnforcement(
  * be computed locally.
  */
 export async function deniesUnsignedImage(
-  subject: Subject,
+  subject: DeployedCluster,
   survey: Survey,
   { send, isOwn, fallback }: ReturnType<typeof createAskOptions>,
 ): Promise<boolean> {
@@ -102,7 +102,7 @@ export async function deniesUnsignedImage(
  * it lists test Pods instead.
  */
 function listCandidates(
-  subject: Subject,
+  subject: DeployedCluster,
   survey: Survey,
   fallback: string | undefined,
 ): AskedPod[] {

@@ -12,7 +12,7 @@ import { createDryRunPod } from '../../inspect/dry-run/pod.ts'
 import { type DryRunOutcome, listReports } from '../../inspect/dry-run/send.ts'
 import { describeFiles, differsIn } from '../../inspect/functions/compare.ts'
 import type { Commands } from '../../inspect/problems.ts'
-import type { Subject } from '../../inspect/wanted.ts'
+import type { DeployedCluster } from '../../inspect/wanted.ts'
 import type { ClusterStatus } from '../report.ts'
 import { askForVerdicts, createAskOptions } from '../verdicts.ts'
 import { countCoverage, deniesUnsignedImage, getEnforcement } from './enforcement.ts'
@@ -23,7 +23,7 @@ import { createSystemTest, findExclusion, type Survey, surveyPods } from './surv
 import { noteUnlistedPolicies } from './unlisted.ts'
 import { noteUnused } from './unused.ts'
 
-interface Reader extends Subject {
+interface Reader extends DeployedCluster {
   client: KubeClient
   commands: Commands
   /** Epoch milliseconds. */
@@ -82,7 +82,7 @@ function getPodKey({ workload, images, object }: SampledPod): string {
   return JSON.stringify([workload, images, findController(object) ? {} : labelsIn(object)])
 }
 
-function hasSamePolicies(subject: Subject, { outcomes }: Known): boolean {
+function hasSamePolicies(subject: DeployedCluster, { outcomes }: Known): boolean {
   const files = describeFiles(subject)
   return !listReports(outcomes).some((each) => differsIn(each, files, 'policy-set'))
 }
@@ -119,7 +119,7 @@ async function measureEnforcement(
 }
 
 /** True if the applied webhooks leave a namespace or a running Pod open that the files would protect. */
-async function hasGap(subject: Subject, known: Known, { pods }: Survey): Promise<boolean> {
+async function hasGap(subject: DeployedCluster, known: Known, { pods }: Survey): Promise<boolean> {
   const { applied, wanted, namespaces } = known
   const { platform, webhooks } = subject.cluster
   // Selector terms that a platform has added are not drift, and are reported separately.

@@ -8,7 +8,7 @@ import { planAudit } from '../../audit/policies.ts'
 import { createApiSource } from '../../audit/resources.ts'
 import { createPodMutator, planMutations } from '../../audit/templates/mutations.ts'
 import { listPodPolicies } from '../../inspect/check/sampled-pod.ts'
-import type { Subject } from '../../inspect/wanted.ts'
+import type { DeployedCluster } from '../../inspect/wanted.ts'
 
 export interface Mutated {
   /** It is undefined if a policy denies the Pod or ends in an error. */
@@ -33,7 +33,7 @@ export interface Mutator {
   isPartial: boolean
 }
 
-export function listMutatingPolicies(subject: Subject): CompiledPolicy[] {
+export function listMutatingPolicies(subject: DeployedCluster): CompiledPolicy[] {
   // Audit mode reports mutations, and applies none.
   if (subject.cluster.mode === 'audit') return []
   return listPodPolicies(subject).filter(({ kind }) => isMutatingKind(kind))
@@ -55,7 +55,7 @@ function needsLogins(policy: CompiledPolicy): boolean {
  * functions' logins, so that a Pod's final images cannot be computed here.
  */
 export async function createMutator(
-  reader: Subject & { client: KubeClient; now: number; signal: AbortSignal },
+  reader: DeployedCluster & { client: KubeClient; now: number; signal: AbortSignal },
 ): Promise<Mutator | undefined> {
   const { deployment, cluster, client, signal } = reader
   const all = listMutatingPolicies(reader)

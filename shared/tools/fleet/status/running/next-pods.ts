@@ -9,7 +9,7 @@ import { getRepository, readContainerImages, withContainerImages } from '../../.
 import { createNextPod } from '../../audit/templates/next-pod.ts'
 import type { ImageRewrite, SampledPod } from '../../inspect/check/sampled-pod.ts'
 import { fail, note, type Problem } from '../../inspect/problems.ts'
-import type { Subject } from '../../inspect/wanted.ts'
+import type { DeployedCluster } from '../../inspect/wanted.ts'
 import {
   createMutator,
   listMutatingPolicies,
@@ -34,7 +34,7 @@ export interface NextPods {
 
 /** Applies the files' MutatingPolicies to the Pods that would replace these running Pods. */
 export async function mutatePods(
-  reader: Subject & { client: KubeClient; now: number; signal: AbortSignal },
+  reader: DeployedCluster & { client: KubeClient; now: number; signal: AbortSignal },
   pods: readonly SampledPod[],
   hasOtherWebhooks: boolean,
 ): Promise<NextPods> {
@@ -64,7 +64,7 @@ export async function mutatePods(
   }
 }
 
-function noteUnreadOwners(subject: Subject): Problem[] {
+function noteUnreadOwners(subject: DeployedCluster): Problem[] {
   const rewriting = listMutatingPolicies(subject).filter(mayRewriteImages)
   if (rewriting.length === 0) return []
   return [

@@ -16,7 +16,7 @@ import { SERVER_NAMESPACE } from '../../inspect/cluster/uncovered-namespaces.ts'
 import type { Namespace } from '../../inspect/dry-run/namespaces.ts'
 import { DRY_RUN_IMAGE } from '../../inspect/dry-run/pod.ts'
 import { getServiceNamespace } from '../../inspect/dry-run/refusing-webhooks.ts'
-import type { Subject } from '../../inspect/wanted.ts'
+import type { DeployedCluster } from '../../inspect/wanted.ts'
 import { isPluginNamespace } from '../../plugins.ts'
 
 /** The setting or label that excludes a Pod from all webhooks. */
@@ -44,7 +44,7 @@ export interface Survey {
 }
 
 export async function surveyPods(
-  subject: Subject & { now: number },
+  subject: DeployedCluster & { now: number },
   { pods, ...read }: Pick<Survey, 'seen' | 'namespaces'> & { pods: readonly SampledPod[] },
   isSystemNamespace: (namespace: Namespace) => boolean,
 ): Promise<Survey> {
@@ -74,7 +74,7 @@ export function withUnknownImages(pod: SampledPod): SampledPod {
 }
 
 export function findExclusion(
-  { cluster: { platform, webhooks = {} } }: Subject,
+  { cluster: { platform, webhooks = {} } }: DeployedCluster,
   { namespace, object }: SampledPod,
 ): Exclusion | undefined {
   const { safeSelectors = true, namespaceSelector = {}, objectSelector = {} } = webhooks
@@ -90,7 +90,7 @@ export function findExclusion(
  * or the safe selectors therefore leave out. `stored` has all webhook configurations of the cluster.
  */
 export function createSystemTest(
-  { cluster }: Subject,
+  { cluster }: DeployedCluster,
   stored: readonly JsonObject[],
 ): (namespace: Namespace) => boolean {
   const controllers = new Set(stored.flatMap(getWebhooks).map(getServiceNamespace))

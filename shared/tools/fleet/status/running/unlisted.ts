@@ -4,7 +4,7 @@ import { isImagePolicy, policyId } from '../../../../policy/types.ts'
 import { groupsOf } from '../../../grouped.ts'
 import { createCoverage } from '../../inspect/check/sampled-pod.ts'
 import { note, type Problem } from '../../inspect/problems.ts'
-import type { Subject } from '../../inspect/wanted.ts'
+import type { DeployedCluster } from '../../inspect/wanted.ts'
 import { adviseListing, listUnlistedPolicies } from '../gaps.ts'
 import { type Survey, withUnknownImages } from './survey.ts'
 
@@ -13,7 +13,7 @@ import { type Survey, withUnknownImages } from './survey.ts'
  * that no policy of the cluster covers.
  */
 export async function noteUnlistedPolicies(
-  subject: Subject & { now: number },
+  subject: DeployedCluster & { now: number },
   { pods, policies }: Survey,
 ): Promise<Problem[]> {
   const unlisted = listUnlistedPolicies(subject)

@@ -13,12 +13,12 @@ import { listSome } from '../../../listing.ts'
 import type { Sample } from '../../inspect/check/sample.ts'
 import { type Covered, isEvaluated } from '../../inspect/check/sampled-pod.ts'
 import { note, type Problem } from '../../inspect/problems.ts'
-import type { Subject } from '../../inspect/wanted.ts'
+import type { DeployedCluster } from '../../inspect/wanted.ts'
 import { listWideExceptions } from '../gaps.ts'
 import type { Survey } from './survey.ts'
 
 /** `now` is epoch milliseconds. */
-type Timed = Subject & { now: number }
+type Timed = DeployedCluster & { now: number }
 
 /** Notes policies that cover no running Pod, and expired exceptions that a Pod may still need. */
 export function noteUnused(subject: Timed, survey: Survey, sample: Sample): Problem[] {

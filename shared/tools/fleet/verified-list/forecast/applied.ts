@@ -14,7 +14,7 @@ import { readMap, type StoredMap } from '../../digest-map/role.ts'
 import { listOtherDeployments } from '../../inspect/cluster/applied.ts'
 import { getCollection, getWebhooks, MUTATING, VALIDATING } from '../../inspect/cluster/objects.ts'
 import { isStaticCluster } from '../../inspect/static-webhooks.ts'
-import type { Subject } from '../../inspect/wanted.ts'
+import type { DeployedCluster } from '../../inspect/wanted.ts'
 import { MUTATING_KIND, type NativePolicy } from '../../native/read.ts'
 import { RBAC_GROUP } from '../../rbac/account.ts'
 import { listVerifiedListConditions } from '../conditions.ts'
@@ -61,7 +61,7 @@ export interface AppliedOptions {
 type Read<T> = { found: T; why?: undefined } | { found?: undefined; why: string }
 
 export async function readApplied(
-  files: Subject,
+  files: DeployedCluster,
   { client, native }: Pick<Listing, 'client' | 'native'>,
   now: number,
   { assumesSync, written, foresee }: AppliedOptions,
@@ -120,7 +120,7 @@ async function listConfigurations(client: KubeClient): Promise<JsonObject[]> {
  * static ones, which cannot be read and use no list. So nothing is promised for it.
  */
 async function chooseWebhooks(
-  files: Subject,
+  files: DeployedCluster,
   stored: readonly JsonObject[] | undefined,
 ): Promise<readonly JsonObject[]> {
   const { deployment, cluster, hash } = files
@@ -158,7 +158,7 @@ function toMap(tags: readonly MappedTag[] = []): StoredMap {
 
 /** A login that may not list the admission policies may still get those of the map by name. */
 async function findMapPolicy(
-  { cluster }: Subject,
+  { cluster }: DeployedCluster,
   { client, native }: Pick<Listing, 'client' | 'native'>,
 ): Promise<NativePolicy | undefined> {
   if (native.mapPolicy || native.unread.every(({ kind }) => kind !== MUTATING_KIND))

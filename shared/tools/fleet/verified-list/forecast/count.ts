@@ -7,7 +7,7 @@ import type { Listing, ListingPorts } from '../../audit/listing.ts'
 import type { OutageForecast, WorkloadGroup } from '../../audit/outage-report.ts'
 import { listWorkloadsOnce } from '../../audit/replaced.ts'
 import { updateMap } from '../../digest-map/update.ts'
-import type { Subject } from '../../inspect/wanted.ts'
+import type { DeployedCluster } from '../../inspect/wanted.ts'
 import { createEntryVerifier } from '../entries.ts'
 import { listHashes } from '../hashes.ts'
 import { type Entry, getValidity, type ListClock } from '../role.ts'
@@ -25,7 +25,7 @@ import { toCount } from './refreshed.ts'
  * Undefined without `replacements`.
  */
 export async function forecastOutage(
-  files: Subject,
+  files: DeployedCluster,
   listing: Listing,
   ports: ListingPorts,
 ): Promise<OutageForecast | undefined> {
@@ -57,7 +57,7 @@ export async function forecastOutage(
 
 /** Computes what a first refresh would write. `known` are the entries, if only the map is unread. */
 export async function foreseeRefresh(
-  run: { files: Subject; listing: Listing; ports: ListingPorts; clock: ListClock },
+  run: { files: DeployedCluster; listing: Listing; ports: ListingPorts; clock: ListClock },
   known: readonly Entry[] | undefined,
 ): Promise<Written> {
   const planned = await findVerifiedLists(run.files)

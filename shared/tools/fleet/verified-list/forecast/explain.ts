@@ -8,7 +8,7 @@ import { DIGEST_MAP_MINOR } from '../../../webhook/digest-map/format.ts'
 import type { Obstacle } from '../../../webhook/verified-list/obstacles.ts'
 import { parseMinor } from '../../../webhook/version.ts'
 import { type Listing, type ListingPorts, toRunPorts } from '../../audit/listing.ts'
-import type { Subject } from '../../inspect/wanted.ts'
+import type { DeployedCluster } from '../../inspect/wanted.ts'
 import type { ExpectedPod } from '../expected-pod.ts'
 import { getValidity, type ListClock } from '../role.ts'
 import { type Attempt, listBareTags } from './attempts.ts'
@@ -28,13 +28,13 @@ import {
 
 // These functions say why the model has refused a workload, and what to change. They decide nothing.
 
-interface Options extends Subject {
+interface Options extends DeployedCluster {
   listing: Listing
   ports: ListingPorts
   clock: ListClock
 }
 
-interface Run extends ExplainRun, Omit<Predictor, 'lists'> {
+interface WorkloadExplainRun extends ExplainRun, Omit<Predictor, 'lists'> {
   explainers: readonly ListExplainer[]
 }
 
@@ -70,7 +70,7 @@ export async function createExplainer(
   }
 }
 
-async function findBlocks(prediction: Prediction, run: Run): Promise<Block[]> {
+async function findBlocks(prediction: Prediction, run: WorkloadExplainRun): Promise<Block[]> {
   const { attempts, steps, faults, injectors } = prediction
   const cluster = run.cluster.name
   const explainSteps = async (some: readonly Step[]) =>
@@ -109,7 +109,7 @@ function dropFollowing(blocks: readonly Block[]): Block[] {
   })
 }
 
-async function explainAttempt(attempt: Attempt, { workload }: Prediction, run: Run) {
+async function explainAttempt(attempt: Attempt, { workload }: Prediction, run: WorkloadExplainRun) {
   const isUnmapped = listBareTags(attempt, attempt.pod.object).length > 0
   const found = attempt.stops.map(async (call): Promise<Block[]> => {
     const ofMap = call.error === undefined ? explainMap(attempt, call, run) : undefined
@@ -128,15 +128,15 @@ async function explainAttempt(attempt: Attempt, { workload }: Prediction, run: R
   )
 }
 
-function isListable(call: Call, run: Run): boolean {
+function isListable(call: Call, run: WorkloadExplainRun): boolean {
   return call.error === undefined && selectExplainers(call, run).length > 0
 }
 
-function selectExplainers({ policies }: Call, { explainers }: Run): ListExplainer[] {
+function selectExplainers({ policies }: Call, { explainers }: WorkloadExplainRun): ListExplainer[] {
   return explainers.filter((each) => each.policies.some((policy) => policies.includes(policy)))
 }
 
-async function explainCall(call: Call, about: Creation, run: Run): Promise<Block[]> {
+async function explainCall(call: Call, about: Creation, run: WorkloadExplainRun): Promise<Block[]> {
   const own = selectExplainers(call, run)
   const stopping = listStopping(call, run)
   if (own.length === 0) {
@@ -148,7 +148,11 @@ async function explainCall(call: Call, about: Creation, run: Run): Promise<Block
   return (await Promise.all(own.map((each) => each.explain(about, call)))).flat()
 }
 
-async function explainStep(step: Step, { workload }: Prediction, run: Run): Promise<Block[]> {
+async function explainStep(
+  step: Step,
+  { workload }: Prediction,
+  run: WorkloadExplainRun,
+): Promise<Block[]> {
   const { name, request, stops } = step
   const found = stops.map(async (call) => {
     const stopping = listStopping(call, run)
@@ -170,13 +174,16 @@ function toJob({ object }: Call): ExpectedPod {
 }
 
 /** A webhook that fails open stops a Pod only through those of its policies that deny. */
-function listStopping({ hook, policies }: Call, run: Run): readonly CompiledPolicy[] {
+function listStopping(
+  { hook, policies }: Call,
+  run: WorkloadExplainRun,
+): readonly CompiledPolicy[] {
   return hook.failurePolicy === 'Fail' ? policies : policies.filter(run.deniesWhileUp)
 }
 
 function findObstacles(
   policies: readonly CompiledPolicy[],
-  { obstacles }: Run,
+  { obstacles }: WorkloadExplainRun,
   isWanted: (obstacle: Obstacle) => boolean,
 ): Block[] {
   return policies
@@ -187,7 +194,7 @@ function findObstacles(
 function nameEach(
   reason: Parameters<typeof toBlock>[0],
   policies: readonly CompiledPolicy[],
-  { cluster, defaultDeny }: Run,
+  { cluster, defaultDeny }: WorkloadExplainRun,
   detail?: string,
 ): Block[] {
   return policies.map((each) => {
@@ -197,7 +204,10 @@ function nameEach(
   })
 }
 
-async function findRisks({ workload, attempts, steps }: Prediction, run: Run): Promise<Risk[]> {
+async function findRisks(
+  { workload, attempts, steps }: Prediction,
+  run: WorkloadExplainRun,
+): Promise<Risk[]> {
   const jobs = steps.filter(({ name }) => name === 'job')
   const listed = [
     ...attempts.flatMap(({ calls, pod }) =>

@@ -40,7 +40,7 @@ import {
 } from './shared.ts'
 import { createSignerFinder, explainUncounted, type SignerFinder } from './signers.ts'
 
-interface Subject extends ExplainRun, Creation {
+interface ImageExplainRun extends ExplainRun, Creation {
   list: ImageList
   verify: NameVerifier
   findExceptions: ExceptionFinder
@@ -68,7 +68,7 @@ export async function createImageExplainer(
   }
 }
 
-async function explain(each: Subject, call: Call): Promise<Block[]> {
+async function explain(each: ImageExplainRun, call: Call): Promise<Block[]> {
   const { list, verify, pod, cluster, findPresence } = each
   const name = getName(pod.object, each)
   if (name === undefined) return [toBlock('too-large', cluster.name)]
@@ -81,7 +81,7 @@ async function explain(each: Subject, call: Call): Promise<Block[]> {
 }
 
 /** Without a twin, exempt tags send a Pod to a webhook that fails closed. */
-function explainMissingTwin({ list, pod, now }: Subject): Block[] {
+function explainMissingTwin({ list, pod, now }: ImageExplainRun): Block[] {
   const { exemptTags, policies } = list
   const detail = listExemptTags(list, pod.object, now).join(', ')
   if (exemptTags === undefined || exemptTags.failsOpen || detail === '') return []
@@ -90,7 +90,7 @@ function explainMissingTwin({ list, pod, now }: Subject): Block[] {
     .map((policy) => ({ ...fromObstacle({ ...HAS_NO_TWIN, policy }), detail }))
 }
 
-function getName(object: JsonObject, { list, workload, now }: Subject): string | undefined {
+function getName(object: JsonObject, { list, workload, now }: ImageExplainRun): string | undefined {
   return toListedName(list, workload.namespace, objectAt(object, 'spec'), now)
 }
 
@@ -106,7 +106,11 @@ function isRejection(verdict: EntryVerdict): verdict is Rejection {
  * Lists the reasons why an entry is rejected. A verdict names only the first, so this function
  * applies the advised fix and verifies the entry again. The user then gets all fixes in one audit.
  */
-async function explainRejection(name: string, verdict: Rejection, each: Subject): Promise<Block[]> {
+async function explainRejection(
+  name: string,
+  verdict: Rejection,
+  each: ImageExplainRun,
+): Promise<Block[]> {
   const { cluster, verify, workload } = each
   const { policy, message, tag } = verdict
   if (verdict.isRewritten) return [toBlock('rewritten', cluster.name, { policy, detail: message })]
@@ -130,7 +134,7 @@ async function explainRejection(name: string, verdict: Rejection, each: Subject)
   ]
 }
 
-function toRejected(policy: string | undefined, detail: string, each: Subject): Block {
+function toRejected(policy: string | undefined, detail: string, each: ImageExplainRun): Block {
   const { cluster, list, defaultDeny } = each
   if (list.blocks.some((one) => policyKey(one) === policy))
     return toBlock('rejected', cluster.name, { policy, detail, mayExempt: true, wants: 'release' })
@@ -143,7 +147,11 @@ function toRejected(policy: string | undefined, detail: string, each: Subject): 
 }
 
 /** Names the signers that the verified list does not count, for the images that default deny fails. */
-async function findUncounted(name: string, { policy }: Rejection, each: Subject): Promise<Block[]> {
+async function findUncounted(
+  name: string,
+  { policy }: Rejection,
+  each: ImageExplainRun,
+): Promise<Block[]> {
   const found = listEntryReferences(name).map(async (image) => {
     const { uncounted } = await each.findSigners(each.workload.namespace, image)
     const signer = uncounted.find(({ of }) => policyKey(of) === policy)
@@ -158,7 +166,7 @@ async function findUncounted(name: string, { policy }: Rejection, each: Subject)
  * Finds the images of an entry that pass only because of an exception that the webhook's match
  * condition cannot apply. During an outage, such an exception does not help.
  */
-async function findFailingExempt(name: string, each: Subject) {
+async function findFailingExempt(name: string, each: ImageExplainRun) {
   const found = (readEntryPod(name)?.images ?? []).map(async (image) => {
     const block = explainException(image, each)
     return block && (await failsWithoutException(image, each)) ? [{ image, block }] : []
@@ -168,12 +176,12 @@ async function findFailingExempt(name: string, each: Subject) {
 
 async function failsWithoutException(
   image: string,
-  { verify, workload }: Subject,
+  { verify, workload }: ImageExplainRun,
 ): Promise<boolean> {
   return isRejection(await verify(formatEntryName(workload.namespace, [[image], [], []])))
 }
 
-function explainException(image: string, each: Subject): Block | undefined {
+function explainException(image: string, each: ImageExplainRun): Block | undefined {
   const { list, pod, workload, now, findExceptions } = each
   const exceptions = new Set(findExceptions(pod.object, each.user).map(({ name }) => name))
   const kept = explainKept({ ...list, exceptions }, workload.namespace, image, now)
@@ -187,7 +195,7 @@ function explainException(image: string, each: Subject): Block | undefined {
 async function explainTag(
   tag: string,
   { policy }: Rejection,
-  each: Subject,
+  each: ImageExplainRun,
 ): Promise<Block | undefined> {
   const { cluster, list, workload, mayAddMap, defaultDeny } = each
   const ofException = explainException(tag, each)
@@ -216,7 +224,7 @@ async function explainTag(
 }
 
 /** Undefined if the webhook of the tag's signer gets the Pod too, and says what to do. */
-async function explainUnsignedTag(tag: string, policy: string | undefined, each: Subject) {
+async function explainUnsignedTag(tag: string, policy: string | undefined, each: ImageExplainRun) {
   const { findSigners, workload, lists, now } = each
   const { signers, uncounted } = await findSigners(workload.namespace, tag)
   if (signers.length === 0)
@@ -233,7 +241,7 @@ async function explainUnsignedTag(tag: string, policy: string | undefined, each:
     : undefined
 }
 
-function adviseOnDigest(tag: string, policy: string | undefined, each: Subject): Block {
+function adviseOnDigest(tag: string, policy: string | undefined, each: ImageExplainRun): Block {
   const { cluster, list, pod, workload } = each
   if (pod.foreign.some((image) => withoutDigest(image) === tag)) {
     const isMutated = listExemptTags(list, pod.object, each.now).length > 0
@@ -243,7 +251,7 @@ function adviseOnDigest(tag: string, policy: string | undefined, each: Subject):
   return adviseOnTag({ policy, detail: tag }, workload, isPinning && cluster.mode !== 'audit')
 }
 
-async function findRisks(each: Subject): Promise<Risk[]> {
+async function findRisks(each: ImageExplainRun): Promise<Risk[]> {
   const { list, verify, workload, pod, now, until, cluster, findExceptions } = each
   const spec = objectAt(pod.object, 'spec')
   const name = getName(pod.object, each) ?? ''

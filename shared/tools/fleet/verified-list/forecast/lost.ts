@@ -4,16 +4,16 @@ import { CONCURRENT_PODS } from '../../audit/evaluate-pod.ts'
 import type { Listing, ListingPorts } from '../../audit/listing.ts'
 import { listWorkloadsOnce } from '../../audit/replaced.ts'
 import type { OwnedWarning } from '../../audit/warnings.ts'
-import type { Subject } from '../../inspect/wanted.ts'
+import type { DeployedCluster } from '../../inspect/wanted.ts'
 import { foreseeRefresh } from './count.ts'
 import { createExplainer } from './explain.ts'
 import { createPredictor } from './predict.ts'
 import type { Block } from './reasons.ts'
 
 interface Change {
-  proposed: Subject
+  proposed: DeployedCluster
   /** The deployed files. Without them, only the cluster can tell what comes back today. */
-  current?: Subject | undefined
+  current?: DeployedCluster | undefined
 }
 
 /**

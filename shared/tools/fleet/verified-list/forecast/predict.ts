@@ -10,7 +10,7 @@ import { findVerifiedLists } from '../../../webhook/verified-list/cluster.ts'
 import { parseMinor } from '../../../webhook/version.ts'
 import type { Listing, ListingPorts } from '../../audit/listing.ts'
 import { CRON_JOB_CONTROLLER } from '../../audit/templates/next-pod.ts'
-import type { Subject } from '../../inspect/wanted.ts'
+import type { DeployedCluster } from '../../inspect/wanted.ts'
 import { createNativeAdmission } from '../../native/admission.ts'
 import type { Fault } from '../../native/faults.ts'
 import { findFaults } from '../../native/verdict.ts'
@@ -57,7 +57,11 @@ export interface PredictorOptions extends AppliedOptions {
 export type Predictor = Awaited<ReturnType<typeof createPredictor>>
 
 /** Reads what a cluster has applied, and returns the function that sends Pods through its model. */
-export async function createPredictor(files: Subject, listing: Listing, options: PredictorOptions) {
+export async function createPredictor(
+  files: DeployedCluster,
+  listing: Listing,
+  options: PredictorOptions,
+) {
   const { deployment, cluster, hash } = files
   const { now, ports } = options
   const { namespaces } = listing.contents

@@ -3,7 +3,7 @@ import { wait } from '../../../../timeout.ts'
 import { selectPolicies } from '../../../webhook/cluster-options.ts'
 import { CONCURRENT_PODS } from '../../audit/evaluate-pod.ts'
 import type { Listing, ListingPorts } from '../../audit/listing.ts'
-import type { Subject } from '../../inspect/wanted.ts'
+import type { DeployedCluster } from '../../inspect/wanted.ts'
 import { isLate } from '../late.ts'
 import type { EntryResults, RefreshedCount, WorkloadCount } from '../verdicts.ts'
 import { listReplacedWorkloads } from '../workloads.ts'
@@ -24,7 +24,7 @@ interface Refreshed extends Written {
  * the refresh has not seen every workload, or runs out of time: writing the entries comes first.
  */
 export async function countRefreshed(
-  files: Subject,
+  files: DeployedCluster,
   { results, maxChecks = Number.POSITIVE_INFINITY, ...written }: Refreshed,
   list: () => Promise<Listing>,
   given: ListingPorts,

@@ -17,7 +17,7 @@ export interface Requests {
 }
 
 /** An object, and what a rule reads as its `metadata` and `spec`. */
-export interface Subject {
+export interface RuleSubject {
   object: Data
   /** With autogen, the Pod or the template of its controller. Otherwise the object. */
   pod: Data
@@ -27,9 +27,9 @@ export interface Subject {
 export type Variable = (use: Use, error: Formula) => Formula
 
 /** What the expressions at one place of a rule can read. */
-export interface Scope extends Requests, Subject {
+export interface Scope extends Requests, RuleSubject {
   names: Names
-  old: Subject
+  old: RuleSubject
   /**
    * True when the old object of an update is evaluated. It is treated as a creation, with an empty
    * `oldObject`.
@@ -80,7 +80,7 @@ export function toOldScope(scope: Scope): Scope {
   }
 }
 
-function createSubject(root: string, { targets }: Requests, names: Names): Subject {
+function createSubject(root: string, { targets }: Requests, names: Names): RuleSubject {
   const object = fromRoot(root, unite(targets.map(({ type }) => type)), names)
   if (!targets.some(({ templateType }) => templateType)) return { object, pod: object }
   return {

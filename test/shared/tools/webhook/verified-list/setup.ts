@@ -2,7 +2,7 @@ import { parseConfig } from '#cli/config/parse.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { createDeployment } from '#shared/deployment/create.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
-import type { Subject } from '#shared/tools/fleet/inspect/wanted.ts'
+import type { DeployedCluster } from '#shared/tools/fleet/inspect/wanted.ts'
 import { minimal } from '#test/cli/config/parse-setup.ts'
 import { renderVendorPolicies } from '#test/fakes/vendor-policies.ts'
 import { policyDocument } from '../policies.ts'
@@ -16,7 +16,7 @@ export interface Settings {
 export async function subjectOf(
   documents: readonly (object | string)[],
   { config: members, cluster }: Settings = {},
-): Promise<Subject> {
+): Promise<DeployedCluster> {
   const clusters = [{ ...minimal.clusters[0], replacements: {}, ...cluster }]
   const config = parseConfig(JSON.parse(JSON.stringify({ ...minimal, clusters, ...members })))
   const files = documents.map((each, at) => ({

@@ -4,7 +4,7 @@ import { getClusterPolicies } from '#shared/deployment/deployment.ts'
 import { createEngine } from '#shared/engine/engine.ts'
 import { SEAL_TTL_MS } from '#shared/limits/seal.ts'
 import { POLICY_SCOPES } from '#shared/policy/types.ts'
-import type { Subject } from '#shared/tools/fleet/inspect/wanted.ts'
+import type { DeployedCluster } from '#shared/tools/fleet/inspect/wanted.ts'
 import type { PassingList } from '#shared/tools/webhook/verified-list/passing/plan.ts'
 
 export const PODS = {
@@ -62,7 +62,7 @@ export const excused = (variables: Record<string, string>, ...validations: strin
 })
 
 /** Tells whether the functions admit a request that the webhook of a list sends to them. */
-export function createFunctions({ deployment, cluster }: Subject, now: () => number) {
+export function createFunctions({ deployment, cluster }: DeployedCluster, now: () => number) {
   const engine = createEngine({
     policies: deployment.policies,
     live: () => Promise.reject(new Error('a ValidatingPolicy that qualifies looks nothing up')),
