@@ -8,8 +8,8 @@ import type { EngineCall } from './types.ts'
 type Setting = Pick<EngineCall, 'reportsOwnImages'>
 
 /**
- * The findings that a request's response, annotations, log lines and events tell of. A policy that
- * was skipped gets the finding of the one that was evaluated in its place.
+ * The findings that a request's response, annotations, log lines and events tell of, in the order of
+ * their policies. A policy that was skipped gets the finding of the one that was evaluated in its place.
  *
  * @param before the old object, if the policies of its images are to be reported too
  */
@@ -23,7 +23,6 @@ export function listReported(
   const reported = findings.filter(
     (each) => views.some((of) => !isLeftOut(each.prepared, of, setting)) || tells(each),
   )
-  if (!reported.some(({ prepared }) => prepared.standsFor)) return reported
   return reported.flatMap(copyForSkipped).sort(compareFindings)
 }
 
@@ -45,8 +44,8 @@ function tells({ status, failedOpen, auditAnnotations }: Finding): boolean {
 }
 
 function copyForSkipped(found: Finding): Finding[] {
+  if (found.prepared.standsFor === undefined) return [found]
   const { standsFor, ...prepared } = found.prepared
-  if (standsFor === undefined) return [found]
   return standsFor.load().map((policy) => ({ ...found, prepared: { ...prepared, policy } }))
 }
 

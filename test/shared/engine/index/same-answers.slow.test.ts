@@ -31,15 +31,9 @@ beforeAll(async () => {
 })
 afterAll(() => world.close())
 
-/** All that anybody sees of a decision. Caches decide the counts of calls, and no list has an order. */
-function observe({
-  record: { calls, policies = [], ...record },
-  applied,
-  ...rest
-}: EngineDecision) {
-  const sorted = (list: unknown) => (list as object[]).map((each) => JSON.stringify(each)).sort()
-  const events = applied?.().map(({ checks, ...each }) => each) ?? []
-  return { ...rest, record, policies: sorted(policies), events: sorted(events) }
+/** All that anybody sees of a decision. Caches decide the counts of calls. */
+function observe({ record: { calls, ...record }, applied, ...rest }: EngineDecision) {
+  return { ...rest, record, events: applied?.().map(({ checks, ...each }) => each) }
 }
 
 /** Sends the request through the three webhooks, each with the patches of those before it. */
