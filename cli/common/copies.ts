@@ -9,6 +9,7 @@ import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
 import { type RegistryCopy, toPlainName } from '#shared/registry/copies.ts'
 import { matchesName, prepareImagePolicies } from './matching.ts'
 import { escapeGlob, renameGlob, toExample } from './renamed-globs.ts'
+import { toRepositoryGlob } from './sample-policies/signer-policy.ts'
 
 /** A denying policy that an image escapes under another of its names. */
 export interface OneSidedPolicy {
@@ -77,7 +78,7 @@ function listMissingGlobs(
     .flatMap((glob) => listOtherGlobs(glob, copies))
     .filter((glob) => !matches(toExample(glob)))
   const findGlob = (name: string) =>
-    missing.find((glob) => matchesGlob(glob, name)) ?? `${escapeGlob(toRepositoryName(name))}:*`
+    missing.find((glob) => matchesGlob(glob, name)) ?? toRepositoryGlob(toRepositoryName(name))
   return dropCovered(names?.filter((name) => !matches(name)).map(findGlob) ?? missing)
 }
 
@@ -121,6 +122,6 @@ function covers(wide: string, narrow: string): boolean {
   return matchesGlob(wide, toExample(narrow))
 }
 
-function matchesGlob(glob: string, image: string): boolean {
+export function matchesGlob(glob: string, image: string): boolean {
   return spellings(image).some(compileGlob(glob).matches)
 }

@@ -1,7 +1,6 @@
 import { spellings } from '#shared/image/spelling.ts'
-import { compileGlob } from '#shared/policy/glob.ts'
 import type { RegistryCopy } from '#shared/registry/copies.ts'
-import { listOtherGlobs } from '../copies.ts'
+import { listOtherGlobs, matchesGlob } from '../copies.ts'
 import { contains } from '../default-deny/overlap.ts'
 
 /** Policies match the name in the Pod, so a printed one has the globs of the origin and of its copies. */
@@ -24,5 +23,5 @@ export function isOneRepository(glob: string): boolean {
 }
 
 export function coversImage(globs: readonly string[], image: string): boolean {
-  return globs.some((glob) => spellings(image).some(compileGlob(glob).matches))
+  return globs.some((glob) => matchesGlob(glob, image))
 }

@@ -3,6 +3,7 @@ import { SOMETHING_NEW_RUNS } from '#shared/policy/compile/block-form.ts'
 import type { CredentialNames } from '#shared/registry/types.ts'
 import { jsonText, printable } from '#shared/text.ts'
 import { oneLineYaml } from '#shared/tools/kubernetes-yaml.ts'
+import { escapeGlob } from '../renamed-globs.ts'
 
 /** The lines of a `spec` that match Pods and workloads whenever something new would run. */
 export const WORKLOAD_MATCH = `  matchConstraints:
@@ -114,7 +115,7 @@ export function renderUnsigned(conditions: readonly string[]): string {
 
 /** The glob of every image in a repository. A glob would read the brackets of an IPv6 address as a class. */
 export function toRepositoryGlob(repository: string): string {
-  return `${repository.replaceAll(/[[\]]/g, '\\$&')}:*`
+  return `${escapeGlob(repository)}:*`
 }
 
 export function dropComments(lines: string): string {
