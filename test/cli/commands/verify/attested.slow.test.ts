@@ -1,3 +1,5 @@
+import { writeFile } from 'node:fs/promises'
+import path from 'node:path'
 import { expect, test } from 'vitest'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { OCI_INDEX, pushManifest } from '#cli/emulators/publish/push.ts'
@@ -5,6 +7,7 @@ import { attest } from '#cli/emulators/publish/sign.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { readAdvisedLine } from '#test/fakes/advised-line.ts'
 import { inFolder, UNLOGGED } from '#test/fakes/vendors.ts'
+import { print } from './printed.ts'
 import { folder, inNewProject, registry, useVendors, verify } from './vendors.ts'
 
 useVendors()
@@ -14,16 +17,17 @@ const PROVENANCE = 'https://slsa.dev/provenance/v1'
 const CUSTOM = 'https://cosign.sigstore.dev/attestation/v1'
 let pushes = 0
 
-async function pushAttested(predicateType: string, isInIndex = false): Promise<string> {
+async function pushAttested(predicateType: string, on = 'image'): Promise<string> {
   const target = { url: registry.url, repository: 'acme/agent' }
   const tag = `${pushes++}`
   const descriptor = await pushImage(target, { text: tag, tag })
   const reference = `${registry.host}/acme/agent`
   const attested = { predicateType, predicate: {}, layout: 'dsse' } as const
-  await attest(target, { descriptor, reference }, UNLOGGED.signer, attested)
   const manifests = [{ ...descriptor, platform: { os: 'linux', architecture: 'amd64' } }]
-  if (isInIndex)
-    await pushManifest(target, { schemaVersion: 2, mediaType: OCI_INDEX, manifests }, { tag })
+  const body = { schemaVersion: 2, mediaType: OCI_INDEX, manifests }
+  const index = on === 'image' ? descriptor : await pushManifest(target, body, { tag })
+  const subject = { descriptor: on === 'index' ? index : descriptor, reference }
+  await attest(target, subject, UNLOGGED.signer, attested)
   return `${reference}:${tag}`
 }
 
@@ -62,10 +66,36 @@ test.each([
 })
 
 test('provenance on the platforms alone gives the line that prints its policy', async () => {
-  const { code, err } = await verify(await pushAttested(PROVENANCE, true), [...KEY, '-ojson'])
+  const { code, err } = await verify(await pushAttested(PROVENANCE, 'platforms'), [
+    ...KEY,
+    '-ojson',
+  ])
   const { out } = await run([...readAdvisedLine(err), ...(await inNewProject())])
   expect([code, out]).toEqual([1, expect.stringContaining('countersign.dev/platforms')])
 })
+
+test.each([
+  ['index', 'platforms'],
+  ['platforms', 'index'],
+])(
+  'a vendor that attested the %s, and now the %s, gets a policy for its newer tags',
+  async (before, after) => {
+    const flags = [...KEY, '--type', PROVENANCE]
+    const older = await pushAttested(PROVENANCE, before)
+    const newer = await pushAttested(PROVENANCE, after)
+    const { run, file, text, policies, admits, lint } = await print(older, flags)
+    expect((await run(newer, [...flags, '--add-to', file])).err).toContain(
+      "narrow the policy's globs",
+    )
+
+    await writeFile(file, text.replace(/(glob: .*):\*/, `$1:${older.split(':').at(-1)}*`))
+    const printing = ['--print-policy', '--output-file', path.join(policies, 'newer.yaml')]
+    const { code, err } = await run(newer, [...flags, '--images', `${newer}*`, ...printing])
+    expect(code, err).toBe(0)
+    await lint()
+    expect(await admits(older, newer, await pushAttested(CUSTOM))).toEqual([true, true, false])
+  },
+)
 
 test('verify-attestation has help and completion, but is not listed', async () => {
   expect((await run(['help', 'verify-attestation'])).out).toContain('--type')
