@@ -91,6 +91,23 @@ export function testFunctionUrls(open: () => Promise<TerraformProject>): void {
     const boundary = `arn:aws:iam::${ACCOUNT}:policy/boundary`
     const topic = `arn:aws:sns:eu-central-1:${ACCOUNT}:own`
     const key = `arn:aws:kms:eu-central-1:${ACCOUNT}:key/other`
+    const inputs = {
+      provisioned_concurrency: 2,
+      reserved_concurrency: { mutate: -1 },
+      memory_size: 2048,
+      keep_warm: false,
+      timeouts: { mutate: 30 },
+      tracing: 'Active',
+      vpc: { subnet_ids: ['subnet-1'], security_group_ids: ['sg-1'] },
+      tags: { team: 'shop' },
+      log_retention_days: 7,
+      environment: { SEAL: 'a', LOGIN: 'b', NODE_OPTIONS: 'c' },
+      role_arns: { validate: role },
+      permissions_boundary: boundary,
+      permission_resources: { 'signing-keys': [key] },
+      alarm_topic_arns: [topic],
+      key_readers: ['444455556666'],
+    }
     let changes: Record<string, Json>
     const planned = (address: string) => changes[address].after
 
@@ -105,23 +122,7 @@ export function testFunctionUrls(open: () => Promise<TerraformProject>): void {
         [{ name: 'more', imageReview: true, controller, timeouts: { validateSeconds: 20 } }],
       )
       await project.build()
-      setInputs(project, {
-        provisioned_concurrency: 2,
-        reserved_concurrency: { mutate: -1 },
-        memory_size: 2048,
-        keep_warm: false,
-        timeouts: { mutate: 30 },
-        tracing: 'Active',
-        vpc: { subnet_ids: ['subnet-1'], security_group_ids: ['sg-1'] },
-        tags: { team: 'shop' },
-        log_retention_days: 7,
-        environment: { SEAL: 'a', LOGIN: 'b', NODE_OPTIONS: 'c' },
-        role_arns: { validate: role },
-        permissions_boundary: boundary,
-        permission_resources: { 'signing-keys': [key] },
-        alarm_topic_arns: [topic],
-        key_readers: ['444455556666'],
-      })
+      setInputs(project, inputs)
       changes = await plan(project)
     })
 
@@ -193,6 +194,18 @@ export function testFunctionUrls(open: () => Promise<TerraformProject>): void {
       expect(planned('aws_iam_role.function.mutate').permissions_boundary).toBe(boundary)
       expect(planned('aws_iam_role.scheduler.scheduler').permissions_boundary).toBe(boundary)
     })
+
+    test.each([
+      [2, true],
+      [3, false],
+    ])(
+      'with 2 provisioned and %i reserved executions, a plan warns: %s',
+      async (validate, warns) => {
+        setInputs(project, { ...inputs, reserved_concurrency: { validate } })
+        const { code, stdout } = await project.tofu('plan', '-json', '-refresh=false')
+        expect([code, stdout.includes('Raise `reserved_concurrency` above 2')]).toEqual([0, warns])
+      },
+    )
 
     test('names everything that is wrong in one plan', async () => {
       editConfig(
