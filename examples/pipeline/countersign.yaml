@@ -1,3 +1,4 @@
+# Selects the defaults of this version. An upgrade changes none of them until you raise it.
 defaults: "0.9"
 policies: policies
 # Pin images to their digests only in Pods, so that Helm, Terraform and GitOps tools see no drift.

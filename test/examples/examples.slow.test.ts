@@ -1,6 +1,8 @@
 import { readdirSync } from 'node:fs'
 import path from 'node:path'
 import { afterEach, describe, expect, test, vi } from 'vitest'
+import { parse } from 'yaml'
+import { NEWEST_DEFAULTS } from '#shared/deployment/defaults.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { blocksOf, ROOT, readPage } from '#test/docs/pages.ts'
 
@@ -31,6 +33,14 @@ describe.each(readdirSync(path.join(ROOT, 'examples')))('examples/%s', (name) =>
       expect(findings).toEqual([])
     },
   )
+
+  test('has the newest defaults, and lint notes only its endpoint and what Kyverno ignores', async () => {
+    expect(parse(readPage(`examples/${name}/countersign.yaml`)).defaults).toBe(NEWEST_DEFAULTS)
+    process.chdir(folder)
+    const { code, out, err } = await countersign(['lint', '--strict'])
+    const notes = `${out}${err}`.match(/^note: (?!.*Kyverno does not enforce).*/gm)
+    expect([code, notes]).toEqual([0, [expect.stringMatching(/endpoint: .* is a placeholder/)]])
+  })
 })
 
 test("the guide on mutations shows the example's policy, and what its commands print", async () => {
