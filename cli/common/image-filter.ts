@@ -34,7 +34,7 @@ export function parseImageFilters(values: readonly string[]): ImageFilter[] {
 }
 
 function parseFilter(text: string): ImageFilter {
-  const refuse = (why: string) => badInput(`--image ${printable(text)}: ${why}`)
+  const refuse = (why: string) => badInput(`${printable(text)}: ${why}`)
   if (isDigest(text)) return filterByDigest(text, text)
   // Brackets at the start enclose an IPv6 address.
   if (/[*?{]|.\[/.test(text)) {

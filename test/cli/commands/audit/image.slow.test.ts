@@ -212,7 +212,7 @@ describe('the search', () => {
   )
 
   test.each([
-    ['a short digest', '--image sha256:abc', '64 lower-case'],
+    ['a short digest', '--image sha256:abc', 'audit: --image: sha256:abc: a digest is sha256:'],
     ['a repository alone', `--image ${good.reference}`, 'add a tag or a digest'],
     ['a broken glob', '--image a{b', '--image: '],
     ['CSV', `--image ${TAG} -o csv`, 'use -o text, json or yaml'],
