@@ -116,7 +116,7 @@ function toReadError(file: string, thrown: unknown): unknown {
 export function describeGaps(reading: Reading): string[] {
   const { events, unreadable } = reading
   const hint =
-    'check that the config does not set events.log to false, and that a Logs Insights query returns @message'
+    'check that the config does not set events.log to false, and that a Logs Insights query returns @message. To read an inventory, add --inventory'
   const none = unreadable > 0 ? 'no event found' : `no event found: ${hint}`
   return [...(events === 0 ? [none] : []), ...describeUnreadable(reading)]
 }

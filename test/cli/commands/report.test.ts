@@ -194,6 +194,13 @@ fail  prod/shop/Deployment/web  strict  deny, 2026-11-30T10:00:00.000Z
     expect((await countersign(['report', file, '--fail-on', 'error', ...options])).code).toBe(code)
   })
 
+  test('names --inventory for a log that has only an inventory', async () => {
+    const input = (async function* () {
+      yield Buffer.from('{"event":"inventory-end","format":"v1","cluster":"a","lines":0}\n')
+    })()
+    expect((await countersign(['report'], { input })).err).toMatch(/no event found.*--inventory/)
+  })
+
   test('says when there was nothing to read, and what it could not read', async () => {
     const input = (async function* () {
       yield Buffer.from('{"event":"policy"}\n')
