@@ -43,8 +43,8 @@ function applyDiff(text: string, diff: string): string {
 const withKey = (text: string, reference: string, key: string) =>
   text.replace(new RegExp(`kms: "?${reference}"?`), `data: ${JSON.stringify(key)}`)
 
-const attestBy = (image: PushedImage, predicateType: string) =>
-  attest(image.target, image, world.signers.other, { predicateType, predicate: {}, layout: 'dsse' })
+const attestBy = (image: PushedImage, predicateType: string, predicate = {}) =>
+  attest(image.target, image, world.signers.other, { predicateType, predicate, layout: 'dsse' })
 
 test('"Granting an exception" prints what it shows, and admits one image until it ends', async () => {
   const PAGE = 'exceptions.md'
@@ -118,12 +118,17 @@ test('a required scan adds no trust, and annotated provenance does', async () =>
   const PAGE = 'known-signers.md'
   const unscanned = await world.push('shop/unscanned', ['release'])
   const built = await world.push('builder/app', [])
-  for (const image of Object.values(images)) await attestBy(image, SCAN)
-  await attestBy(built, PROVENANCE)
+  const clean = {
+    metadata: { scanFinishedOn: new Date().toISOString() },
+    scanner: { result: { Results: [{}] } },
+  }
+  for (const image of Object.values(images)) await attestBy(image, SCAN, clean)
+  await attestBy(built, PROVENANCE, clean)
   const all = { ...images, unscanned, built }
-  const [toScan, annotation = ''] = readBlocks(PAGE, 'Require a scan', 'diff')
-  const copy = applyDiff(readBlocks('sbom.md', 'Write the policy', 'yaml')[0], toScan)
-  const scanned = withKey(localize(copy), 'awskms:///alias/scanner', world.keys.other)
+  const [annotation] = readBlocks(PAGE, 'Require a scan', 'diff')
+  const scanned = localize(readPage('examples/pipeline/policies/scanned.yaml'))
+    .replace('/api:*', '/shop/*')
+    .replace(/data: \|.*END PUBLIC KEY-----/s, `data: ${JSON.stringify(world.keys.other)}`)
   const project = createProject()
   project.write('policies/scanned.yaml', scanned)
   project.write('running.yaml', runningPod('web', [[signed.tagged, signed.pinned]]))
@@ -137,7 +142,7 @@ test('a required scan adds no trust, and annotated provenance does', async () =>
   project.remove('policies/scanned.yaml')
   const provenance = scanned
     .replace('/shop/*', '/builder/*')
-    .replace('type: vuln', `type: "${PROVENANCE}"`)
+    .replace(SCAN, PROVENANCE)
     .replace(/\bscan\b/g, 'provenance')
   project.write('policies/built.yaml', provenance)
   expect(await (await deploy(project)).listAdmitted({ built })).toEqual([])
