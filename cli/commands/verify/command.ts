@@ -54,7 +54,7 @@ export function verifyCommand(cli: Cli): Command {
           (options.policy === undefined && !hasSignerFlags(options))
             ? 'optional'
             : 'named',
-        'the config with registries, credentials, trusted roots and key services; not searched for with --policies, or a signer without --print-policy',
+        'the config with registries, credentials, trusted roots and key services; not searched for with --policies, or a signer without --print-policy or --add-to',
       ),
     )
     .option('--attestor <name>', 'verify against this attestor only')
