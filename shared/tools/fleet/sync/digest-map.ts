@@ -17,7 +17,7 @@ import { getCollection } from '../rbac/apply.ts'
 import { formatMapDeletion, MAP_KINDS } from '../rbac/digest-map.ts'
 import { NoRightError } from '../role-store.ts'
 import { listVerifiedListConditions } from '../verified-list/conditions.ts'
-import { record } from './run.ts'
+import type { Progress } from './run.ts'
 import type { ClusterRun, SyncResult } from './types.ts'
 
 // These are the steps of a sync and a removal that concern the objects of the digest map.
@@ -28,13 +28,13 @@ import type { ClusterRun, SyncResult } from './types.ts'
  */
 export async function refuseUnsupportedMap(
   { client, cluster }: ClusterRun,
-  result: SyncResult,
+  progress: Progress,
   status: SyncResult['status'],
 ): Promise<SyncResult['status']> {
-  if (status === 'paused' || result.error !== undefined) return status
+  if (status === 'paused' || progress.result.error !== undefined) return status
   const problem = await checkMapSupport(client, cluster)
   if (problem === undefined) return status
-  record(result, { error: formatProblem(problem) })
+  progress.add({ error: formatProblem(problem) })
   return 'failed'
 }
 

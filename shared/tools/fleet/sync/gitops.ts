@@ -14,9 +14,9 @@ import { listUrls } from '../inspect/cluster/installation.ts'
 import { isOwnedBySync } from '../inspect/cluster/managed-fields.ts'
 import { findObject } from '../inspect/cluster/objects.ts'
 import { advisePruning, adviseToken } from '../inspect/gitops-problems.ts'
+import type { Comparison } from './compare.ts'
 import { describeTransfer, patchMetadata } from './ownership.ts'
-import { record } from './run.ts'
-import type { Plan, SyncResult, SyncRun } from './types.ts'
+import type { Findings, Notes, Plan, SyncResult, SyncRun } from './types.ts'
 import { ifChanged, Writer } from './writer.ts'
 
 // These are the steps of a sync that concern webhooks which a GitOps tool applies.
@@ -25,28 +25,27 @@ import { ifChanged, Writer } from './writer.ts'
  * Warns if a GitOps tool applies the webhooks too, and returns true if the sync must not write its
  * changes. One object that only the tool owns is enough, so that no change is written in part.
  */
-export function leaveToTool(run: SyncRun, plan: Plan, result: SyncResult): boolean {
-  const { stored } = plan
+export function leaveToTool(run: SyncRun, comparison: Comparison, notes: Notes): boolean {
+  const { stored, changes } = comparison
   const tool = findGitOpsToolOfAny(stored)
   if (tool === undefined || run.takesBack) return false
   const { name } = run.cluster
   const who = describeGitOpsTool(tool)
   const handOver = `\`countersign sync --cluster ${name} --hand-over\``
   const takeBack = `\`countersign sync --cluster ${name} --take-back\``
-  const warn = (warning: string) => record(result, { warnings: [warning] })
   const isManaged = stored.some((each) => findGitOpsTool(each) && !isOwnedBySync(each))
-  if (isManaged && result.changes.length > 0) {
+  if (isManaged && changes.length > 0) {
     const isLeft = hasDefault(run.deployment.config.defaults, 'leaveGitOpsWebhooks')
-    const commit = adviseChange(tool, plan, name)
-    warn(
+    const commit = adviseChange(tool, comparison, name)
+    notes.warn(
       isLeft
-        ? `${tool.name} manages the webhooks, so sync does not write them: ${commit}${advisePruning(plan)}. To let sync write them from now on, run ${takeBack}`
+        ? `${tool.name} manages the webhooks, so sync does not write them: ${commit}${advisePruning(comparison)}. To let sync write them from now on, run ${takeBack}`
         : `sync takes the webhooks over from ${tool.name}, which may undo this change and can then no longer remove a webhook: ${commit}. Once they are applied, run ${handOver}`,
     )
     return isLeft
   }
   if (stored.some(isOwnedBySync))
-    warn(
+    notes.warn(
       `both sync and ${who} own the webhooks, so ${tool.name} may be unable to remove one: run ${handOver}, or ${takeBack} if sync is to keep them`,
     )
   return false
@@ -74,8 +73,13 @@ function listToTakeBack({ stored, wanted }: Plan): JsonObject[] {
   return stored.filter((each) => findObject(wanted, each) && findGitOpsTool(each))
 }
 
+/** Whether the sync changes the owner of any object. */
+export function changesOwner({ takesBack }: SyncRun, plan: Plan): boolean {
+  return takesBack === true && listToTakeBack(plan).length > 0
+}
+
 /** Makes the sync the only owner of the objects, once they have the wanted content. */
-export async function takeBack(run: SyncRun, plan: Plan, result: SyncResult): Promise<void> {
+export async function takeBack(run: SyncRun, plan: Plan): Promise<Findings> {
   const { client, cluster, mask } = run
   const { wanted } = plan
   const read = async () => (await readApplied(run, client, mask)).own
@@ -94,7 +98,7 @@ export async function takeBack(run: SyncRun, plan: Plan, result: SyncResult): Pr
       ifChanged(object),
     )
   }
-  record(result, describeTakingBack(plan))
+  return describeTakingBack(plan)
 }
 
 export function describeTakingBack(plan: Plan): Pick<SyncResult, 'ownership' | 'warnings'> {

@@ -18,7 +18,7 @@ import {
 } from '../inspect/cluster/objects.ts'
 import { isStaticCluster } from '../inspect/static-webhooks.ts'
 import { describeTransfer, getPreconditions, patchMetadata } from './ownership.ts'
-import { describeApplied, record, runSteps } from './run.ts'
+import { describeApplied, runSteps } from './run.ts'
 import type { ClusterRun, RemovalOptions, SyncResult } from './types.ts'
 import { ifChanged } from './writer.ts'
 
@@ -38,11 +38,11 @@ export function handOver(
   client: KubeClient,
   options: RemovalOptions,
 ): Promise<SyncResult> {
-  return runSteps(cluster, async (mask, result) => {
+  return runSteps(cluster, async (mask, progress) => {
     const run = { ...options, mask, deployment, cluster, client }
     refuseByConfig(cluster)
     const applied = await readApplied(run, client, mask)
-    record(result, { ...describeApplied(applied), ownership: [] })
+    progress.add({ ...describeApplied(applied), ownership: [] })
     const { own } = applied
     if (own.length === 0)
       throw refusal('the cluster has no webhooks: let Argo CD or Flux apply them, and do not sync')
@@ -55,9 +55,10 @@ export function handOver(
     for (const step of steps) {
       if (!('write' in step)) continue
       if (!isDryRun) await step.write?.()
-      result.ownership?.push(describeTransfer('hand-over', step.stored))
+      const { ownership = [] } = progress.result
+      progress.add({ ownership: [...ownership, describeTransfer('hand-over', step.stored)] })
     }
-    if (result.ownership?.length === 0) return 'unchanged'
+    if (progress.result.ownership?.length === 0) return 'unchanged'
     return isDryRun ? 'drift' : 'synced'
   })
 }

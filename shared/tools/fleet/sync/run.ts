@@ -8,7 +8,7 @@ import type { Namespace } from '../inspect/dry-run/namespaces.ts'
 import { LAG_MS } from '../inspect/functions/ask-again.ts'
 import { TokenMask } from '../inspect/mask.ts'
 import { rollOut } from './roll-out.ts'
-import type { ClusterRun, Findings, Plan, SyncResult } from './types.ts'
+import type { ClusterRun, Findings, Notes, Plan, SyncResult, Write } from './types.ts'
 
 // These are the steps that a sync and a removal share.
 
@@ -30,30 +30,57 @@ export function createResult({ name }: ClusterConfig): SyncResult {
   }
 }
 
-/** Adds what a step has found to the result. */
-export function record(result: SyncResult, { warnings = [], ...found }: Findings): void {
-  Object.assign(result, found, { warnings: [...result.warnings, ...warnings] })
+/** Collects the result of one cluster. */
+export class Progress implements Notes {
+  #result: SyncResult
+
+  constructor(cluster: ClusterConfig) {
+    this.#result = createResult(cluster)
+  }
+
+  get result(): Readonly<SyncResult> {
+    return this.#result
+  }
+
+  add({ warnings = [], ...found }: Findings): void {
+    this.#result = { ...this.#result, ...found, warnings: [...this.#result.warnings, ...warnings] }
+  }
+
+  warn(...warnings: string[]): void {
+    this.add({ warnings })
+  }
+}
+
+/** Makes the writes in order, and none after one that fails. Returns true if all were made. */
+export async function runWrites(writes: readonly Write[], progress: Progress): Promise<boolean> {
+  for (const next of writes) {
+    const found = await next(progress.result)
+    progress.add(found)
+    if (found.error !== undefined) return false
+  }
+  return true
 }
 
 /**
  * Runs the steps, and returns their result without tokens. It never throws: if a step fails, the
- * result has the error and everything that was recorded before.
+ * result has the error and everything that was found before.
  */
 export async function runSteps(
   cluster: ClusterConfig,
-  steps: (mask: TokenMask, result: SyncResult) => Promise<SyncResult['status']>,
+  steps: (mask: TokenMask, progress: Progress) => Promise<SyncResult['status']>,
 ): Promise<SyncResult> {
   const mask = new TokenMask()
-  const result = createResult(cluster)
+  const progress = new Progress(cluster)
   try {
-    record(result, { status: await steps(mask, result) })
+    progress.add({ status: await steps(mask, progress) })
   } catch (thrown) {
     const { code, message } = toAdmissionError(thrown, 'syncing')
-    record(result, {
+    progress.add({
       error: message,
       ...(code === 'POLICY_BUNDLE_REFUSED' && { isOutdated: true }),
     })
   }
+  const { result } = progress
   const { changes, warnings, error, replacements } = result
   return {
     ...result,
@@ -89,7 +116,7 @@ export function describeApplied({ own, others }: Applied): Findings {
  * Writes what differs, and tests it in these namespaces. If either fails, it rolls the cluster
  * back, and returns the `error`.
  */
-export async function write(
+export async function writeWebhooks(
   run: ClusterRun,
   { stored, wanted }: Plan,
   namespaces: readonly Namespace[],

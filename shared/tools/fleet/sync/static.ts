@@ -7,8 +7,7 @@ import { describeEndedTrial, describeSecondSet } from '../inspect/static-problem
 import { adviseUpdate } from '../inspect/static-webhooks.ts'
 import { generateObjects } from '../inspect/wanted.ts'
 import { assumeDefaultNamespace, refuseOlderBundle } from './functions.ts'
-import { record } from './run.ts'
-import type { SyncResult, SyncRun } from './types.ts'
+import type { Notes, SyncResult, SyncRun } from './types.ts'
 
 /**
  * Stands in for the sync of a cluster with static webhooks. It writes nothing and deletes nothing,
@@ -17,14 +16,14 @@ import type { SyncResult, SyncRun } from './types.ts'
 export async function testStaticCluster(
   run: SyncRun,
   { own, all }: Applied,
-  result: SyncResult,
+  notes: Notes,
 ): Promise<SyncResult['status']> {
   const { cluster, client, mask, mode = 'apply' } = run
   const unwritten = `the config says that the cluster has static webhooks, which sync can neither write nor compare: after a change of the policies or the token, ${adviseUpdate(cluster)}`
-  record(result, { warnings: [unwritten] })
+  notes.warn(unwritten)
   if (own.length > 0) {
     const problem = describeSecondSet(own, `countersign sync --cluster ${cluster.name}`)
-    record(result, { warnings: [formatProblem(problem)] })
+    notes.warn(formatProblem(problem))
     return 'drift'
   }
   const { wanted } = await generateObjects(run, mask.use(undefined), undefined)
@@ -36,16 +35,16 @@ export async function testStaticCluster(
     )
     if (found.state === 'unknown' && isRefused && mode === 'apply')
       throw new AdmissionError('CLUSTER_REFUSED', formatProblem(found.problem))
-    record(result, { warnings: [formatProblem(found.problem)] })
+    notes.warn(formatProblem(found.problem))
     return found.state === 'missing' ? 'drift' : 'unchanged'
   }
   const { state, reports, problems, outcomes } = found.comparison
-  record(result, { functions: state })
+  notes.add({ functions: state })
   refuseOlderBundle(run.sequence, reports)
   const down = problems.find(({ type }) => type === 'functions-down')
   if (down && mode === 'apply') throw new AdmissionError('CLUSTER_REFUSED', formatProblem(down))
   const ofTrial = describeEndedTrial(reports, cluster)
-  record(result, {
+  notes.add({
     tested: !down && outcomes.every((each) => each.result === 'answered'),
     warnings: [...ofTrial, ...problems.filter(({ level }) => level !== 'note')].map(formatProblem),
   })

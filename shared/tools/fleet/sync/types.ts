@@ -77,6 +77,18 @@ export interface SyncResult {
 /** What one step has found. Its warnings are added to the earlier ones, and its other fields replace theirs. */
 export type Findings = Partial<SyncResult>
 
+/**
+ * Where a step puts what it finds, so that the result has it even if the step then throws. Notes
+ * cannot be read back, so no decision depends on them.
+ */
+export interface Notes {
+  add(found: Findings): void
+  warn(...warnings: string[]): void
+}
+
+/** A step that changes the cluster. It fails by throwing, or by returning an `error`. */
+export type Write = (soFar: Readonly<SyncResult>) => Promise<Findings>
+
 export interface ClusterRun extends DeployedCluster, RemovalOptions {
   client: KubeClient
   mask: TokenMask
