@@ -6,7 +6,6 @@ import { locateDiagnostic, locateErrors, readYaml, type YamlFile } from '#cli/fi
 import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
 import { LOGIN_NAMES } from '#shared/deployment/logins.ts'
 import { AdmissionError, type Diagnostic, toAdmissionError } from '#shared/errors.ts'
-import { valueAt } from '#shared/json/fields.ts'
 import { MAX_CLUSTER_CA_CHARS } from '#shared/limits/cluster.ts'
 import type { ExceptionLimit } from '#shared/policy/compile/exception-limit.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
@@ -14,7 +13,7 @@ import { importVerifyingKey } from '#shared/signature/keys/key.ts'
 import { publicKeyFromPem } from '#shared/signature/keys/pem.ts'
 import { getCaKey } from './logins.ts'
 import { getConfigWarnings } from './notes.ts'
-import { parseConfig } from './parse.ts'
+import { type ParsedConfig, parseWholeConfig } from './parse.ts'
 import { getPolicyOptions, type PolicySettings, salvagePolicySettings } from './policy-settings.ts'
 import { loadTrust, type TrustStore } from './trust/store.ts'
 
@@ -35,7 +34,7 @@ export interface ConfigFiles {
 /** A config file, checked, with its trusted roots. Throws `CONFIG_INVALID` with `file:line:column` of every error. */
 export async function readConfig(file: string, now: number = Date.now()): Promise<ConfigFiles> {
   const yaml = await readYaml(file)
-  const checked = checkConfig(yaml)
+  const { config: checked, exceptionLimit } = checkWholeConfig(yaml)
   const folder = path.dirname(file)
   try {
     const read = async (name: string) => (await readText(name, 'CONFIG_INVALID')).text
@@ -57,8 +56,6 @@ export async function readConfig(file: string, now: number = Date.now()): Promis
         locateDiagnostic(yaml, note),
       ),
     ]
-    const maxDays = valueAt(yaml.document.toJS(), 'exceptions', 'maxDays')
-    const exceptionLimit = typeof maxDays === 'number' ? { maxExceptionDays: maxDays } : {}
     return {
       config,
       folder,
@@ -107,8 +104,12 @@ async function awaitAll<T extends readonly unknown[]>(
 
 /** Validates the document, with any edits. Throws `CONFIG_INVALID` with every error's position. */
 export function checkConfig(yaml: YamlFile): Config {
+  return checkWholeConfig(yaml).config
+}
+
+function checkWholeConfig(yaml: YamlFile): ParsedConfig {
   try {
-    return parseConfig(yaml.document.toJS())
+    return parseWholeConfig(yaml.document.toJS())
   } catch (thrown) {
     throw locateErrors(yaml, thrown)
   }

@@ -12,6 +12,7 @@ import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import { valueAt } from '#shared/json/fields.ts'
 import { isRecord } from '#shared/json.ts'
 import { DEFAULT_WRITES_PER_MINUTE } from '#shared/limits/events.ts'
+import type { ExceptionLimit } from '#shared/policy/compile/exception-limit.ts'
 import { resolveKeyReference, resolveKmsKey } from '#shared/signature/keys/kms-reference.ts'
 import { findLoginErrors, resolveLogin } from './logins.ts'
 import { toSource } from './registry-credentials.ts'
@@ -35,17 +36,31 @@ const CHECKED_CONFIG = CONFIG.check(
   checkFields(checkStoredVariables),
 )
 
+export interface ParsedConfig {
+  config: Config
+  /** `exceptions.maxDays`, which only the command line reads. */
+  exceptionLimit: ExceptionLimit
+}
+
 /**
  * The Config of an untrusted record (parsed YAML or JSON). Throws `CONFIG_INVALID` with every bad path and its fix at
  * once, unknown keys included.
  */
 export function parseConfig(input: unknown): Config {
+  return parseWholeConfig(input).config
+}
+
+/** Like `parseConfig`, but also returns what is no part of a deployment. */
+export function parseWholeConfig(input: unknown): ParsedConfig {
   // A command reads one config, so compiling the schema would cost more than it saves.
   const options = { error: describeIssue, reportInput: true, jitless: true }
   const result = CHECKED_CONFIG.safeParse(input, options)
   const config = result.data && toConfig(result.data)
   const errors = config ? findLoginErrors(config) : listErrors(result.error?.issues ?? [])
-  if (config && errors.length === 0) return config
+  if (config && errors.length === 0) {
+    const maxDays = result.data?.exceptions?.maxDays
+    return { config, exceptionLimit: maxDays === undefined ? {} : { maxExceptionDays: maxDays } }
+  }
   const lines = errors.map(({ path, message }) => `${path}: ${message}`)
   throw new AdmissionError('CONFIG_INVALID', `invalid config:\n${lines.join('\n')}`, { errors })
 }
@@ -167,7 +182,7 @@ function toConfig(document: ConfigDocument): Config {
   }
 }
 
-/** `maxDays` is no part of a deployment, so that setting it changes no hash. `readConfig` reads it. */
+/** `maxDays` is no part of a deployment, so that setting it changes no hash. */
 function withoutMaxDays({
   maxDays,
   ...exceptions
