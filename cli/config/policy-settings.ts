@@ -30,6 +30,7 @@ export function getPolicyOptions(config: Config, trust: TrustStore, now: number)
     ignoreOtherKinds: config.ignoreOtherKinds ?? false,
     missingOptIns: OPT_IN_KEYS.filter((key) => config.ignoreOtherKinds && !config[key]),
     checksKustomization: hasDefault(config.defaults, 'checkKustomization'),
+    dropsStrayNamespace: hasDefault(config.defaults, 'dropStrayNamespace'),
     refusesUnrendered: hasDefault(config.defaults, 'refuseUnrendered'),
     refusesEmptiedExceptions: hasDefault(config.defaults, 'refuseEmptiedExceptions'),
     httpInNamespacedPolicies: config.http?.namespacedPolicies ?? false,

@@ -18,6 +18,8 @@ const SINCE = {
   sharedWebhooks: '0.7',
   /** A policy folder is refused if its kustomization would apply something else. */
   checkKustomization: '0.7',
+  /** A namespace on a cluster-wide policy is dropped with a warning, and otherwise refused. */
+  dropStrayNamespace: '0.7',
   /** What `lint` has learned to find since 0.6 is a warning, and otherwise a note. */
   newLintWarnings: '0.7',
   /** `clusters add` gives a new verified list `replacements.tags`, if the cluster can have it. */

@@ -46,11 +46,10 @@ export interface LoadOptions {
   ignoreOtherKinds?: boolean
   /** The `optIn` keys that the config needs and lacks. Their kinds are left out with a warning. */
   missingOptIns?: readonly string[]
-  /**
-   * A folder is refused if its kustomization or its tests show that clusters get other policies.
-   * The namespace that rendering it gives to a cluster-wide policy is dropped with a warning.
-   */
+  /** A folder is refused if its kustomization or its tests show that clusters get other policies. */
   checksKustomization?: boolean
+  /** The namespace that kustomize gives to a cluster-wide policy is dropped with a warning. */
+  dropsStrayNamespace?: boolean
   /**
    * A policy is refused if it has a variable that a GitOps tool would fill in. So is a folder outside
    * the project that differs from its kustomization.

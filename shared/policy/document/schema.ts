@@ -256,7 +256,7 @@ export function readPolicy(
   path: Path,
   errors: Diagnostics,
   kind: PolicyKind = 'ImageValidatingPolicy',
-  { defaultNamespace, jsonMode = false, checksKustomization }: LoadOptions = {},
+  { defaultNamespace, jsonMode = false, dropsStrayNamespace }: LoadOptions = {},
 ): PolicyDocument | undefined {
   const isJson = isJsonMode(value)
   if (isJson && !jsonMode) {
@@ -264,7 +264,7 @@ export function readPolicy(
   }
   // A folder may have to be rendered, and kustomize gives its `namespace` to every custom resource.
   const unscoped =
-    kind === 'MutatingPolicy' || checksKustomization ? lenientClusterMetadata : clusterMetadata
+    kind === 'MutatingPolicy' || dropsStrayNamespace ? lenientClusterMetadata : clusterMetadata
   const metadata: Shape<{
     name: string
     namespace?: string | undefined

@@ -32,7 +32,7 @@ describe('metadata that is wrong', () => {
 
   test("kustomize's namespace on a cluster-wide policy is dropped under the defaults of 0.7", async () => {
     const document = { ...policyDocument(), metadata: { name: 'a', namespace: 'kyverno' } }
-    const { policies, errors, warnings } = await load([document], { checksKustomization: true })
+    const { policies, errors, warnings } = await load([document], { dropsStrayNamespace: true })
     expect([errors, policies[0]?.name, policies[0]?.namespace]).toEqual([[], 'a', undefined])
     expect(said(warnings)).toMatchObject([{ path: 'metadata.namespace' }])
   })
