@@ -10,8 +10,8 @@ import { createNextPod, createSpec, DIGEST, MARK, REGISTRY, SIGNED } from './wor
 
 const compare = (name, value) => compareRecorded('functions', name, value, findMissing)
 
-const createCall = (path, object, request) => ({
-  to: path.includes('/mutate/') ? 'mutate' : 'validate',
+export const createCall = (path, object, request) => ({
+  to: path.includes('/mutate') ? 'mutate' : 'validate',
   path,
   query: 'timeout=25s',
   body: createReview(object, request),
@@ -53,7 +53,7 @@ function readPatch({ review: { response } }) {
 /** The checks of 0.6.0 have the fields that name a build. */
 const withoutBuild = ({ version: _version, build: _build, ...fields }) => fields
 
-const readWarnings = ({ review: { response } }) =>
+export const readWarnings = ({ review: { response } }) =>
   (response.warnings ?? [])
     .filter((each) => each.startsWith('countersign '))
     .map(parseWarning)

@@ -1,6 +1,5 @@
 // Today's refresh and sync in a cluster that has the release's webhooks, verified list and digest map.
 import { checkOutputs } from '../harness/checks.mjs'
-import { env } from '../harness/workspace.mjs'
 import {
   CONFIG,
   findMissing,
@@ -9,10 +8,10 @@ import {
   LIST,
   MAP,
   nothing,
-  PORTS,
   readCluster,
   readSynced,
   startCopy,
+  withoutRegistry,
 } from './setup.mjs'
 import { listOwners } from './workloads.mjs'
 import { listInstallSteps } from './write.mjs'
@@ -28,11 +27,11 @@ const listEntries = (cluster) =>
     ),
   )
 
-const getAnnotation = (cluster, name) =>
+export const getAnnotation = (cluster, name) =>
   findStored(cluster, 'ClusterRole', LIST).metadata.annotations[`countersign.dev/${name}`]
 
 /** A later version may add entries under hashes of its own, while the stored webhooks ask for these. */
-const refresh = (cluster) => [
+export const refresh = (cluster) => [
   `sync --refresh-only ${CONFIG} ${cluster.flags}`,
   (answer) => {
     const { status, mappedTags, removed } = readCluster(answer).replacements
@@ -71,9 +70,6 @@ export async function checkList() {
   await checkOutputs('list', rows, findMissing, LATER)
 
   // Only a refresh that understands both roles can keep what it cannot verify.
-  const COMPAT_PORTS = env.COMPAT_PORTS.replace(new RegExp(`\\b${PORTS.registry}=\\d+`), '')
-  await checkOutputs('kept', [refresh(cutOff)], findMissing, {
-    env: { ...LATER.env, COMPAT_PORTS },
-  })
+  await checkOutputs('kept', [refresh(cutOff)], findMissing, withoutRegistry(LATER))
   return { renewed, upgraded }
 }

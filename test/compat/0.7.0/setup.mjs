@@ -2,9 +2,9 @@
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { afterHours, cluster, registry, startCluster, TOKEN } from '../0.6.0/setup.mjs'
+import { afterHours, cluster, PORTS, registry, startCluster, TOKEN } from '../0.6.0/setup.mjs'
 import { createComparison } from '../harness/shape.mjs'
-import { read, work } from '../harness/workspace.mjs'
+import { env, read, work } from '../harness/workspace.mjs'
 
 export * from '../0.6.0/setup.mjs'
 
@@ -32,6 +32,12 @@ export const readSynced = () => JSON.parse(read(work, SYNCED)).items
 
 /** The option for the commands that work on the stored list, which is valid for twelve hours. */
 export const LATER = afterHours(6)
+
+/** Adds to a command's options that the registry refuses its connections. */
+export function withoutRegistry(options) {
+  const COMPAT_PORTS = env.COMPAT_PORTS.replace(new RegExp(`\\b${PORTS.registry}=\\d+`), '')
+  return { env: { ...options.env, COMPAT_PORTS } }
+}
 
 /**
  * Starts a Kubernetes 1.37 with a copy of these objects. Each case has its own, so that commands can

@@ -12,8 +12,8 @@ export const listInstallSteps = ({ flags }) => [
 ]
 
 /** The functions must be running. Throws if a command fails. */
-export async function writeInputs() {
-  const cluster = await startCopy('empty', listOwners())
+export async function writeInputs(workloads = listOwners()) {
+  const cluster = await startCopy('empty', workloads)
   for (const step of listInstallSteps(cluster)) {
     const { code, out, err } = await countersign(words(step))
     if (code !== 0) throw new Error(`${step} exits with ${code}: ${err}${out}`)
