@@ -6,6 +6,7 @@ import { hashToken, newToken } from '#cli/common/logins/token.ts'
 import { getTokenLink, linkToken, saveToken } from '#cli/common/logins/token-files.ts'
 import { print, warnOnStderr } from '#cli/common/output/print.ts'
 import { renderDefaultDeny } from '#cli/common/sample-policies/default-deny.ts'
+import { describeAssumedRuns } from '#cli/common/sample-policies/identity.ts'
 import { renderPolicy, SIGNING_KEY } from '#cli/common/sample-policies/init.ts'
 import { isThere } from '#cli/files/write.ts'
 import {
@@ -116,6 +117,9 @@ export async function createProject(
       hasDefaultDeny ? DEFAULT_DENY_NOTE : AUDIT_NOTE,
     ].join('\n'),
   )
+  if (signer && 'identity' in signer)
+    for (const each of describeAssumedRuns(signer.identity))
+      io.err(`note: ${POLICY_FILE} ${each}.\n`)
   const risk = explainRegionRisk(options)
   if (risk !== undefined) warnOnStderr(io, 'init')(risk)
   if (

@@ -1,11 +1,11 @@
+import { listAttestors, renderAttestor } from './attestor.ts'
+import { draftIdentity, type KeylessIdentity } from './identity.ts'
 import { indent, renderSignerPolicy } from './signer-policy.ts'
 
 /** The KMS key that a project without `--target` tells its user to create. */
 export const SIGNING_KEY = 'awskms:///alias/image-signing'
 
 export const GITHUB_ISSUER = 'https://token.actions.githubusercontent.com'
-
-type KeylessIdentity = { issuer: string } & ({ subject: string } | { subjectRegExp: string })
 
 /** Whose signatures a policy trusts: a PEM public key, a key in KMS, or a keyless identity. */
 export type Signer = { publicKey: string } | { kmsKey: string } | { identity: KeylessIdentity }
@@ -37,7 +37,10 @@ export function renderPolicy({
   keyName = identity ? nameIdentity(identity) : 'the key of this project',
   hasDefaultDeny = false,
 }: PolicyOptions): string {
-  const cosign = identity ? renderKeyless(identity) : renderKey(publicKey, kmsKey)
+  const { lines, names } = identity
+    ? renderKeyless(identity, attestor)
+    : renderKey(publicKey, kmsKey, attestor)
+  const list = names.map((name) => `attestors.${name}`).join(', ')
   const others = hasDefaultDeny
     ? 'Every other image is left to the default-deny policy.'
     : 'Every other image is admitted without a check.'
@@ -50,28 +53,28 @@ export function renderPolicy({
     name: 'signed-images',
     action,
     globs: images ?? ['*'],
-    attestors: [`    - name: ${attestor}`, '      cosign:', indent(cosign, 8)],
-    conditions: [`verifyImageSignatures(image, [attestors.${attestor}]) == 0`],
+    attestors: lines,
+    conditions: [`verifyImageSignatures(image, [${list}]) == 0`],
     signer: keyName,
     hint,
   })
 }
 
-function renderKey(publicKey: string | undefined, kmsKey: string): string {
-  return `key:
+function renderKey(publicKey: string | undefined, kmsKey: string, name: string) {
+  const cosign = `key:
   ${publicKey === undefined ? `kms: ${kmsKey}` : `data: |\n${indent(publicKey, 4)}`}
 ctlog:
   # Check the key only, without a transparency log.
   insecureIgnoreTlog: true`
+  return { lines: [`    - name: ${name}`, '      cosign:', indent(cosign, 8)], names: [name] }
 }
 
-function renderKeyless(identity: KeylessIdentity): string {
-  const fields = Object.entries(identity).map(
-    ([name, value]) => `${name}: '${value.replaceAll("'", "''")}'`,
-  )
-  return `keyless:
-  identities:
-    - ${fields.join('\n      ')}`
+function renderKeyless(identity: KeylessIdentity, name: string) {
+  const drafts = draftIdentity(identity, name)
+  return {
+    lines: drafts.flatMap((each) => renderAttestor(each, { hasAliases: drafts.length === 1 })),
+    names: drafts.flatMap(listAttestors).map((each) => each.name),
+  }
 }
 
 function nameIdentity({ issuer }: KeylessIdentity): string {

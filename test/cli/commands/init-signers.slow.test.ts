@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process'
 import { generateKeyPairSync } from 'node:crypto'
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { parseEnv } from 'node:util'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { parse } from 'yaml'
@@ -20,6 +20,7 @@ import { signImage } from '#cli/emulators/publish/sign.ts'
 import { startRegistry } from '#cli/emulators/registry/server.ts'
 import { LocalSigstore } from '#cli/emulators/sigstore/authority.ts'
 import { setDateAroundPackagedRoot } from '#test/fakes/packaged-root.ts'
+import { certificateOf, type SigningRun } from '#test/fakes/signers.ts'
 import { countersign } from '../harness.ts'
 import { saved } from './saved-project.ts'
 
@@ -49,6 +50,7 @@ const BY_KEY = '--public-key @/cosign.pub'
 const BY_KMS = `--public-key awskms:///${ARN}`
 const BY_WORKFLOW = `--certificate-identity ${RELEASE} ${ISSUER}`
 const BY_TAGS = `--certificate-identity-regexp ^${WORKFLOWS.replaceAll('.', '\\.')}/[^@]+@refs/tags/(v|rc-).+$ ${ISSUER}`
+const BY_OWNERS = `--certificate-identity-regexp ^https://github.com/(labs|example)/.+$ ${ISSUER}`
 
 const PIN = '--package https://packages.example.com/countersign.tgz'
 const TARGETS = {
@@ -79,8 +81,18 @@ async function pushSigned(url: string, signer: Signer | undefined): Promise<void
 }
 
 const byTeam = localSigner(team.privateKey)
-const signAs = (uri: string, issuer = GITHUB_ISSUER) =>
-  keylessSigner(sigstore, { leaf: { names: { uri: [uri] }, issuer } })
+const signIn = (run: SigningRun) =>
+  keylessSigner(sigstore, {
+    leaf: certificateOf({
+      repository: 'example/shop',
+      file: 'release.yaml',
+      ref: 'refs/heads/main',
+      ...run,
+    }),
+  })
+const signAs = (reusable: string, issuer = GITHUB_ISSUER) => signIn({ reusable, issuer })
+const callFrom = (repository: string, reusable = RELEASE) => signIn({ repository, reusable })
+const byPullRequest = signIn({ trigger: 'pull_request_target' })
 const ON_TAG = `${WORKFLOWS}/build.yml@refs/tags/v1.2`
 
 describe("init with the team's signer", () => {
@@ -105,6 +117,29 @@ describe("init with the team's signer", () => {
       'rejected',
     ],
     ['a workflow rejects a key', BY_WORKFLOW, witnessed(byTeam, sigstore), 'rejected'],
+    [
+      'a workflow accepts a scheduled run',
+      BY_WORKFLOW,
+      signIn({ trigger: 'schedule' }),
+      'verified',
+    ],
+    ['a workflow rejects a pull request', BY_WORKFLOW, byPullRequest, 'rejected'],
+    ['a workflow rejects another caller', BY_WORKFLOW, callFrom('stranger/shop'), 'rejected'],
+    ['owners accept a caller of theirs', BY_OWNERS, callFrom('example/web'), 'verified'],
+    ['owners reject another caller', BY_OWNERS, callFrom('stranger/shop'), 'rejected'],
+    ['owners reject a pull request', BY_OWNERS, byPullRequest, 'rejected'],
+    ['a pattern rejects another caller', BY_TAGS, callFrom('stranger/shop', ON_TAG), 'rejected'],
+    [
+      'an identity of GitLab needs no extensions',
+      `--certificate-identity-regexp ^https://gitlab.com/shop/.+$ ${GITLAB}`,
+      keylessSigner(sigstore, {
+        leaf: {
+          names: { uri: ['https://gitlab.com/shop/api//ci.yml@refs/heads/main'] },
+          issuer: 'https://gitlab.com',
+        },
+      }),
+      'verified',
+    ],
     ['a pattern accepts a tag', BY_TAGS, signAs(ON_TAG), 'verified'],
     ['a pattern rejects a branch', BY_TAGS, signAs(RELEASE), 'rejected'],
     [
@@ -124,6 +159,27 @@ describe("init with the team's signer", () => {
       `verify ${registry.host}/shop/api:1 --plain-http --config ${config} --trusted-root @/root.json -o json`,
     )
     expect(JSON.parse(out).verdict, out + err).toBe(verdict)
+  })
+
+  test('says what it assumed, and its advice admits another caller and event', async () => {
+    const registry = await startRegistry()
+    onTestFinished(() => registry.close())
+    await pushSigned(
+      registry.url,
+      signIn({ repository: 'example/web', reusable: RELEASE, trigger: 'create' }),
+    )
+    const { run, read, err, folder, config } = await init(
+      `${BY_WORKFLOW} --images ${registry.host}/*`,
+    )
+    expect(err).toMatch(/runs in \S+example\/shop\. .* each sourceRepositoryURI.* one buildTrigger/)
+    const verify = `verify ${registry.host}/shop/api:1 --plain-http --config ${config} --trusted-root @/root.json`
+    expect((await run(verify)).code).toBe(1)
+    const file = 'policies/signed-images.yaml'
+    const advised = read(file)
+      .replaceAll(/(?<=sourceRepositoryURI: \S+)shop/g, 'web')
+      .replace('buildTrigger: schedule', 'buildTrigger: create')
+    writeFileSync(`${folder}/${file}`, advised)
+    expect((await run(verify)).code).toBe(0)
   })
 
   const signers = Object.entries({
