@@ -86,7 +86,7 @@ const verdict = (name: string, reason = '') => ({
 
 describe.each(['public', 'private'] as const)('a %s repository', (visibility) => {
   const attested = (run: Partial<WorkflowRun> = {}, instance = INSTANCES[visibility]) =>
-    attestationOf(instance, { visibility, ...run })
+    attestationOf(instance, { visibility, trigger: 'push', ...run })
   const sbom = { predicateType: 'https://spdx.dev/Document/v2.3' }
 
   test.each<[string, Partial<WorkflowRun>[], keyof typeof registries]>([
@@ -108,6 +108,7 @@ describe.each(['public', 'private'] as const)('a %s repository', (visibility) =>
     ['another repository', { repository: 'example/shop-fork' }],
     ['another workflow', { workflow: 'test.yml@refs/heads/main' }],
     ['another branch', { workflow: 'release.yml@refs/heads/main2' }],
+    ["a stranger's pull request", { trigger: 'pull_request_target' }],
     ['a self-hosted runner', { runner: 'self-hosted' }],
     ['another reusable workflow', { reusable: REUSABLE.replace('example', 'stranger') }],
     ['a stranger who calls the reusable one', { reusable: REUSABLE, repository: 'stranger/shop' }],

@@ -4,7 +4,7 @@ import { generateKeyPairSync } from 'node:crypto'
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { toPem } from '#cli/crypto/pem.ts'
-import { localSigner } from '#cli/emulators/publish/evidence.ts'
+import { keylessSigner, localSigner } from '#cli/emulators/publish/evidence.ts'
 import { LocalSigstore } from '#cli/emulators/sigstore/authority.ts'
 import {
   createAuthorityCertificate,
@@ -14,9 +14,10 @@ import {
 import { authorityOf } from '#test/fakes/fulcio.ts'
 import { attestationOf, type WorkflowRun, withoutLogs } from '#test/fakes/github.ts'
 import { mint, mintRoot, NOTARY_NAME, VALID } from '#test/fakes/pki.ts'
-import { type PublishOptions, publish, workflow } from '#test/fakes/publish.ts'
+import { type PublishOptions, publish } from '#test/fakes/publish.ts'
 import { createRegistries } from '#test/fakes/registries.ts'
 import { SCAN, scanOf } from '#test/fakes/scans.ts'
+import { certificateOf } from '#test/fakes/signers.ts'
 
 const HOST = 'registry.example.com'
 const REPOSITORY = 'api'
@@ -99,9 +100,8 @@ await writeLayout(
 
 const sigstore = new LocalSigstore(Math.floor(Date.now() / 1000))
 const signedOn = (branch: string): PublishOptions => {
-  const subject = `https://github.com/example/shop/.github/workflows/release.yml@refs/heads/${branch}`
-  const issuer = 'https://token.actions.githubusercontent.com'
-  return { cosign: [workflow(sigstore, subject, issuer)], layout: 'dsse' }
+  const leaf = certificateOf({ repository: 'example/shop', ref: `refs/heads/${branch}` })
+  return { cosign: [keylessSigner(sigstore, { leaf })], layout: 'dsse' }
 }
 
 /** The emulator's own authorities expire within weeks, which `lint` would report. */
@@ -129,7 +129,11 @@ await writeLayout('keyless', signedOn('main'), signedOn('experiment'))
 const github = new LocalSigstore(sigstore.signedAt)
 const attestedIn = (repository: string): PublishOptions => {
   const reusable = 'https://github.com/example/workflows/.github/workflows/build.yml@refs/tags/v1'
-  return { attestations: [attestationOf(github, { visibility: 'private', repository, reusable })] }
+  return {
+    attestations: [
+      attestationOf(github, { visibility: 'private', trigger: 'push', repository, reusable }),
+    ],
+  }
 }
 write('examples/github/trust/sigstore.json', publicRoot)
 write('examples/github/trust/github.json', JSON.stringify(withoutLogs(lastingRoot(github))))

@@ -37,6 +37,8 @@ spec:
             sourceRepositoryURI: https://github.com/example/shop
             buildConfigURI: https://github.com/example/shop/.github/workflows/release.yml@refs/heads/main
             runnerEnvironment: github-hosted
+            # Under pull_request_target, a stranger's code can run as main.
+            buildTrigger: push
     # GitHub's own instance attests for private and internal repositories.
     - name: github
       cosign:

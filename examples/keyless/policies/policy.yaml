@@ -24,6 +24,10 @@ spec:
           identities:
             - issuer: https://token.actions.githubusercontent.com
               subject: https://github.com/example/shop/.github/workflows/release.yml@refs/heads/main
+          # Without these, a stranger's pull request or a call from another repository could sign too.
+          additionalExtensions:
+            sourceRepositoryURI: https://github.com/example/shop
+            buildTrigger: push
         # Remove tuf to use Sigstore's public instance.
         tuf:
           mirror: https://tuf.example.com
