@@ -14,6 +14,7 @@ import { Diagnostics, formatPath, own } from '#shared/policy/document/shape.ts'
 import { type CompiledPolicy, type LoadedPolicies, policyId } from '#shared/policy/types.ts'
 import { findAbsentNames } from './absent-names.ts'
 import { findIdentityMistakes, findLoneRoots } from './attestors.ts'
+import { findBlockLists } from './block-lists.ts'
 import { findLookupMistakes } from './lookups.ts'
 import type { Mistake } from './mistake.ts'
 import { findPayloadMistakes } from './payloads.ts'
@@ -37,6 +38,7 @@ export async function findMistakes(
     .map(async (policy) =>
       [
         ...findAbsentNames(policy, variants.get(policyId(policy)), sealsAll),
+        ...(sealsAll && !background.includes(policy) ? findBlockLists(policy) : []),
         ...findPayloadMistakes(policy),
         ...findLookupMistakes(policy),
         ...(await findIdentityMistakes(policy)),
