@@ -1,4 +1,4 @@
-import { IN_OTHER_WEBHOOK, namesMaker, type SignerSetting } from '../default-deny.ts'
+import { IN_OTHER_WEBHOOK, isDefaultDeny, namesMaker, type SignerSetting } from '../default-deny.ts'
 import type { CompiledPolicy } from '../types.ts'
 import { selectsByLabels } from '../url-hashes.ts'
 import { type EvidenceCall, findCalls } from './evidence.ts'
@@ -21,6 +21,22 @@ export function namesSigner(policy: CompiledPolicy, setting: SignerSetting = {})
   return calls.some(
     ({ attestation }) => !attestation || namesMaker(policy, attestation.name, setting),
   )
+}
+
+/**
+ * True if only a signer's verification satisfies the policy's `required`. A scan satisfies that of
+ * any policy but default deny, unless the config counts every attestation as a signer's.
+ */
+export function takesOnlySigners(
+  policy: CompiledPolicy,
+  { needsSignerAnnotation }: SignerSetting,
+): boolean {
+  return isDefaultDeny(policy) || !needsSignerAnnotation
+}
+
+/** False for a policy that says nothing of who made an image whatever it requires, such as a scan's. */
+export function isAboutSigners(policy: CompiledPolicy, setting: SignerSetting): boolean {
+  return takesOnlySigners(policy, setting) || namesSigner(policy, setting)
 }
 
 /** True for a signer's policy that counts for a default-deny policy without sharing its webhook. */

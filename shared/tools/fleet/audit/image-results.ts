@@ -1,6 +1,6 @@
 import type { AppliedPolicy } from '../../../engine/types.ts'
-import { namesSigner } from '../../../policy/analysis/signers.ts'
-import { isDefaultDeny, namesMaker, type SignerSetting } from '../../../policy/default-deny.ts'
+import { isAboutSigners, takesOnlySigners } from '../../../policy/analysis/signers.ts'
+import { namesMaker, type SignerSetting } from '../../../policy/default-deny.ts'
 import { getImages } from '../../../policy/images.ts'
 import { loadRuntime, type PreparedPolicy, preparePolicy } from '../../../policy/prepare.ts'
 import { createView, type RequestView } from '../../../policy/request-view.ts'
@@ -129,14 +129,6 @@ async function readResult(
   return exceptions.length > 0 ? asExempt() : undefined
 }
 
-/**
- * True if only a signer's verification satisfies the policy's `required`. A scan satisfies that of
- * any policy but default deny, unless the config counts every attestation as a signer's.
- */
-function takesOnlySigners(policy: CompiledPolicy, { needsSignerAnnotation }: SignerSetting) {
-  return isDefaultDeny(policy) || !needsSignerAnnotation
-}
-
 /** Tells without verifying what a policy asks of an image. Undefined if it does not match it. */
 type SignatureTest = (container: Container) => Promise<{ needsSignature: boolean } | undefined>
 
@@ -147,8 +139,7 @@ function createSignatureTest(
   { containers }: RunningResult,
   { pod, replay: { signerSetting } }: PodRun,
 ): SignatureTest {
-  const isAboutSigners =
-    takesOnlySigners(policy, signerSetting) || namesSigner(policy, signerSetting)
+  const canCover = isAboutSigners(policy, signerSetting)
   let view: RequestView | undefined
   return async (container) => {
     const prepared =
@@ -160,8 +151,7 @@ function createSignatureTest(
     if (matched.status === 'error') return { needsSignature: false }
     if (!matched.all.includes(image)) return undefined
     return {
-      needsSignature:
-        isAboutSigners && (policy.required || requiresSignature(prepared, view, image)),
+      needsSignature: canCover && (policy.required || requiresSignature(prepared, view, image)),
     }
   }
 }

@@ -1,5 +1,7 @@
 import { getClusterPolicies } from '../../../../deployment/deployment.ts'
 import type { JsonObject } from '../../../../json.ts'
+import { isAboutSigners } from '../../../../policy/analysis/signers.ts'
+import { getSignerSetting } from '../../../../policy/default-deny.ts'
 import { labelsIn, matchesLabels } from '../../../../policy/selector.ts'
 import { type CompiledPolicy, isImagePolicy, policyId } from '../../../../policy/types.ts'
 import { withContainerImages } from '../../../pod-images.ts'
@@ -53,13 +55,18 @@ export async function surveyPods(
   const { exceptions } = getClusterPolicies(deployment, cluster, hash)
   const cover = await createCoverage(policies, { now, exceptions })
   const imagePolicies = new Set(policies.filter(isImagePolicy).map(policyId))
+  const setting = getSignerSetting(cluster)
+  const signers = new Set(policies.filter((each) => isAboutSigners(each, setting)).map(policyId))
+  // A required scan says nothing of who made an image, so it covers none, as in an audit.
+  const discountScan = (each: Covered) =>
+    signers.has(each.policy) ? each : { ...each, needSignature: [] }
   return {
     ...read,
     policies,
     pods: pods.map((pod) => {
       const exclusion = findExclusion(subject, pod)
       const isSystem = exclusion !== undefined && isSystemNamespace(pod.namespace)
-      return { pod, covered: cover(pod), exclusion, isSystem }
+      return { pod, covered: cover(pod).map(discountScan), exclusion, isSystem }
     }),
     listCatchAll: (pod) =>
       cover(withUnknownImages(pod)).flatMap(({ policy }) =>
