@@ -30,6 +30,8 @@ export interface SearchedCluster {
   /** Why the cluster could not be read. */
   error?: string | undefined
   pods: number
+  /** The workload resources of which a dump has no object. The cluster may have none either. */
+  notInDump?: readonly string[]
   matches: readonly Match[]
 }
 

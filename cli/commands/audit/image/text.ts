@@ -53,6 +53,9 @@ export function describeGaps({ clusters, unknown }: ImageReport, isVerbose: bool
     ...clusters.flatMap(({ name, error }) =>
       error === undefined ? [] : `cluster ${name} was not searched: ${error}`,
     ),
+    ...clusters.flatMap(({ notInDump }) =>
+      notInDump ? `not searched, because the dump has none: ${notInDump.join(', ')}` : [],
+    ),
     ...shown.map(
       ({ message, isRollbackOnly }) => `unknown${isRollbackOnly ? ' rollback' : ''}: ${message}`,
     ),

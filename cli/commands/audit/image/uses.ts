@@ -42,6 +42,7 @@ export interface ClusterUses {
   name: string
   error?: string
   pods: number
+  notInDump?: readonly string[]
   uses: readonly Use[]
   gaps: readonly Gap[]
 }
@@ -65,7 +66,8 @@ export async function listUses(target: AuditTarget): Promise<ClusterUses> {
     const { pods, uses, gaps } = await readCluster(await openSource(target))
     const all = [...gaps, ...('objects' in target ? findDumpGaps(target.objects, uses) : [])]
     const named = all.map((gap) => ({ ...gap, message: `cluster ${name}: ${gap.message}` }))
-    return { name, pods, uses, gaps: named }
+    const notInDump = 'objects' in target ? listAbsentWorkloads(target.objects) : []
+    return { name, pods, ...(notInDump.length > 0 && { notInDump }), uses, gaps: named }
   } catch (thrown) {
     const { message } = toAdmissionError(thrown, `listing the Pods of cluster ${name}`)
     return { name, error: message, pods: 0, uses: [], gaps: [] }
@@ -175,7 +177,15 @@ function toUse(holder: JsonObject, item: JsonObject, state: UseState): Use {
   }
 }
 
-/** The owners in a dump show which kinds it lacks. */
+function listAbsentWorkloads(objects: readonly JsonObject[]): string[] {
+  return WORKLOAD_RESOURCES.flatMap(({ group, resource, kind }) =>
+    objects.some((each) => each.kind === kind && each.apiVersion === toApiVersion(group))
+      ? []
+      : formatResource(group, resource),
+  )
+}
+
+/** The owners in a dump show which kinds it lacks although the cluster has them. */
 function findDumpGaps(objects: readonly JsonObject[], uses: readonly Use[]): Gap[] {
   const kinds = new Set(objects.map(({ kind }) => kind))
   const owners = new Set(uses.map(({ owner }) => owner.kind))

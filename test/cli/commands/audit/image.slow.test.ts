@@ -189,6 +189,15 @@ describe('the search', () => {
     expect(await find(TAG, [])).toEqual([2])
   })
 
+  test('names the kinds of workload that a dump has none of', async () => {
+    const search = (...flags: string[]) => run([web(good.tagged)], {}, '--image', TAG, ...flags)
+    const { code, out } = await search()
+    const named = /because the dump has none: (.*)/.exec(out)?.[1]?.split(', ')
+    expect([code, named]).toEqual([0, expect.arrayContaining(['cronjobs.batch'])])
+    expect(named).not.toContain('deployments.apps')
+    expect(JSON.parse((await search('-o', 'json')).out).clusters[0].notInDump).toEqual(named)
+  })
+
   test('YAML has what JSON has', async () => {
     const print = async (format: string) =>
       parse((await run([pod(TAG, BAD)], {}, '--image', TAG, '-o', format)).out)
@@ -379,7 +388,9 @@ describe('the block', () => {
       .replaceAll('as agent', 'as c0')
     const objects = deployed(TAG, [`${TAG}@${index.digest}`])
     const shown = (step: number) => blockUnder(page, 'Block one image', step).output!
-    expect((await run([BARE, ...objects], {}, '--image', TAG)).out).toMatch(shown(0))
-    expect((await print(TAG, objects)).err).toMatch(shown(1))
+    // The runbook reads a cluster and not a dump.
+    const asLive = (text: string) => text.replace(/.*the dump has none.*\n+/, '')
+    expect(asLive((await run([BARE, ...objects], {}, '--image', TAG)).out)).toMatch(shown(0))
+    expect(asLive((await print(TAG, objects)).err)).toMatch(shown(1))
   })
 })
