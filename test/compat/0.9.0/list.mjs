@@ -55,7 +55,7 @@ async function checkUpgrade() {
     ['renewed', 'upgraded', 'without-registry'].map(startStored),
   )
   const [add, sync] = listInstallSteps(upgraded)
-  const rows = [refresh(renewed), [add, nothing], [sync, () => getAnnotation(upgraded, 'signers')]]
+  const rows = [refresh(renewed), [add, nothing], [sync, nothing]]
   await checkOutputs('list', rows, findMissing, LATER)
   await checkOutputs('kept', [refresh(cutOff)], findMissing, withoutRegistry(LATER))
   const outages = [
@@ -73,7 +73,10 @@ async function checkNewVendor() {
   const [known, unknown] = await Promise.all(['known-signers', 'unknown-signers'].map(startStored))
   delete findStored(unknown, 'ClusterRole', LIST).metadata.annotations['countersign.dev/signers']
   // They exit with 2, because they can renew nothing.
-  const rows = [known, unknown].map(({ flags }) => [`sync ${config} ${flags}`, nothing])
+  const rows = [known, unknown].map((cluster) => [
+    `sync ${config} ${cluster.flags}`,
+    () => getAnnotation(cluster, 'signers'),
+  ])
   await checkOutputs('new-vendor', rows, findMissing, withoutRegistry(LATER))
   const outages = [
     simulateOutage('stored', readSynced(), LISTED, GOOD_PODS),

@@ -51,10 +51,10 @@ export const WITH_CONTROLLER = varyConfig(
     controller: {tokenEnv: CONTROLLER_TOKEN, audit: true, inventory: true}\n`,
 )
 
-/** Throws unless the command exits with 0. */
+/** Throws unless the command exits with 0. It prints its notes first, and the reason last. */
 export async function run(line) {
   const { code, out, err } = await countersign(words(line))
-  if (code !== 0) throw new Error(`${line} exits with ${code}: ${err}${out}`)
+  if (code !== 0) throw new Error(`${line} exits with ${code}: ${(err || out).slice(-200)}`)
 }
 
 /** Under `--record`, keeps what the release has written as an input of later runs. */
