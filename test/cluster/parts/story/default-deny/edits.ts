@@ -4,7 +4,7 @@ import { IS_FULL } from '#test/runner/full.ts'
 import { readBlocks } from '../../guide.ts'
 import { type KubeObject, pod } from '../../objects.ts'
 import { succeeded } from '../../workspace.ts'
-import { deployInFullRun } from '../deploying.ts'
+import { deployInFullRun, expectStop } from '../deploying.ts'
 import { listFailing, nameIntruder, tryNextPods } from '../invariants.ts'
 import { listRefused } from '../outages.ts'
 import { NOT_SIGNED } from '../project.ts'
@@ -124,6 +124,12 @@ export async function limitToNamespaces(story: Story): Promise<void> {
       matchLabels: { [DENYING_LABEL]: 'enforced' },
     }),
   )
+  if (IS_FULL) {
+    // Only a webhook can apply this selector, so `deploy` stops, and advises to sync first.
+    await expectStop(story, [])
+    await project.sync()
+    expect.soft((await tryNextPods(story)).refused, 'refused before the deployment').toEqual([])
+  }
   await expectEditHolds(story)
   expect.soft((await story.tryCreating(pod(nameStranger(story)), 'lab')).refusal).toBeUndefined()
   expect

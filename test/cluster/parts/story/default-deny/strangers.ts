@@ -103,6 +103,9 @@ export async function expectCommandsAgree(story: Story): Promise<void> {
     metadata: { name, namespace: OWN },
   }))
   project.write('attempts.yaml', { apiVersion: 'v1', kind: 'List', items })
+  // Default deny may select by the labels of the namespace.
+  const namespace = await story.stage.plane.api('GET', `/api/v1/namespaces/${OWN}`)
+  project.write('namespace.yaml', JSON.parse(namespace))
   const expectVerdicts = (command: string, verdicts: string[][], good: string, bad: string) =>
     expect
       .soft(verdicts.sort(), `the verdicts of ${command}`)
@@ -110,7 +113,9 @@ export async function expectCommandsAgree(story: Story): Promise<void> {
         attempts.map(([name, { answer }]) => [name, answer === ADMITTED ? good : bad]).sort(),
       )
 
-  const scan = await project.run('scan attempts.yaml --verify-images --kubernetes 1.35 -o json')
+  const scan = await project.run(
+    'scan attempts.yaml namespace.yaml --skip-kind Namespace --verify-images --kubernetes 1.35 -o json',
+  )
   expect(scan.code, scan.stdout + scan.stderr).toBe(1)
   const objects: { name: string; verdict: string }[] = JSON.parse(scan.stdout).objects
   expectVerdicts(
@@ -121,7 +126,7 @@ export async function expectCommandsAgree(story: Story): Promise<void> {
   )
 
   const simulate = await project.run(
-    'simulate -f attempts.yaml --config countersign.yaml --kubernetes 1.35 -o json',
+    'simulate namespace.yaml -f attempts.yaml --config countersign.yaml --kubernetes 1.35 -o json',
   )
   expect(simulate.code, simulate.stdout + simulate.stderr).toBe(1)
   const requests: { title: string; verdict: string; status: { code: number } }[] = JSON.parse(
