@@ -1,110 +1,11 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { parse } from 'yaml'
-import { attest } from '#cli/emulators/publish/sign.ts'
 import { HOUR_MS } from '#shared/tools/fleet/verified-list/role.ts'
-import { SCAN, scanOf } from '#test/fakes/scans.ts'
-import { forEvery } from '#test/functions/default-deny/setup.ts'
-import { Random } from '#test/generator/random.ts'
-import { listSeeds } from '#test/runner/random.ts'
-import { useProject } from './default-deny-setup.ts'
+import { useScannedProject } from './time-setup.ts'
 
-const project = await useProject()
-const { world, host, shop, scan, defaultDeny, openCluster, pod, web } = project
-
-const SIGNED = 'verifyImageSignatures(i, [attestors.project]) > 0'
-const SCANNED = 'verifyAttestationSignatures(i, attestations.scan, [attestors.project]) > 0'
-const DATE = 'timestamp(extractPayload(i, attestations.scan).predicate.metadata.scanFinishedOn)'
-const AGE = `time.now() - ${DATE}`
-const IS_RECENT = `${AGE} < duration('48h')`
-const variables = [
-  { name: 'now', expression: 'time.now()' },
-  { name: 'oldest', expression: "variables.now - duration('48h')" },
-]
-
-const inHours = (hours: number) => new Date(world.clock.now + hours * HOUR_MS).toISOString()
-let pushed = 0
-
-/** A Pod that names the tag of a signed image, whose scan has this age. */
-async function scannedPod(hours: number) {
-  const image = await world.push(`shop/app-${++pushed}`, ['release'])
-  const predicate = scanOf(world.clock.now - hours * HOUR_MS)
-  await attest(image.target, image, world.signers.other, {
-    predicateType: SCAN,
-    predicate,
-    layout: 'tag',
-  })
-  return pod(image.tagged)
-}
-
-const requiring = (check: string) => [
-  shop(),
-  defaultDeny(),
-  scan([`${host}/shop/*`], {
-    variables,
-    validations: [{ expression: `images.containers.all(i, ${SCANNED} && (${check}))` }],
-  }),
-]
-
-/** Each fails an image whose scan has just become 48 hours old. */
-const COMPARED: [string, string][] = [
-  ['an age', IS_RECENT],
-  ['a subtracted time', `${DATE} - time.now() >= duration('-48h')`],
-  ['a deadline', `!(${DATE} + duration('48h') <= time.now())`],
-  ['variables', `${DATE} > variables.oldest`],
-  ['cel.bind', `cel.bind(age, ${AGE}, age < duration('48h'))`],
-  ['a list of ages', `[${DATE}].map(d, variables.now - d).all(age, age < duration('48h'))`],
-  ['a gap between two comparisons', `${IS_RECENT} || ${AGE} > duration('58h')`],
-  ['a gap in a macro', `['48h', '58h'].filter(d, ${AGE} < duration(d)).size() != 1`],
-]
-
-test.each(COMPARED)(
-  'with %s, only a scan that lasts as long as its entry is listed',
-  async (_, check) => {
-    const cluster = openCluster([await scannedPod(20), await scannedPod(40)])
-    const { run, comeBack, forecast } = await cluster.deploy(requiring(check))
-    expect(await run()).toEqual([true, true])
-    expect(await comeBack()).toEqual([true, false])
-    expect(await forecast()).toMatchObject({
-      comeBack: 1,
-      blocked: [{ reason: 'time-limit', policy: 'scan' }],
-    })
-  },
-)
-
-test.each<[string, string, string?]>([
-  ['the hour of the day', 'variables.now.getHours() < 24'],
-  ['the hours of an age', `(${AGE}).getHours() < 48`],
-  ['an inequality', `time.now() != ${DATE}`],
-  ['the time added twice', `(${AGE}) + (${AGE}) < duration('96h')`],
-  ['a conversion in a macro', '[1].map(n, time.now()).all(t, int(t) > 0)'],
-  ['a variable that is looked up', `dyn(variables).now > ${DATE}`],
-  ['a filtered list of times', `[1].map(n, time.now()).filter(t, true)[0] > ${DATE}`],
-  ['a sum that is about to overflow', `${AGE} + duration('2562040h') > duration('0s')`],
-  ['a change that another term hides', `${AGE} < duration('5h') || ${IS_RECENT}`],
-  ['older defaults', IS_RECENT, '0.8'],
-])('with %s, a scan passes and is not listed', async (_, check, defaults) => {
-  const { run, comeBack } = await openCluster([await scannedPod(1)], defaults).deploy(
-    requiring(check),
-  )
-  expect([await run(), await comeBack()]).toEqual([[true], [false]])
-})
-
-test.each([
-  [30, true],
-  [10, false],
-])(
-  'a signer that is trusted for %i more hours counts for default deny: %s',
-  async (hours, counts) => {
-    const check = forEvery(`${SIGNED} && time.now() < timestamp('${inHours(hours)}')`)
-    // The signer's own webhook fails open, so the list of default deny decides.
-    const { comeBack } = await openCluster([pod(web.pinned)]).deploy([
-      shop({ ...check, ...project.timeout(7), failurePolicy: 'Ignore' }),
-      defaultDeny(),
-    ])
-    expect(await comeBack()).toEqual([counts])
-  },
-)
+const project = await useScannedProject()
+const { world, host, shop, defaultDeny, openCluster, pod, web, scannedPod } = project
 
 test("under the example's policy, a scan is listed for six of its seven days", async () => {
   const scanned = parse(readFileSync('examples/pipeline/policies/scanned.yaml', 'utf8'))
@@ -118,45 +19,11 @@ test("under the example's policy, a scan is listed for six of its seven days", a
 
 test('a match condition that reads the time needs the functions', async () => {
   const matchConditions = [
-    { name: 'begun', expression: `time.now() > timestamp('${inHours(-1)}')` },
+    {
+      name: 'begun',
+      expression: `time.now() > timestamp('${new Date(world.clock.now - HOUR_MS).toISOString()}')`,
+    },
   ]
   const { run, comeBack } = await openCluster([pod(web.pinned)]).deploy([shop({ matchConditions })])
   expect([await run(), await comeBack()]).toEqual([[true], [false]])
 })
-
-test.each(listSeeds(4))(
-  'as time passes, the list admits nothing that the functions deny (seed %i)',
-  async (seed) => {
-    const random = new Random(seed)
-    const [, check] = random.pick(seed % 2 === 0 ? COMPARED : COMPARED.slice(-2))
-    const pods = []
-    for (const least of [0, 18, 36]) pods.push(await scannedPod(least + random.next() * 6))
-    const cluster = openCluster(pods)
-    const documents = requiring(check)
-    let deployed = await cluster.deploy(documents)
-    const seen = { listed: 0, denied: 0 }
-    for (let step = 0; step < 8; step++) {
-      world.clock.now += 3 * HOUR_MS + random.below(5 * HOUR_MS)
-      const [listed, admitted] = [await deployed.comeBack(), await deployed.run()]
-      expect(
-        listed.filter((each, at) => each && !admitted[at]),
-        `${check}, step ${step}`,
-      ).toEqual([])
-      seen.listed += listed.filter(Boolean).length
-      seen.denied += admitted.filter((each) => !each).length
-      if (random.chance(0.5)) continue
-      // A new signer or exception makes a refresh copy entries, and without a registry it keeps them.
-      const added = random.pick([
-        [],
-        [project.acme()],
-        [project.exemptingAllOf([`${host}/shop/x`], ['scan'])],
-      ])
-      if (random.chance(0.5)) project.stopRegistry()
-      deployed = await cluster.deploy([...documents, ...added])
-      const { now } = world.clock
-      world.reset()
-      world.clock.now = now
-    }
-    expect(Math.min(seen.listed, seen.denied)).toBeGreaterThan(0)
-  },
-)
