@@ -25,7 +25,7 @@ import {
 import type { RegistryCopy } from '#shared/registry/copies.ts'
 import { type ExaminedFolder, selectLinted } from './folders.ts'
 import { findKyvernoNotes } from './kyverno-notes.ts'
-import { findMistakes } from './mistakes/find.ts'
+import { findBlockListNotes, findMistakes } from './mistakes/find.ts'
 import { findHiddenReferrers } from './referrers.ts'
 
 export interface LintDiagnostic extends Omit<PolicyError, 'code'> {
@@ -123,6 +123,7 @@ export async function lintFiles(
     ...absent,
     ...kyverno.notes.map(locatePolicyError).map(joinField),
     ...(warnsOfNew ? [] : newFindings.map(joinField)),
+    ...findBlockListNotes(loaded, files, config?.read?.config).map(joinField),
     ...(await lintDigestMap(deployment)),
     ...(await lintBudgets(deployment)),
     ...[...ofDefaultDeny.notes, ...(await lintSignerAnnotations(loaded))].map(joinField),

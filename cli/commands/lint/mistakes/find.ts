@@ -38,7 +38,6 @@ export async function findMistakes(
     .map(async (policy) =>
       [
         ...findAbsentNames(policy, variants.get(policyId(policy)), sealsAll),
-        ...(sealsAll && !background.includes(policy) ? findBlockLists(policy) : []),
         ...findPayloadMistakes(policy),
         ...findLookupMistakes(policy),
         ...(await findIdentityMistakes(policy)),
@@ -47,6 +46,19 @@ export async function findMistakes(
     )
   const diagnostics = (await Promise.all(found)).flat()
   return [...new Map(diagnostics.map((each) => [JSON.stringify(each), each])).values()]
+}
+
+/** Finds the block lists that cannot work. They are only notes, so that a released config still passes `--strict`. */
+export function findBlockListNotes(
+  { policies }: LoadedPolicies,
+  files: readonly TextFile[],
+  config: Config | undefined,
+): Diagnostic[] {
+  if (config?.outcomes.onMissing !== 'deny') return []
+  const locate = createLocator(files)
+  return policies
+    .filter(({ autogen }) => autogen === undefined)
+    .flatMap((policy) => findBlockLists(policy).flatMap((mistake) => locate(policy, mistake)))
 }
 
 /** A compiled policy knows only its first line, so a file with a mistake is parsed again. */

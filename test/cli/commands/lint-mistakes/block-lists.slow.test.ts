@@ -7,6 +7,7 @@ test('a block list under onMissing: deny gets a note, whose advice admits only u
   const { run, simulate, read, write } = await signedProject()
   const lint = () => run('lint --config @config')
   const admit = async (pod: string) => (await simulate(`-f @${pod} --config @config`)).code
+  write('config', `${read('config')}\ndefaults: '0.8'\n`)
   expect((await lint()).said).not.toContain(ADVICE)
 
   const unlisted = 'images.containers.all(i, verifyImageSignatures(i, [attestors.unused]) == 0)'
