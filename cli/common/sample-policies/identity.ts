@@ -32,7 +32,7 @@ export function describeAssumedRuns(identity: KeylessIdentity): string[] {
     const { repository, owner } = readRun(keyless.additionalExtensions)
     const source = repository ?? owner
     const where = source
-      ? `assumes that the workflow runs in ${source[1]}. If it is a reusable workflow that is called from elsewhere, put the caller's ${repository ? 'repository' : 'owner'} into each ${source[0]}${triggers ? '' : ', and its event into a buildTrigger beside it'}`
+      ? `assumes that the workflow runs in ${source[1]}, and that GitHub spells it with the same capitals. If it is a reusable workflow that is called from elsewhere, put the caller's ${repository ? 'repository' : 'owner'} into each ${source[0]}${triggers ? '' : ', and its event into a buildTrigger beside it'}`
       : 'requires no source repository, because the pattern names no owner. If the signer is a reusable workflow, any repository that calls it passes'
     if (triggers === undefined) return where
     return `${where}. The policy accepts only these events, which no stranger can cause: ${triggers.events.join(', ')}. If you sign on another event, change one ${triggers.extension}`
@@ -42,13 +42,19 @@ export function describeAssumedRuns(identity: KeylessIdentity): string[] {
 /** Returns a signer for each repository or owner, or undefined if the identity is not GitHub's. */
 function narrowWorkflows(identity: KeylessIdentity) {
   const given = { identities: [identity] }
-  const subjects = listSubjects(given)
+  const subjects = listSubjects({ identities: [keepCase(identity)] })
   const isOnGitHub =
     identity.issuer.startsWith('https://token.actions.') ||
     subjects.every((each) => each.includes(WORKFLOWS))
   if (!isOnGitHub) return undefined
   const signers = subjects.map((subject) => assumeOwnRun(given, subject))
   return groupsOf(signers, (each) => JSON.stringify(each)).map(([first]) => first)
+}
+
+/** An extension is compared exactly, so it takes a name as it is written in a pattern that ignores case. */
+function keepCase(identity: KeylessIdentity): KeylessIdentity {
+  if ('subject' in identity) return identity
+  return { ...identity, subjectRegExp: identity.subjectRegExp.replaceAll(/\(\?i(?=[):])/g, '(?-i') }
 }
 
 /** No certificate is at hand, so a push in the workflow's own repository stands in for one. */

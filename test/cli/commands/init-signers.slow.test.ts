@@ -140,6 +140,12 @@ describe("init with the team's signer", () => {
       }),
       'verified',
     ],
+    [
+      'a pattern that ignores case accepts the repository as it is written there',
+      `--certificate-identity-regexp ^(?i)https://github.com/Example/Shop/.+$ ${ISSUER}`,
+      signIn({ repository: 'Example/Shop' }),
+      'verified',
+    ],
     ['a pattern accepts a tag', BY_TAGS, signAs(ON_TAG), 'verified'],
     ['a pattern rejects a branch', BY_TAGS, signAs(RELEASE), 'rejected'],
     [
@@ -171,7 +177,7 @@ describe("init with the team's signer", () => {
     const { run, read, err, folder, config } = await init(
       `${BY_WORKFLOW} --images ${registry.host}/*`,
     )
-    expect(err).toMatch(/runs in \S+example\/shop\. .* each sourceRepositoryURI.* one buildTrigger/)
+    expect(err).toMatch(/runs in \S+example\/shop, .* each sourceRepositoryURI.* one buildTrigger/)
     const verify = `verify ${registry.host}/shop/api:1 --plain-http --config ${config} --trusted-root @/root.json`
     expect((await run(verify)).code).toBe(1)
     const file = 'policies/signed-images.yaml'
