@@ -65,6 +65,12 @@ export class Builds {
         await this.#runWithKey('scanner', 'attest', this.find(tag).pinned, ...predicate)
   }
 
+  /** Has the builder attest the provenance in this file, which counts as its signature. */
+  async attest({ pinned, digest }: Build, file: string): Promise<void> {
+    await this.#attestProvenance(pinned, file)
+    this.#builds.get(digest)!.signers.add('builder')
+  }
+
   /** Pushes an index for amd64 and arm64, and attests the provenance in this file for some of its platforms. */
   async pushAttestedIndex(
     tag: string,
@@ -73,9 +79,8 @@ export class Builds {
   ): Promise<void> {
     const { target, version } = this.#locate(tag)
     const { platforms } = await pushMultiArchImage(target, { text: tag, tag: version })
-    const predicate = ['--type', 'slsaprovenance1', '--predicate', path.join(this.#keyFolder, file)]
     for (const each of attested)
-      await this.#runWithKey('builder', 'attest', `${tag}@${platforms[each].digest}`, ...predicate)
+      await this.#attestProvenance(`${tag}@${platforms[each].digest}`, file)
   }
 
   /** The build that an image names: by its digest, or else by where its tag points now. */
@@ -88,6 +93,11 @@ export class Builds {
   isSigned(image: string, keys: readonly Key[]): boolean {
     const { signers } = this.#builds.get(this.find(image).digest)!
     return keys.some((key) => signers.has(key))
+  }
+
+  #attestProvenance(image: string, file: string): Promise<void> {
+    const predicate = ['--type', 'slsaprovenance1', '--predicate', path.join(this.#keyFolder, file)]
+    return this.#runWithKey('builder', 'attest', image, ...predicate)
   }
 
   async #runWithKey(key: Key, ...args: string[]): Promise<void> {

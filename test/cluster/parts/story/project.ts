@@ -26,6 +26,8 @@ export const NOT_SIGNED = ADMISSION_SAYS.notSignedBy(ADMISSION_SAYS.projectKey)
 /** With a pin by URL, `init` spends no time on packing. This checkout is linked in as the package. */
 const PIN = 'https://packages.example.com/countersign.tgz'
 
+const COMMAND = 'node_modules/.bin/countersign'
+
 /** By function: its code and its settings. */
 type Version = ReadonlyMap<string, Deployed>
 
@@ -42,7 +44,7 @@ export async function initProject(
   const platform = openPlatform(workspace, cloud)
   const inside = (name: string) => path.join(workspace.folder, name)
   const read = (name: string) => readFileSync(inside(name), 'utf8')
-  const run = (line: string) => workspace.run(process.execPath, [CLI, ...line.split(' ')])
+  const run = (line: string) => workspace.run(inside(COMMAND), line.split(' '))
 
   /** Changes a YAML file as an editor would, and keeps the rest of it. */
   function edit(name: string, change: (document: Document) => void): void {
@@ -125,9 +127,10 @@ export async function initProject(
   }
 
   const more = hasDefaultDeny ? ` --default-deny --images ${registry.host}/${OWN}/*` : ''
-  succeeded(await run(`init --target terraform --cluster prod-eu --package ${PIN}${more}`))
+  const init = `init --target terraform --cluster prod-eu --package ${PIN}${more}`
+  succeeded(await workspace.run(process.execPath, [CLI, ...init.split(' ')]))
   const program = `#!/bin/sh\nexec '${process.execPath}' '${CLI}' "$@"\n`
-  chmodSync(workspace.write('node_modules/.bin/countersign', program), 0o700)
+  chmodSync(workspace.write(COMMAND, program), 0o700)
   symlinkSync(ROOT, inside('node_modules/countersign'))
   edit('countersign.yaml', (config) => {
     config.set('registries', { allow: [registry.host], plainHttp: [registry.host] })
@@ -145,7 +148,7 @@ export async function initProject(
     olderKey: createKey('older'),
     createKey,
     read,
-    /** Runs the built command. */
+    /** Runs the command that the project has installed. */
     run,
     edit,
     deploy,

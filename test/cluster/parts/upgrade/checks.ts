@@ -4,19 +4,14 @@ import type { StatusReport } from '#shared/tools/fleet/status/report.ts'
 import { DIGEST_MAP_MINOR } from '#shared/tools/webhook/digest-map/format.ts'
 import { CLIENTS, whileAsking } from '../load.ts'
 import { pod } from '../objects.ts'
-import {
-  listLasting,
-  nameIntruder,
-  sortNames,
-  tryNextPod,
-  tryNextPods,
-} from '../story/invariants.ts'
+import { listLasting, sortNames, tryNextPod, tryNextPods } from '../story/invariants.ts'
 import { listTagged } from '../story/outages.ts'
 import { INTRUDER, MADE_UP_OWNER } from '../story/rules.ts'
 import { DOWN, type Story } from '../story/story.ts'
 import type { Workload } from '../story/workloads.ts'
 import { SERVER_MINOR } from '../version.ts'
 import { run, runAll } from './project.ts'
+import { ATTESTED, listForbidden } from './signers.ts'
 
 /** Leaves CPU time for the command that runs meanwhile. */
 const PAUSE_MS = 2000
@@ -28,11 +23,11 @@ async function listBlocked(story: Story): Promise<Workload[]> {
   return HAS_MAP ? [] : listTagged(story)
 }
 
-/** Gives the answers to unsigned Pods, by tag and by digest, that are no refusal by Countersign. */
-async function tryUnsigned(story: Story): Promise<string[]> {
-  const { tag, pinned } = story.builds.find(nameIntruder(story))
+/** Gives the answers to forbidden Pods, by tag and by digest, that are no refusal by Countersign. */
+async function tryForbidden(story: Story): Promise<string[]> {
+  const builds = listForbidden(story).map((image) => story.builds.find(image))
   const wrong: string[] = []
-  for (const image of [tag, pinned]) {
+  for (const image of builds.flatMap(({ tag, pinned }) => [tag, pinned])) {
     const intruder = pod(image, { ...INTRUDER, ...MADE_UP_OWNER })
     const { refusal = 'admitted' } = await story.tryCreating(intruder)
     if (!refusal.includes('countersign.dev')) wrong.push(`${image}: ${refusal}`)
@@ -43,19 +38,18 @@ async function tryUnsigned(story: Story): Promise<string[]> {
 /** Does the work while controllers replace Pods and clients ask for more, and expects no wrong verdict. */
 export async function whileCreatingPods(story: Story, work: () => Promise<void>): Promise<void> {
   const lasting = listLasting(story)
-  const idle = story.pick('api', 'auth', 'search', 'ingress', 'checkout')
+  const idle = story.pick('api', ATTESTED, 'search', 'ingress', 'checkout', 'dashboards')
   let round = 0
   await whileAsking([work], async () => {
     const replaced = idle.shift()!
     await story.replacePods([replaced])
     idle.push(replaced)
-    const signed = [
-      await tryNextPod(story, lasting[round++ % lasting.length]!),
-      // Without an owner, a Pod needs both functions.
-      await story.tryCreating(pod(story.find('api').image, INTRUDER)),
-    ]
+    const good = [await tryNextPod(story, lasting[round++ % lasting.length]!)]
+    // Without an owner, a Pod needs both functions.
+    for (const { image, namespace } of story.pick('api', ATTESTED, 'ingress'))
+      good.push(await story.tryCreating(pod(image, INTRUDER), namespace))
     await sleep(PAUSE_MS)
-    return [...signed.flatMap(({ refusal }) => refusal ?? []), ...(await tryUnsigned(story))]
+    return [...good.flatMap(({ refusal }) => refusal ?? []), ...(await tryForbidden(story))]
   })
   // A controller tries again, so only its events tell of a refusal.
   const events = await story.stage.plane.api('GET', '/api/v1/events?fieldSelector=type=Warning')
@@ -69,7 +63,7 @@ export async function checkOutages(story: Story): Promise<void> {
   const blocked = sortNames(await listBlocked(story))
   async function check(outage: string): Promise<void> {
     expect.soft((await tryNextPods(story)).refused, `refused without ${outage}`).toEqual(blocked)
-    expect.soft(await tryUnsigned(story), `unsigned Pods without ${outage}`).toEqual([])
+    expect.soft(await tryForbidden(story), `forbidden Pods without ${outage}`).toEqual([])
   }
   await functions.while(DOWN, () => check('the functions'))
   await registry.while(503, async () => {

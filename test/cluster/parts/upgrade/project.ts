@@ -6,10 +6,8 @@ import { ROOT } from '#test/docs/pages.ts'
 import { Scratch } from '#test/package/scratch.ts'
 import { buildRelease, commitGood } from '../going-back.ts'
 import { waitForRbac } from '../rbac.ts'
-import { POLICY } from '../story/project.ts'
-import { applyWorkloads, exemptVendors, pushFirstBuilds } from '../story/steps/arriving.ts'
-import { translateRules } from '../story/steps/migrating.ts'
 import type { Story } from '../story/story.ts'
+import { OWN } from '../story/workloads.ts'
 import { type Result, succeeded } from '../workspace.ts'
 
 export const DEPLOY = 'npm run deploy'
@@ -45,7 +43,7 @@ export async function initWithRelease(story: Story, commit: string): Promise<voi
   const release = await buildRelease(workspace, commit)
   await runAll(
     story,
-    `node '${release}' init admission --target terraform --cluster prod-eu`,
+    `node '${release}' init admission --target terraform --cluster prod-eu --default-deny --images '${registry.host}/${OWN}/*'`,
     // The workspace also has the files of the cluster, which Git must not restore.
     'git init -q admission && git -C admission add .',
     'rm -r node_modules policies && cp -a admission/. .',
@@ -58,37 +56,8 @@ export async function initWithRelease(story: Story, commit: string): Promise<voi
   workspace.write('main.tf', module)
 }
 
-/** The operators' workloads and the two oldest name digests, and all others name tags. */
-export async function startWorkloads(story: Story): Promise<void> {
-  const { builds, workloads } = story
-  await pushFirstBuilds(story)
-  for (const each of workloads) {
-    const build = builds.find(each.image)
-    if (each.isOldest) await builds.sign(build, 'image-signing')
-    if (each.isOldest || each.kind === 'Database') each.image = build.pinned
-  }
-  await applyWorkloads(story)
-}
-
 export function commitProject(story: Story): Promise<void> {
   return runAll(story, commitGood('$(git ls-files) *.tgz package-lock.json clusters policies'))
-}
-
-export async function protectCluster(story: Story): Promise<void> {
-  story.project.edit(POLICY, (policy) => policy.setIn(['spec', 'validationActions'], ['Deny']))
-  const exempt = exemptVendors(story)
-  await translateRules(story)
-  await runAll(
-    story,
-    'countersign clusters add prod-eu --context test --with replacements --yes',
-    DEPLOY,
-    'countersign sync',
-  )
-  await commitProject(story)
-  await waitUntilInForce(story)
-  story.intent = { denies: true, covered: '', exempt, keys: ['image-signing'] }
-  await story.replacePods(story.workloads)
-  await runAll(story, 'countersign sync --refresh-only')
 }
 
 export async function replacePackedFile(story: Story): Promise<void> {

@@ -62,7 +62,7 @@ const refusedFor = (reason: string) => [
 const ownedPod = (image: string) => pod(image, { ...INTRUDER, ...MADE_UP_OWNER })
 
 /** Writes the policy of the guide to SBOMs under `Deny`, with another check of every `image`. */
-function writePolicy(story: Story, name: string, globs: string[], spec: object): void {
+export function writePolicy(story: Story, name: string, globs: string[], spec: object): void {
   const policy = parse(readBlocks('sbom.md', 'Write the policy', 'yaml')[0])
   const matchImageReferences = globs.map((glob) => ({ glob }))
   story.project.write(`policies/${name}.yaml`, {
@@ -72,14 +72,14 @@ function writePolicy(story: Story, name: string, globs: string[], spec: object):
   })
 }
 
-const forEveryImage = (test: string, message: string) => [
+export const forEveryImage = (test: string, message: string) => [
   { expression: `images.map(name, images[name]).flatten().all(image, ${test})`, message },
 ]
 
-/** The scanner attests whatever is pushed to the company's repositories, and so a stranger's images too. */
-export async function requireScan(story: Story): Promise<void> {
+/** Scans the images in these folders of the registry, and requires that. Returns a signed image without a scan. */
+export async function addScanPolicy(story: Story, folders: string[], ...checks: string[]) {
   const { project, builds, stage } = story
-  const starts = [OWN, 'stranger'].map((folder) => `${stage.registry.host}/${folder}/`)
+  const starts = folders.map((folder) => `${stage.registry.host}/${folder}/`)
   const data = project.createKey('scanner')
   const metadata = { scanFinishedOn: new Date().toISOString() }
   stage.workspace.write(
@@ -92,7 +92,7 @@ export async function requireScan(story: Story): Promise<void> {
   const isClean = [
     'verifyAttestationSignatures(image, attestations.scan, [attestors.scanner]) > 0',
     'extractPayload(image, attestations.scan).predicate.scanner.result.critical == 0',
-    "time.now() - timestamp(extractPayload(image, attestations.scan).predicate.metadata.scanFinishedOn) < duration('168h')",
+    ...checks,
   ]
   const globs = starts.map((start) => `${start}*`)
   writePolicy(story, 'scanned', globs, {
@@ -106,6 +106,14 @@ export async function requireScan(story: Story): Promise<void> {
     validationConfigurations: { required: false },
     validations: forEveryImage(isClean.join(' && '), NO_CLEAN_SCAN),
   })
+  return unscanned
+}
+
+/** The scanner attests whatever is pushed to the company's repositories, and so a stranger's images too. */
+export async function requireScan(story: Story): Promise<void> {
+  const isRecent =
+    "time.now() - timestamp(extractPayload(image, attestations.scan).predicate.metadata.scanFinishedOn) < duration('168h')"
+  const unscanned = await addScanPolicy(story, [OWN, 'stranger'], isRecent)
   await expectEditHolds(story)
   expect
     .soft(await tryUpAndDown(story, ownedPod(unscanned.pinned), OWN))

@@ -61,17 +61,23 @@ export async function printVendorPolicies(story: Story): Promise<void> {
   }
 }
 
-/** The vendor signs nothing, and attests only its platforms. Its third release lacks one attestation. */
-export async function trustAttestingVendor(story: Story): Promise<void> {
-  const { project, builds, stage } = story
-  const release = (version: number) => `${nameRepository(story, 'builder')}${version}`
-  const tryRelease = (version: number) => story.tryCreating(pod(release(version)), VENDORS)
-  const provenance = {
+/** Writes the key of a vendor that only attests, and `provenance.json`. Returns the public key. */
+export function createBuilder({ project, stage }: Story): string {
+  const key = project.createKey('builder')
+  stage.workspace.write('builder.pub', key)
+  stage.workspace.write('provenance.json', {
     buildDefinition: { buildType: 'https://example.com/build/v1', externalParameters: {} },
     runDetails: { builder: { id: 'https://ci.example.com/builder' } },
-  }
-  stage.workspace.write('builder.pub', project.createKey('builder'))
-  stage.workspace.write('provenance.json', JSON.stringify(provenance))
+  })
+  return key
+}
+
+/** The vendor signs nothing, and attests only its platforms. Its third release lacks one attestation. */
+export async function trustAttestingVendor(story: Story): Promise<void> {
+  const { project, builds } = story
+  const release = (version: number) => `${nameRepository(story, 'builder')}${version}`
+  const tryRelease = (version: number) => story.tryCreating(pod(release(version)), VENDORS)
+  createBuilder(story)
   await builds.pushAttestedIndex(release(1), 'provenance.json', ['amd64', 'arm64'])
   await builds.pushAttestedIndex(release(2), 'provenance.json', ['amd64', 'arm64'])
   await builds.pushAttestedIndex(release(3), 'provenance.json', ['amd64'])
