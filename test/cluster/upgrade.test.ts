@@ -35,6 +35,9 @@ const SYNC = 'countersign sync'
 const APPLY_MAP_POLICY = 'countersign clusters add prod-eu --with replacements --yes'
 
 const OTHER_VERSION = 'note other-config'
+const OTHER_POLICIES = 'fail other-policies'
+const OLDER_WEBHOOKS = 'fail webhooks-drifted'
+const NEWER_LIST = 'note replacements-outdated'
 
 /** Takes a step while Pods are created. Afterwards status has to report just these problems. */
 function underLoad(take: Step[1], ...problems: string[]): Step[1] {
@@ -44,12 +47,17 @@ function underLoad(take: Step[1], ...problems: string[]): Step[1] {
       await waitUntilInForce(story)
     })
     await checkStatus(story, problems)
-    await checkOutages(story)
+    await checkOutages(story, { isListUsed: !problems.includes(NEWER_LIST) })
   }
 }
 
 function follow(...commands: string[]): Step[1] {
   return (story) => runAll(story, ...commands)
+}
+
+async function startWithRelease(story: Story): Promise<void> {
+  await initWithRelease(story, PREVIOUS)
+  await startWorkloads(story)
 }
 
 async function installNewVersion(story: Story): Promise<void> {
@@ -97,13 +105,14 @@ async function restoreProject(story: Story): Promise<void> {
   await commitProject(story)
 }
 
-function listStepsBack(from: string): Step[] {
+/** Until the earlier files are deployed, status also reports these problems. */
+function listStepsBack(from: string, ...problems: string[]): Step[] {
   return [
     [
       `${from}, the earlier project is restored, and syncs`,
-      underLoad(restoreProject, OTHER_VERSION),
+      underLoad(restoreProject, OTHER_VERSION, NEWER_LIST, ...problems),
     ],
-    [`${from}, the previous release is deployed`, underLoad(follow(DEPLOY))],
+    [`${from}, the previous release is deployed`, underLoad(follow(DEPLOY), NEWER_LIST)],
     [`${from}, the previous release renews the list`, underLoad(follow(SYNC, APPLY_MAP_POLICY))],
     [`${from} and back, Pods are replaced without the functions`, replaceAllInOutage],
     [`${from} and back, the forecast counts those workloads`, checkForecastAtRest],
@@ -111,11 +120,10 @@ function listStepsBack(from: string): Step[] {
 }
 
 const STEPS: Step[] = [
-  ['the previous release writes a project', (story) => initWithRelease(story, PREVIOUS)],
-  ['36 workloads run before Countersign is there', startWorkloads],
+  ['36 workloads run, and the previous release writes a project', startWithRelease],
   ['the previous release denies by default, with the verified list', protectCluster],
-  ['the new version is installed', underLoad(installNewVersion, OTHER_VERSION)],
-  ['the new version is deployed', underLoad(follow(DEPLOY))],
+  ['the new version is installed', underLoad(installNewVersion, OTHER_VERSION, OLDER_WEBHOOKS)],
+  ['the new version is deployed', underLoad(follow(DEPLOY), OLDER_WEBHOOKS)],
   ['the new version syncs', underLoad(finishUpgrade)],
   ['after the upgrade, Pods are replaced without the functions', replaceAllInOutage],
   ['the forecast of the new version counts those workloads', checkForecastAtRest],
@@ -125,7 +133,7 @@ const STEPS: Step[] = [
   ['the project takes the new defaults', underLoad(raiseDefaults)],
   ['under the new defaults, Pods are replaced without the functions', replaceAllInOutage],
   ['under the new defaults, the forecast counts those workloads', checkForecastAtRest],
-  ...listStepsBack('from the new defaults'),
+  ...listStepsBack('from the new defaults', OTHER_POLICIES),
 ]
 
 tellStory('the upgrade from the previous release, and back', STEPS, {

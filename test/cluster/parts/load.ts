@@ -4,7 +4,7 @@ import { type Workload, workload } from './objects.ts'
 import { UNSIGNED } from './policies.ts'
 import { images, ns, stage } from './suite.ts'
 
-export const CLIENTS = 2
+const CLIENTS = 2
 const PAUSE_MS = 100
 /** Ends the load of a step that hangs. */
 const MAX_ROUNDS = 5000

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { expect } from 'vitest'
 import type { StatusReport } from '#shared/tools/fleet/status/report.ts'
 import { DIGEST_MAP_MINOR } from '#shared/tools/webhook/digest-map/format.ts'
-import { CLIENTS, whileAsking } from '../load.ts'
+import { whileAsking } from '../load.ts'
 import { pod } from '../objects.ts'
 import { listLasting, sortNames, tryNextPod, tryNextPods } from '../story/invariants.ts'
 import { listTagged } from '../story/outages.ts'
@@ -38,7 +38,8 @@ async function tryForbidden(story: Story): Promise<string[]> {
 /** Does the work while controllers replace Pods and clients ask for more, and expects no wrong verdict. */
 export async function whileCreatingPods(story: Story, work: () => Promise<void>): Promise<void> {
   const lasting = listLasting(story)
-  const idle = story.pick('api', ATTESTED, 'search', 'ingress', 'checkout', 'dashboards')
+  // A refresh learns of a sidecar from a running Pod, so workloads with one get only dry runs here.
+  const idle = story.pick('mailer', ATTESTED, 'metrics', 'ingress', 'ledger', 'dashboards')
   let round = 0
   await whileAsking([work], async () => {
     const replaced = idle.shift()!
@@ -57,12 +58,16 @@ export async function whileCreatingPods(story: Story, work: () => Promise<void>)
   expect.soft(items.filter(({ message }) => message.includes('countersign'))).toEqual([])
 }
 
-/** Listed workloads have to get their next Pods without the functions, and without the registry. */
-export async function checkOutages(story: Story): Promise<void> {
+/** Without the functions or the registry, forbidden Pods stay out, and listed workloads get Pods if the webhooks use the list. */
+export async function checkOutages(
+  story: Story,
+  { isListUsed }: { isListUsed: boolean },
+): Promise<void> {
   const { functions, registry } = story.stage
   const blocked = sortNames(await listBlocked(story))
   async function check(outage: string): Promise<void> {
-    expect.soft((await tryNextPods(story)).refused, `refused without ${outage}`).toEqual(blocked)
+    if (isListUsed)
+      expect.soft((await tryNextPods(story)).refused, `refused without ${outage}`).toEqual(blocked)
     expect.soft(await tryForbidden(story), `forbidden Pods without ${outage}`).toEqual([])
   }
   await functions.while(DOWN, () => check('the functions'))
@@ -97,16 +102,10 @@ export async function checkStatus(story: Story, expected: readonly string[]): Pr
   expect.soft(found, JSON.stringify(problems)).toEqual(new Set(possible))
   // Between two versions, status may have no forecast.
   if (expected.length > 0 && replacements?.forecast === undefined) return
-  const { workloads, comeBack } = await countWorkloads(story)
-  // Each client leaves one workload without a Pod for a moment. A refresh in that moment cannot
-  // see what an injector adds to the workload, and does not count it.
-  const counts = Array.from({ length: CLIENTS + 1 }, (_, unseen) => comeBack - unseen)
-  expect
-    .soft(replacements?.forecast)
-    .toMatchObject({ workloads, comeBack: expect.toBeOneOf(counts) })
+  expect.soft(replacements?.forecast).toMatchObject(await countWorkloads(story))
 }
 
-/** A refresh that sees a Pod of every workload has to count exactly those that come back. */
+/** A refresh without a sync also has to count exactly those that come back. */
 export async function checkForecastAtRest(story: Story): Promise<void> {
   await runAll(story, 'countersign sync --refresh-only')
   const { replacements } = await readStatus(story)
