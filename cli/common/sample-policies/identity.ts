@@ -13,6 +13,9 @@ export type KeylessIdentity = { issuer: string } & ({ subject: string } | { subj
 
 const WORKFLOWS = '/.github/workflows/'
 
+/** The flag `i` in a pattern's `(?i)`, `(?si:` or `(?i-s)`. */
+const IGNORE_CASE = /(?<=\(\?[imsU]*)i(?=[-imsU]*[):])/g
+
 /** Drafts the attestors for an identity by the rules of printed policies, but without an image. */
 export function draftIdentity(identity: KeylessIdentity, name: string): DraftAttestor[] {
   const taken = new Set<string>()
@@ -54,7 +57,7 @@ function narrowWorkflows(identity: KeylessIdentity) {
 /** An extension is compared exactly, so it takes a name as it is written in a pattern that ignores case. */
 function keepCase(identity: KeylessIdentity): KeylessIdentity {
   if ('subject' in identity) return identity
-  return { ...identity, subjectRegExp: identity.subjectRegExp.replaceAll(/\(\?i(?=[):])/g, '(?-i') }
+  return { ...identity, subjectRegExp: identity.subjectRegExp.replaceAll(IGNORE_CASE, '') }
 }
 
 /** No certificate is at hand, so a push in the workflow's own repository stands in for one. */

@@ -140,12 +140,12 @@ describe("init with the team's signer", () => {
       }),
       'verified',
     ],
-    [
-      'a pattern that ignores case accepts the repository as it is written there',
-      `--certificate-identity-regexp ^(?i)https://github.com/Example/Shop/.+$ ${ISSUER}`,
+    ...['(?i)', '(?is)', '(?si)', '(?i-s)'].map((flags) => [
+      `a pattern that ignores case with ${flags} accepts the repository as it is written there`,
+      `--certificate-identity-regexp ^${flags}https://github.com/Example/Shop/.+$ ${ISSUER}`,
       signIn({ repository: 'Example/Shop' }),
       'verified',
-    ],
+    ]),
     ['a pattern accepts a tag', BY_TAGS, signAs(ON_TAG), 'verified'],
     ['a pattern rejects a branch', BY_TAGS, signAs(RELEASE), 'rejected'],
     [
