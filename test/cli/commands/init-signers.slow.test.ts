@@ -140,7 +140,7 @@ describe("init with the team's signer", () => {
       }),
       'verified',
     ],
-    ...['(?i)', '(?is)', '(?si)', '(?i-s)'].map((flags) => [
+    ...['(?i)', '(?is)', '(?si)', '(?i-s)'].map((flags): [string, string, Signer, string] => [
       `a pattern that ignores case with ${flags} accepts the repository as it is written there`,
       `--certificate-identity-regexp ^${flags}https://github.com/Example/Shop/.+$ ${ISSUER}`,
       signIn({ repository: 'Example/Shop' }),
