@@ -14,6 +14,8 @@ export interface Changes {
   policies: ReadonlySet<string>
   /** The MutatingPolicies change, so the two versions may make different Pods of one template. */
   hasOtherMutations: boolean
+  /** A MutatingPolicy that may have shaped the running Pods is edited or removed. */
+  replacesMutations: boolean
   /** The `reasons` other than blocks, which must not wait for a cluster that cannot be read. */
   besideBlocks?: string[] | undefined
 }
@@ -35,10 +37,15 @@ export function findChanges(
   if (before === undefined || old === undefined) {
     const reasons = ['replaces functions that do not report their policies']
     const policies = new Set(is.map(({ id }) => id))
-    return { reasons, couldDenyMore: true, policies, hasOtherMutations: is.some(isMutating) }
+    const mutates = is.some(isMutating)
+    const mutations = { hasOtherMutations: mutates, replacesMutations: mutates }
+    return { reasons, couldDenyMore: true, policies, ...mutations }
   }
   const was = listEnforced(before, old)
   const hasOtherMutations = format(was.filter(isMutating)) !== format(is.filter(isMutating))
+  const kept = new Set(is.filter(isMutating).map((each) => format([each])))
+  const replacesMutations = was.some((each) => isMutating(each) && !kept.has(format([each])))
+  const mutations = { hasOtherMutations, replacesMutations }
   const stricter = is.flatMap((policy) => {
     const earlier = was.find(({ id }) => id === policy.id)
     const reason = explainStricter(earlier, policy, now)
@@ -51,7 +58,7 @@ export function findChanges(
     isOtherCode(before, after) && 'changes the code of the functions',
   ].filter((each) => typeof each === 'string')
   const policies = new Set(stricter.map(({ id }) => id))
-  if (reasons.length > 0) return { reasons, couldDenyMore: true, policies, hasOtherMutations }
+  if (reasons.length > 0) return { reasons, couldDenyMore: true, policies, ...mutations }
   // Other changes are reported too, because policies depend on each other: one policy may pin the
   // tags that another reads, or verify the images that another requires to be verified.
   const other = [
@@ -60,7 +67,7 @@ export function findChanges(
     old.webhooks !== next.webhooks && 'changes the settings of the webhooks',
   ].filter((each) => typeof each === 'string')
   if (is.length === 0 || other.length === 0) return undefined
-  return { reasons: other, couldDenyMore: false, policies, hasOtherMutations }
+  return { reasons: other, couldDenyMore: false, policies, ...mutations }
 }
 
 /** A deployment may change the policies of a thousand vendors, and the reasons make one sentence. */

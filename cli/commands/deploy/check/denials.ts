@@ -51,6 +51,17 @@ export function describeWorkloads(all: readonly Outcome[], job: Job): Fault[] {
   return [...notes, ...describeFaults(others, job)]
 }
 
+/**
+ * Warns of workloads whose next images cannot be predicted. A running Pod does not say which image
+ * its creator asked for, so a policy that replaces the one that rewrote it cannot be tried on that.
+ */
+export function describeUnknownImages(cluster: string, workloads: readonly string[]): Fault[] {
+  if (workloads.length === 0) return []
+  const names = shortenNames([...new Set(workloads)].sort())
+  const message = `this deployment edits or removes a MutatingPolicy, and the check cannot tell which images new Pods of ${names} will get, because no template has all their containers. If that policy rewrites images, run \`countersign simulate\` on a Pod with the images that their operators or injectors ask for`
+  return [{ kind: 'note', cluster, message }]
+}
+
 /** One fault for each cluster, policy and state, with the reason of its first workload. */
 function describeFaults(all: readonly Outcome[], job: Job): Fault[] {
   const admitted = new Set(all.filter(({ state }) => state === 'admitted').map(getKey))
@@ -98,7 +109,11 @@ function describeFaults(all: readonly Outcome[], job: Job): Fault[] {
  */
 function listNames(names: readonly string[], { config, isForced }: Job): string {
   if (isForced || names.length <= MAX_NAMED) return names.join(', ')
+  return `${shortenNames(names)} (\`countersign audit --policies ${config.policies}\` lists them)`
+}
+
+function shortenNames(names: readonly string[]): string {
   const named = names.slice(0, MAX_NAMED).join(', ')
-  const more = counted(names.length - MAX_NAMED, 'more workload')
-  return `${named} and ${more} (\`countersign audit --policies ${config.policies}\` lists them)`
+  const rest = names.length - MAX_NAMED
+  return rest > 0 ? `${named} and ${counted(rest, 'more workload')}` : named
 }

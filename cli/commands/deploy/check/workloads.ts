@@ -13,7 +13,7 @@ import { askAboutPod, askWithRetry, PODS_AT_ONCE, type PodReply } from './ask-po
 import { createBlockedTagMatcher } from './blocked-tags.ts'
 import { isBlockId } from './blocks.ts'
 import type { ReadCluster } from './clusters.ts'
-import { describeWorkloads, type Outcome } from './denials.ts'
+import { describeUnknownImages, describeWorkloads, type Outcome } from './denials.ts'
 import type { Fault } from './faults.ts'
 import type { WaitForRights } from './new-rights.ts'
 import {
@@ -112,9 +112,14 @@ export class Workloads {
           ? []
           : [{ kind: stops ? 'unknown' : 'note', cluster: getName(read), message }]
       }),
-      notes: lists.flatMap(({ read, notes = [] }) =>
-        notes.map((message): Fault => ({ kind: 'note', cluster: getName(read), message })),
-      ),
+      notes: lists.flatMap(({ read, changes, pods, notes = [] }) => {
+        const cluster = getName(read)
+        const unknown = changes.replacesMutations ? pods.filter((pod) => pod.lacksTemplate) : []
+        return [
+          ...notes.map((message): Fault => ({ kind: 'note', cluster, message })),
+          ...describeUnknownImages(cluster, unknown.map(nameWorkload)),
+        ]
+      }),
       workloads: new Map(
         complete.map(({ read, pods }) => [getName(read), new Set(pods.map(nameWorkload)).size]),
       ),

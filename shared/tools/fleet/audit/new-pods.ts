@@ -21,6 +21,7 @@ import type { PodFinding } from './report.ts'
 import { formatResource, type ObjectSource, WORKLOAD_RESOURCES } from './resources.ts'
 import { listRestartImages } from './restart.ts'
 import { type AuditRun, type ClusterOptions, startRun } from './run.ts'
+import { getTemplate } from './templates/list.ts'
 import { createPodMutator } from './templates/mutations.ts'
 import { evaluatePods, evaluateTemplates } from './verdicts.ts'
 import { ignoreBackground } from './what-if.ts'
@@ -34,6 +35,11 @@ export interface NewPod {
   object: JsonObject
   /** It is made from a template, and is not the copy of a running Pod. */
   isTemplate: boolean
+  /**
+   * Its owner will create a container that no template has, as for an operator's Pod or an injected
+   * sidecar. That container's image is known only as admission has left it.
+   */
+  lacksTemplate?: boolean
   /**
    * Other forms of this Pod, which the deployed MutatingPolicies may produce: the template's Pod
    * without mutations (`written`), and a copy of a running Pod (`running`).
@@ -146,6 +152,7 @@ async function listRunning(
   const inTemplates = grouped(templates, ({ namespace, owner }) =>
     getOwnerKey(namespace.name, owner),
   )
+  const isInTemplate = createTemplateMatcher(listing)
   const evaluated = await evaluatePods(contents, run)
   const lists = evaluated.map(async (each): Promise<NewPod[]> => {
     const stored = findStored(each)
@@ -155,6 +162,7 @@ async function listRunning(
     const common = {
       ...{ owner, namespace: getNamespace(listing, each.namespace), isTemplate: false },
       ...{ alternatives: {}, jobFindings: [], passed: verdict.passed, verdict },
+      lacksTemplate: findController(stored) !== undefined && !isInTemplate(each, stored),
     }
     const [running, restarted] = [toCreated(stored), toCreated(stored, group)]
     const alternatives = { running }
@@ -186,6 +194,20 @@ async function listRunning(
     return [...pods, { ...common, object, alternatives, findings: found, verdict: mutated }]
   })
   return (await Promise.all(lists)).flat()
+}
+
+/** Returns a test of whether a template of a Pod's owner has each of its containers. */
+function createTemplateMatcher({ contents }: Listing) {
+  const byOwner = grouped(contents.templates, ({ namespace, owner }) =>
+    getOwnerKey(namespace, owner),
+  )
+  return ({ namespace, owner }: Pick<ListedPod, 'namespace' | 'owner'>, pod: JsonObject) => {
+    const templates = byOwner.get(getOwnerKey(namespace, owner)) ?? []
+    const shown = templates.map(({ object }) => readContainerImages(getTemplate(object)))
+    return [...readContainerImages(pod).keys()].every((name) =>
+      shown.some((each) => each.has(name)),
+    )
+  }
 }
 
 const NOT_EVALUATED: PodFinding = {

@@ -1,6 +1,6 @@
 // Changes a project at random, and holds `deploy` to its promise: after exit 0, every cluster that could
 // call still can, and every workload that could get a Pod still can, before and after the next sync.
-// Otherwise no traffic has moved.
+// Otherwise no traffic has moved. It may name an operator's Pod instead, if that cannot be predicted.
 import { expect, onTestFinished } from 'vitest'
 import { FAULTS } from '#test/fakes/lambda/service.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
@@ -153,7 +153,22 @@ function breaksSecret({ env }: Files, { clusters }: Fleet): boolean {
   return env?.SEAL === '' || (env?.PASSWORD === 'wrong' && running.some(({ isLocked }) => isLocked))
 }
 
-const CASES = listSeeds(Object.keys(CHANGES).length * 3).map((seed) => {
+/** The workloads, as `CLUSTER/NAME`, of which the output says that their next images are unknown. */
+function listUnknown(said: string): string[] {
+  const warnings = said.matchAll(/^warning: (.*): this deployment edits .* Pods of (.*) will get/gm)
+  return [...warnings].flatMap(([, clusters, workloads]) =>
+    [...workloads!.matchAll(/Database \w+\/(\w+)/g)].flatMap(([, name]) =>
+      clusters!.split(', ').map((cluster) => `${cluster}/${name}`),
+    ),
+  )
+}
+
+/** A mistyped rewrite hurts only an operator's Pod, because the other workloads are exempt. */
+const ONLY_OPERATOR = 712_154_968
+
+const SEEDS = new Set([ONLY_OPERATOR, ...listSeeds(Object.keys(CHANGES).length * 3)])
+
+const CASES = [...SEEDS].map((seed) => {
   const [changes, faults] = [Object.keys(CHANGES), Object.keys(FAULTY)]
   // Each change comes up equally often, with another fault each time.
   const fault = faults[(seed + Math.floor(seed / changes.length)) % faults.length]!
@@ -189,7 +204,8 @@ testVariants(
 
   const { code, hasMoved, said } = await fleet.deploy({ hasPassword: random.chance(0.5) })
 
-  expect({ hasMoved, lost: code === 0 ? lost : [] }, said).toEqual({
+  const unnamed = lost.filter((each) => !listUnknown(said).includes(each))
+  expect({ hasMoved, lost: code === 0 ? unnamed : [] }, said).toEqual({
     hasMoved: code === 0,
     lost: [],
   })

@@ -1,8 +1,9 @@
-import { describe } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { labelling } from '#test/fakes/pod-mutations.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
 import type { Workload } from './cluster.ts'
 import type { Files } from './files.ts'
+import { openFleet } from './fleet.ts'
 import { useRegistries } from './registries.ts'
 import { DEPLOYED, east, expireLogin, forbid, testRows, WEB } from './rows.ts'
 
@@ -135,6 +136,29 @@ describe('a rewrite', () => {
       DEPLOYED,
     ],
   ])
+
+  const workloads: Workload[] = [
+    WEB,
+    { name: 'db', image: 'both', kind: 'Database' },
+    { name: 'meshed', image: 'both', sidecar: 'both' },
+  ]
+  const warning = /warning: (.*): this deployment edits .* new Pods of (.*) will get/
+  const unknown = ['east', 'Database shop/db, Deployment shop/meshed']
+  test.each([
+    ['that is removed has a warning', cached, {}, unknown],
+    ['that is new has no warning', {}, cached, undefined],
+    [
+      'that stays has no warning',
+      cached,
+      { ...cached, more: [labelling('a', 'a', '1')] },
+      undefined,
+    ],
+  ])('%s about containers that no template has', async (_, before, after, expected) => {
+    const fleet = await openFleet(before, { east: workloads, west: [WEB] })
+    await fleet.edit(after)
+    const { code, said } = await fleet.deploy()
+    expect([code, warning.exec(said)?.slice(1)], said).toEqual([0, expected])
+  })
 })
 
 describe('other changes that can deny more', () => {
