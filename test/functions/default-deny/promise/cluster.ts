@@ -37,6 +37,12 @@ export interface Settings {
   onMissing: 'verify' | 'deny'
 }
 
+interface Sending {
+  dropsSeal?: true
+  oldObject?: JsonObject
+}
+
+const CREATE = { operation: 'CREATE' } as const
 const USUAL: Settings = { pin: 'pods', onMissing: 'verify' }
 const TARGET = { kind: 'url', base: `https://admission.example.com/v1/prod/${TOKEN}` } as const
 
@@ -87,8 +93,8 @@ export async function startServices() {
     // As on Lambda, validate learns nothing from mutate but through the seal.
     const [mutate, validate] = [0, 1].map(() => createApp(deployment, platform, ALL_PHASES))
 
-    /** Creates an object. `denying` has the policies that deny it, of all webhooks. */
-    async function admit(object: JsonObject, { dropsSeal }: { dropsSeal?: true } = {}) {
+    /** Creates an object, or updates `oldObject`. `denying` has the policies that deny it, of all webhooks. */
+    async function admit(object: JsonObject, { dropsSeal, oldObject }: Sending = {}) {
       const denying = new Set<string>()
       const answer: WebhookClient = async (call) => {
         const isMutate = call.phase === 'mutate'
@@ -101,7 +107,8 @@ export async function startServices() {
           denying.add(toPolicyName(stringAt(cause, 'field')))
         return scriptedReply({ http: { status: response.status, body } }, call)
       }
-      const request = toChainRequest({ operation: 'CREATE', object }, chain.cluster.catalog)
+      const operation = oldObject ? ({ operation: 'UPDATE', oldObject } as const) : CREATE
+      const request = toChainRequest({ ...operation, object }, chain.cluster.catalog)
       const how = { answer, startedAt: world.clock.now, random: () => 0.5 }
       const { verdict, status } = await chain.admit(request, how)
       return { isAdmitted: verdict === 'admitted', denying: [...denying].sort(), status }

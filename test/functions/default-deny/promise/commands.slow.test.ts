@@ -84,6 +84,28 @@ async function audit(config: string, manifests: readonly Manifest[]): Promise<Ve
   )
 }
 
+type Admit = Awaited<ReturnType<typeof deploy>>['admit']
+
+/**
+ * An audit says whether a stored Deployment can be restarted and get Pods. That may be so although it
+ * could not be created, as when its signer's policy matches only Pods.
+ */
+async function admitRestart(admit: Admit, oldObject: JsonObject) {
+  const object = structuredClone(oldObject)
+  const template = objectAt(object, 'spec', 'template')
+  const annotations = { 'kubectl.kubernetes.io/restartedAt': '2027-01-01T00:00:00Z' }
+  Object.assign(template, withMetadata(template, { annotations }))
+  const pod = withMetadata(
+    { ...template, apiVersion: 'v1', kind: 'Pod' },
+    objectAt(object, 'metadata'),
+  )
+  const results = [await admit(object, { oldObject }), await admit(pod)]
+  return {
+    isAdmitted: results.every(({ isAdmitted }) => isAdmitted),
+    denying: [...new Set(results.flatMap(({ denying }) => denying))],
+  }
+}
+
 describe('admission, scan, simulate and audit agree', () => {
   test.for(drawCases(supply, 8, 1))('$name', async ({ random, project, manifests }) => {
     const objects = manifests.map(({ object }) => object)
@@ -95,8 +117,10 @@ describe('admission, scan, simulate and audit agree', () => {
       audit: await audit(config, manifests),
     }
     for (const object of objects) {
-      const { isAdmitted, denying } = await admit(object)
+      const created = await admit(object)
+      const stored = object.kind === 'Pod' ? created : await admitRestart(admit, object)
       for (const [command, verdicts] of Object.entries(commands)) {
+        const { isAdmitted, denying } = command === 'audit' ? stored : created
         const about = `${command} of ${JSON.stringify(object)} with pin: ${pin} under ${describeProject(project)}`
         const said = verdicts.get(getName(object))
         // A scan does not know when the object will be applied.

@@ -128,4 +128,12 @@ export const SITUATIONS: Record<string, Situation> = {
       ['stranger/miner', 'fails'],
     ],
   },
+  "a signer's policy that matches only Pods": {
+    isComplete: true,
+    policies: [vendor({ scope: 'pods' })],
+    rows: [
+      ['vendor/db', 'passes', { isPod: true }],
+      ['vendor/db', 'fails', { isPod: false }],
+    ],
+  },
 }
