@@ -51,7 +51,7 @@ function drawListing({ random, project: { defaults, hasApiLogin }, manifests }: 
     { world: supply.world, signed: [], unsigned: [] },
     {
       mayAudit: false,
-      config: { staleWebhooks: 'evaluate', defaults },
+      config: { staleWebhooks: 'evaluate', ...(defaults && { defaults }) },
       members: hasApiLogin ? { api: login } : {},
       draw: drawPodSpec,
     },
