@@ -159,7 +159,10 @@ function isInferredFromDyn({ ast }: CheckedExpression, environment: Environment)
     if (!signatures.some(({ result }) => isGeneric(result))) return
     found ||= [...(node.target ? [node.target] : []), ...node.args].some((operand) => {
       const alone = compile(print(operand), environment)
-      return alone.ok && isDyn(environment.type(alone.checked.type))
+      if (!alone.ok) return false
+      const type = environment.type(alone.checked.type)
+      // These functions take their type from inside a list's optionals, so `list(dyn)` leaves it open.
+      return isDyn(type) || (/unwrap(Opt)?$/.test(node.fn) && type.params.some(isDyn))
     })
   })
   return found

@@ -31,6 +31,7 @@ describe.each(PROFILES)('in the %s profile', (profile) => {
 test.each([
   ['(false ? dyn(7) : optional.of(2u)).orValue(1)', 'int'],
   ["[(true ? optional.of(1).optMap(v, 'a') : object[0]).value(), 1u]", 'list(uint)'],
+  ['optional.of([dyn(optional.of(1))].unwrapOpt()).orValue([2u])', 'list(uint)'],
 ])('a dynamic operand lets the context decide the type of %s', async (source, type) => {
   const examined = examine(source, await settingOf('kubernetes'))
   expect(examined).toMatchObject({ phase: 'ok', type, broken: [] })
