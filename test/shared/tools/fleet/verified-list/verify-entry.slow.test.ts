@@ -455,17 +455,22 @@ describe('an error', () => {
 })
 
 test('a refresh and an audit together list once, and ask the registry what the audit does', async () => {
+  // An earlier test's request can arrive late, so only requests for these images are counted.
+  const good = await world.push('counted/good', ['release'])
+  const web = await world.push('counted/web', ['release'])
+  const bad = await world.push('counted/bad', [])
+  world.reset()
   const listed: string[] = []
   const objects = [
-    ownedPod('db', [signed.pinned, unsigned.pinned]),
-    storedWorkload('Deployment', 'web', [second.pinned]),
-    storedWorkload('CronJob', 'nightly', [signed.tagged]),
+    ownedPod('db', [good.pinned, bad.pinned]),
+    storedWorkload('Deployment', 'web', [web.pinned]),
+    storedWorkload('CronJob', 'nightly', [good.tagged]),
   ]
   const refuse = (resource: string) => void listed.push(resource)
   const { lists, start } = await open(objects, { policies: [INIT], refuse })
   const take = () => [
     listed.splice(0).sort(),
-    world.registry.requests.splice(0).filter(({ url }) => url.endsWith('.sig')).length,
+    world.registry.requests.splice(0).filter(({ url }) => /\/counted\/.*\.sig$/.test(url)).length,
   ]
   const { clusters } = await start().audit()
   const alone = take()
