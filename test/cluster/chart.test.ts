@@ -9,6 +9,7 @@ import { call } from '#test/fakes/served.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
 import { HELM_SAYS } from '#test/sentences/deploy.ts'
 import { ALL_OPTIONS, CHART, type ChartPod, prepareContainer, standInCrd } from './parts/chart.ts'
+import { waitForCrds } from './parts/crds.ts'
 import { pod } from './parts/objects.ts'
 import { UNSIGNED } from './parts/policies.ts'
 import { freePort } from './parts/ports.ts'
@@ -143,7 +144,7 @@ describeCluster('the chart in a cluster', () => {
         standInCrd('ServiceMonitor', 'monitoring.coreos.com', ['selector', 'endpoints']),
       ]
       await kubectl('create -f -', { apiVersion: 'v1', kind: 'List', items })
-      await kubectl('wait --for=condition=Established crd --all')
+      await waitForCrds(stage.plane.api)
       workspace.write('all.json', ALL_OPTIONS)
       expect((await shell(`${UPGRADE} --create-namespace`)).stderr).toMatch(
         new RegExp(`^${HELM_SAYS.unchecked} .*\n$`),

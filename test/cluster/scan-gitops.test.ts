@@ -32,7 +32,8 @@ import { countersign } from '#test/cli/harness.ts'
 import { ROOT } from '#test/docs/pages.ts'
 import { ChartRepository } from '#test/fakes/chart-repository.ts'
 import { testVariants } from '#test/runner/variants.ts'
-import { startApiServer } from './parts/control-plane.ts'
+import { type ControlPlane, startApiServer } from './parts/control-plane.ts'
+import { waitForCrds } from './parts/crds.ts'
 import { isMissing, MISSING, SEARCH_PATH } from './parts/programs.ts'
 import { type Registry, startRegistry } from './parts/registry.ts'
 import { succeeded, Workspace } from './parts/workspace.ts'
@@ -70,6 +71,7 @@ describe.skipIf(MISSING.length > 0 || ['helm', 'kustomize', 'flux'].some(isMissi
   'a repository',
   () => {
     let workspace: Workspace
+    let plane: ControlPlane
     let registry: Registry
     let charts: ChartRepository
     const shell = (line: string, input = '') =>
@@ -78,7 +80,7 @@ describe.skipIf(MISSING.length > 0 || ['helm', 'kustomize', 'flux'].some(isMissi
     beforeAll(async () => {
       workspace = new Workspace()
       const tls = await createDevCertificates({ hosts: ['127.0.0.1'] })
-      ;[registry, charts] = await Promise.all([
+      ;[registry, charts, plane] = await Promise.all([
         startRegistry(workspace),
         ChartRepository.start(),
         startApiServer(workspace, tls, ['--disable-admission-plugins=ServiceAccount']),
@@ -231,8 +233,8 @@ describe.skipIf(MISSING.length > 0 || ['helm', 'kustomize', 'flux'].some(isMissi
       beforeAll(async () => {
         const open = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true }
         const kustomizations = definition('kustomize.toolkit.fluxcd.io', 'Kustomization', open)
-        const ready = 'kubectl wait crd --all --for condition=Established'
-        succeeded(await shell(`kubectl create -f -; ${ready}`, WIDGETS + kustomizations))
+        succeeded(await shell('kubectl create -f -', WIDGETS + kustomizations))
+        await waitForCrds(plane.api)
         succeeded(await shell('kubectl create ns flux-system; kubectl create -f -', APPLIERS.flux))
       })
 

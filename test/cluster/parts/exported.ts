@@ -6,6 +6,7 @@ import { MAX_DOCUMENT_CHARS } from '#shared/limits/inputs.ts'
 import { variable } from '#test/cli/commands/migrate/repositories.ts'
 import { kinds, oldException, oldPolicy } from '#test/cli/commands/migrate/validate/setup.ts'
 import { clusterPolicy } from '#test/cli/commands/migrate/world.ts'
+import { waitForCrds } from './crds.ts'
 import { openGuide, readBlocks } from './guide.ts'
 import { findProgram, isMissing } from './programs.ts'
 import { stage } from './suite.ts'
@@ -88,7 +89,7 @@ export function describeExport(): void {
     async function install(names: readonly string[]): Promise<void> {
       const text = names.map((name) => definitions.get(name)).join('---\n')
       await kubectl('create --validate=false -f -', text)
-      await kubectl(`wait --for=condition=Established --timeout=120s crd ${names.join(' ')}`)
+      await waitForCrds(stage.plane.api)
     }
 
     beforeAll(async () => {

@@ -9,6 +9,7 @@ import {
   type Situation,
 } from '#test/shared/tools/apiserver/examples.ts'
 import type { ControlPlane } from './control-plane.ts'
+import { waitForCrds } from './crds.ts'
 import { SERVER_MINOR } from './version.ts'
 
 const PATCH_TYPES = {
@@ -46,7 +47,7 @@ export class Situations {
   /** Adds a CRD for good, because the API server is slow to forget one. */
   async define(definition: JsonObject): Promise<void> {
     await this.#plane.api('POST', await this.#collection(definition), definition)
-    await this.#plane.kubectl(`wait --for=condition=Established crd/${getName(definition)}`)
+    await waitForCrds(this.#plane.api)
     this.#definitions.push(definition)
   }
 

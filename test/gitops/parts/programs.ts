@@ -1,12 +1,10 @@
 import { appendFileSync, realpathSync } from 'node:fs'
 import path from 'node:path'
-import { expect, vi } from 'vitest'
+import { waitForCrds } from '../../cluster/parts/crds.ts'
 import { findProgram, isMissing, MISSING } from '../../cluster/parts/programs.ts'
 import type { Stage } from '../../cluster/parts/stage.ts'
 import { type Running, succeeded, type Workspace } from '../../cluster/parts/workspace.ts'
 import { isIsolated } from './network.ts'
-
-const CRDS = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions'
 
 export const ARGO_CD = ['argocd', 'redis-server', 'git', 'kustomize', 'helm']
 
@@ -20,13 +18,8 @@ export function canRun(programs: readonly string[]): boolean {
 /** Creates a tool's CRDs, which are in `crds` beside the folder of its program. */
 export async function installCrds({ plane }: Stage, program: string): Promise<void> {
   const folder = path.join(realpathSync(findProgram(program)!), '../../crds')
-  const { stdout } = succeeded(await plane.kubectl(`create --validate=false -f ${folder} -o name`))
-  // `kubectl wait` fails for a CRD that has no conditions yet.
-  for (const name of stdout.match(/(?<=\/).+/g) ?? []) {
-    const read = async () => JSON.parse(await plane.api('GET', `${CRDS}/${name}`)).status.conditions
-    const established = expect.objectContaining({ type: 'Established', status: 'True' })
-    await vi.waitFor(async () => expect(await read()).toContainEqual(established), 120_000)
-  }
+  succeeded(await plane.kubectl(`create --validate=false -f ${folder}`))
+  await waitForCrds(plane.api)
 }
 
 export interface ToolServer {

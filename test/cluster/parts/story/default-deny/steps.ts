@@ -1,5 +1,6 @@
 import { expect } from 'vitest'
 import { IS_FULL } from '#test/runner/full.ts'
+import { waitForCrds } from '../../crds.ts'
 import { readDefinitions } from '../../exported.ts'
 import { type KubeObject, pod } from '../../objects.ts'
 import { waitForRbac } from '../../rbac.ts'
@@ -219,7 +220,7 @@ export async function offerToKyverno({ stage, project }: Story): Promise<void> {
   const name = 'imagevalidatingpolicies.policies.kyverno.io'
   const { kubectl } = stage.plane
   succeeded(await kubectl('create --validate=false -f -', readDefinitions().get(name)))
-  succeeded(await kubectl(`wait --for=condition=Established --timeout=120s crd ${name}`))
+  await waitForCrds(stage.plane.api)
   const offer = (text: string) => kubectl('create --dry-run=server --validate=strict -f -', text)
   succeeded(await offer(project.read(DEFAULT_DENY)))
   const misspelt = await offer(project.read(DEFAULT_DENY).replace('required:', 'require:'))

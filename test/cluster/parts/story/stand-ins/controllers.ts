@@ -4,9 +4,9 @@ import { get } from 'node:https'
 import path from 'node:path'
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { waitForCrds } from '../../crds.ts'
 import type { KubeObject } from '../../objects.ts'
 import type { Stage } from '../../stage.ts'
-import { succeeded } from '../../workspace.ts'
 import { GROUP, locateKind } from '../workloads.ts'
 
 const WATCHED = ['Pod', 'ReplicaSet', 'Rollout', 'Database'] as const
@@ -38,7 +38,7 @@ export async function defineCustomKinds({ plane }: Stage): Promise<void> {
       },
     })
   }
-  succeeded(await plane.kubectl('wait --for=condition=Established crd --all --timeout=60s'))
+  await waitForCrds(plane.api)
 }
 
 /** Runs the controllers until the workspace closes. Returns the last error of each, by its name. */
