@@ -5,6 +5,7 @@ export const DEPLOY_SAYS = {
     `${keys} keys?, ${secrets} stored secrets?, ${registries} registr(y|ies), and ${pods} running Pods`,
   denies: (policy: string) => `policy ${policy} denies`,
   moreWorkloads: (count: string) => ` and ${count} more workloads`,
+  lostInOutage: 'would no longer come back in an outage',
   serving: 'Serving now:',
   hasTraffic: 'Deployed with all traffic:',
   servingNew: 'Serving now: the new version',

@@ -57,8 +57,11 @@ function intend(story: Story, change: Partial<Intent>): void {
   story.intent = { denies: false, covered: '', keys: [], ...story.intent, ...change }
 }
 
-/** Runs a deployment that has to stop, name exactly these workloads, and change nothing. */
-export async function expectStop(story: Story, named: readonly string[]): Promise<void> {
+/**
+ * Runs a deployment that has to stop, name exactly these workloads as denied, and change nothing.
+ * Returns those that it names because they would no longer come back in an outage.
+ */
+export async function expectStop(story: Story, named: readonly string[]): Promise<string[]> {
   const before = await observe(story)
   const result = await story.project.deploy()
   const shown = result.stdout + result.stderr
@@ -68,6 +71,7 @@ export async function expectStop(story: Story, named: readonly string[]): Promis
   expect(result.code, shown).toBe(1)
   expectNamed(story, result, named)
   expectServing(result, before.aliases)
+  return listNamed(story, shown.split('\n').filter(warnsOfOutage))
 }
 
 interface Observed {
@@ -86,13 +90,20 @@ function expectServing({ stdout, stderr }: Result, aliases: readonly string[]): 
   expect.soft(line, 'invariant 5: what deploy says serves').toContain(aliases.join(', '))
 }
 
-/** The output has to name these workloads and no others. At the end of a long list it may only count them. */
-function expectNamed({ workloads }: Story, result: Result, expected: readonly string[]): void {
-  const shown = result.stdout + result.stderr
-  const mentioned = new Set(shown.match(/\w+ \w+\/[\w-]+/g))
-  const named = sortNames(
+const warnsOfOutage = (line: string) => line.includes(DEPLOY_SAYS.lostInOutage)
+
+function listNamed({ workloads }: Story, lines: readonly string[]): string[] {
+  const mentioned = new Set(lines.join('\n').match(/\w+ \w+\/[\w-]+/g))
+  return sortNames(
     workloads.filter(({ kind, namespace, name }) => mentioned.has(`${kind} ${namespace}/${name}`)),
   )
+}
+
+/** The output has to name these workloads as denied, and no others. At the end of a long list it may only count them. */
+function expectNamed(story: Story, result: Result, expected: readonly string[]): void {
+  const shown = result.stdout + result.stderr
+  const lines = shown.split('\n').filter((line) => !warnsOfOutage(line))
+  const named = listNamed(story, lines)
   const counted = Number(new RegExp(DEPLOY_SAYS.moreWorkloads('(\\d+)')).exec(shown)?.[1] ?? 0)
   const others = named.filter((name) => !expected.includes(name))
   expect

@@ -24,20 +24,22 @@ async function changeDuringOutage(
   check: () => Promise<void>,
 ): Promise<void> {
   const { project, stage } = story
-  const listRefusedWithoutFunctions = () => stage.functions.while(DOWN, () => listRefused(story))
-  const before = await listRefusedWithoutFunctions()
+  const before = await listRefusedWithoutFunctions(story)
   await stage.registry.while(503, async () => {
     // The outage has lasted longer than the functions remember a signature.
     await project.recycle()
     expect(await refuse(story, 'export')).toContain(stage.registry.host)
     await change()
     await check()
-    const after = await listRefusedWithoutFunctions()
+    const after = await listRefusedWithoutFunctions(story)
     expect(after.filter((name) => !before.includes(name))).toEqual([])
   })
   await project.recycle()
   await project.refresh()
 }
+
+const listRefusedWithoutFunctions = (story: Story) =>
+  story.stage.functions.while(DOWN, () => listRefused(story))
 
 /** Sends a Pod of this workload that needs the functions. The map covers every tag, but no Pod without an owner. */
 async function refuse(story: Story, name: string): Promise<string | undefined> {
@@ -114,8 +116,14 @@ export async function denyTooMuch(story: Story): Promise<void> {
   expect(whatIf.exitCode).toBe(1)
   story.forecasts.push({ source: 'the what-if', failing: listFailing(whatIf) })
   const denied = sortNames(story.workloads.filter(runsVendorImage))
-  await expectStop(story, denied)
+  const before = await listRefusedWithoutFunctions(story)
+  const warned = await expectStop(story, denied)
   await deployOrUpload(story, { exempt: undefined }, { forced: denied })
+  const lost = (await listRefusedWithoutFunctions(story)).filter((name) => !before.includes(name))
+  const isAdmitted = (name: string) => !denied.includes(name)
+  expect
+    .soft(warned.filter(isAdmitted), 'the admitted workloads that no longer come back in an outage')
+    .toEqual(lost.filter(isAdmitted))
 }
 
 /** Follows "A policy denies too much" in the runbook, after a workload has lost its Pod. */
