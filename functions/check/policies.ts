@@ -4,7 +4,7 @@ import type { Live } from '#shared/engine/host-calls/types.ts'
 import type { PolicyRecord } from '#shared/engine/messages/policy-record.ts'
 import type { AppliedPolicy, EngineCall, EngineDecision } from '#shared/engine/types.ts'
 import { getName, stringAt } from '#shared/json/fields.ts'
-import { countsFromOtherWebhook } from '#shared/policy/analysis/signers.ts'
+import { countsAsSigner } from '#shared/policy/analysis/signers.ts'
 import { denies } from '#shared/policy/decide.ts'
 import { isDefaultDeny } from '#shared/policy/default-deny.ts'
 import { outsideNeeds } from '#shared/policy/outside.ts'
@@ -48,7 +48,8 @@ export function listOtherSigners(
   const [taken, signers] = [new Set(own), new Set(call.signers)]
   return listOwnPolicies(all, { ...call, policies: [] }, undefined).filter(
     (policy) =>
-      !taken.has(policy) && (signers.has(policy.name) || countsFromOtherWebhook(policy, call)),
+      !taken.has(policy) &&
+      countsAsSigner(policy, { sharesWebhook: signers.has(policy.name) }, call),
   )
 }
 

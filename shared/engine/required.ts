@@ -1,7 +1,12 @@
 import { isPod } from '../admission/workloads.ts'
 import { isPinned } from '../image/pin.ts'
-import { denies } from '../policy/decide.ts'
-import { IN_OTHER_WEBHOOK, isDefaultDeny, type SignerSetting } from '../policy/default-deny.ts'
+import {
+  countsFor,
+  getSettingAt,
+  isDefaultDeny,
+  type SignerPlace,
+  type SignerSetting,
+} from '../policy/default-deny.ts'
 import { IMAGE_CALLS } from '../policy/host-functions.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import { type RequestView, runsImages } from '../policy/request-view.ts'
@@ -104,21 +109,9 @@ export function isSignedFor(
   )
 }
 
-/**
- * True if what `signer` verifies may count for a default-deny policy. For one that denies, the
- * signer's policy has to deny too. One that does not deny foretells what it will do once all deny.
- */
-export function countsFor(policy: CompiledPolicy, signer: CompiledPolicy): boolean {
-  return (
-    signer.kind === 'ImageValidatingPolicy' &&
-    (denies(signer) || !denies(policy)) &&
-    (signer.admission !== false || policy.admission === false)
-  )
-}
-
-/** True if the policy is in the webhook of the call's default-deny policy, or will be after its trial. */
-export function sharesWebhook({ name }: CompiledPolicy, call: EngineCall): boolean {
-  return selectsAll(call) || toNameSet(call.signers ?? call.policies).has(name)
+/** Says whether the policy is in the webhook of the call's default-deny policy, or will be after its trial. */
+export function getPlace({ name }: CompiledPolicy, call: EngineCall): SignerPlace {
+  return { sharesWebhook: selectsAll(call) || toNameSet(call.signers ?? call.policies).has(name) }
 }
 
 /** True for a call that names no policy, or comes from a stale webhook. */
@@ -128,7 +121,7 @@ export function selectsAll({ policies, stale }: EngineCall): boolean {
 
 /** The setting that decides which of this policy's attestations count in the call. */
 export function getSettingFor(signer: CompiledPolicy, call: EngineCall): SignerSetting {
-  return call.needsSignerAnnotation || sharesWebhook(signer, call) ? call : IN_OTHER_WEBHOOK
+  return getSettingAt(getPlace(signer, call), call)
 }
 
 /**

@@ -1,5 +1,5 @@
-import { countsFromOtherWebhook, namesSigner } from '../policy/analysis/signers.ts'
-import { isDefaultDeny } from '../policy/default-deny.ts'
+import { countsAsSigner, namesSigner } from '../policy/analysis/signers.ts'
+import { countsFor, isDefaultDeny } from '../policy/default-deny.ts'
 import { evaluate } from '../policy/evaluate.ts'
 import { mayMatchImage } from '../policy/images.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
@@ -11,12 +11,11 @@ import type { EngineRun } from './instance.ts'
 import { toNameSet } from './names.ts'
 import { selectMatching } from './policies-to-evaluate.ts'
 import {
-  countsFor,
   type EvidenceScope,
+  getPlace,
   getSettingFor,
   listUnverified,
   selectsAll,
-  sharesWebhook,
 } from './required.ts'
 import type { EngineCall } from './types.ts'
 
@@ -53,7 +52,7 @@ export async function findSigners(
   const evaluated = new Set(findings.map(({ prepared }) => prepared.policy.name))
   const names = (await selectSigners(view, run))
     .filter(createNeedTest(findings, scope))
-    .filter(({ policy }) => sharesWebhook(policy, call) || countsFromOtherWebhook(policy, call))
+    .filter(({ policy }) => countsAsSigner(policy, getPlace(policy, call), call))
     .map(({ policy }) => policy.name)
     .filter((name) => !evaluated.has(name))
   if (names.length === 0) return undefined

@@ -1,5 +1,6 @@
 import type { Node } from '../cel/ast.ts'
 import { getChildren } from '../cel/tree.ts'
+import { denies } from './decide.ts'
 import { COUNTS } from './host-functions.ts'
 import type { CompiledPolicy } from './types.ts'
 
@@ -8,8 +9,11 @@ export const SIGNER_ANNOTATION = 'countersign.dev/signer'
 
 /** What decides which policies count as signers in a cluster, as its calls and webhook options have it. */
 export interface SignerSetting {
-  /** An attestation counts for default deny only if `SIGNER_ANNOTATION` lists it. */
-  needsSignerAnnotation?: boolean | undefined
+  /**
+   * An attestation counts for default deny only if `SIGNER_ANNOTATION` lists it. With false, a scan
+   * counts as a signer, so no caller may get that value by leaving the member out.
+   */
+  needsSignerAnnotation: boolean
   /** The functions cannot read a namespace's labels, so only a webhook can select by them. */
   lacksApiLogin?: boolean | undefined
 }
@@ -21,16 +25,41 @@ export function getSignerSetting(cluster: {
   isApiSimulated?: boolean | undefined
 }): SignerSetting {
   return {
-    needsSignerAnnotation: cluster.needsSignerAnnotation,
+    needsSignerAnnotation: cluster.needsSignerAnnotation === true,
     lacksApiLogin: cluster.api === undefined || cluster.isApiSimulated === true,
   }
 }
 
+/** The rule of a new project: only a listed attestation names an image's maker. */
+export const LISTED_ATTESTATIONS: SignerSetting = { needsSignerAnnotation: true }
+
+/** The rule before `defaults: "0.9"`. It also finds every policy that any config may count. */
+export const ANY_ATTESTATION: SignerSetting = { needsSignerAnnotation: false }
+
+/** Where a policy is, as seen from a default-deny policy. */
+export interface SignerPlace {
+  sharesWebhook: boolean
+}
+
 /**
- * The setting for a policy in another webhook than the default-deny policy, under any config.
- * Releases before 0.9 counted nothing of such a policy, so an upgrade must not make a scanner count.
+ * Returns the setting that decides which of a policy's attestations count. Releases before 0.9
+ * counted nothing in another webhook, so an upgrade must not make a scanner count there.
  */
-export const IN_OTHER_WEBHOOK: SignerSetting = { needsSignerAnnotation: true }
+export function getSettingAt({ sharesWebhook }: SignerPlace, own: SignerSetting): SignerSetting {
+  return sharesWebhook ? own : LISTED_ATTESTATIONS
+}
+
+/**
+ * True if what `signer` verifies may count for a default-deny policy. For one that denies, the
+ * signer's policy has to deny too. One that does not deny foretells what it will do once all deny.
+ */
+export function countsFor(defaultDeny: CompiledPolicy, signer: CompiledPolicy): boolean {
+  return (
+    signer.kind === 'ImageValidatingPolicy' &&
+    (denies(signer) || !denies(defaultDeny)) &&
+    (signer.admission !== false || defaultDeny.admission === false)
+  )
+}
 
 /**
  * True if this attestation of the policy can name an image's maker. A scanner attests whatever is

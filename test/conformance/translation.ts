@@ -10,6 +10,7 @@ import type { AppliedPolicy } from '#shared/engine/types.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { SEAL_TTL_MS } from '#shared/limits/seal.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
+import { ANY_ATTESTATION } from '#shared/policy/default-deny.ts'
 import type { MigrationNote } from '#shared/tools/migrate/notes.ts'
 import { countersign } from '#test/cli/harness.ts'
 
@@ -127,6 +128,7 @@ async function createJudge(
   return async (rule, request) => {
     const { allowed, applied, status } = await engine.validate(request, {
       cluster: 'test',
+      ...ANY_ATTESTATION,
       scope: rule.namespace === undefined ? 'vpol' : 'nvpol',
       policies: rule.policies.map((name) => name.slice(name.indexOf('/') + 1)),
       // Otherwise the engine would spare some updates that the written policy itself has to spare.

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { canonicalJson, isJsonObject, type JsonValue, parseJson } from '#shared/json.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
+import { ANY_ATTESTATION } from '#shared/policy/default-deny.ts'
 import { generateWebhooks } from '#shared/tools/webhook/generate.ts'
 import type { WebhookOptions } from '#shared/tools/webhook/types.ts'
 import { parseYaml } from '#shared/yaml.ts'
@@ -11,6 +12,7 @@ import { withoutOurs } from '#test/shared/tools/webhook/policies.ts'
 
 /** The settings of Kyverno's Helm chart, which its cases assume. */
 const KYVERNO: WebhookOptions = {
+  ...ANY_ATTESTATION,
   baseName: 'kyverno.svc',
   target: { kind: 'service', namespace: 'kyverno', name: 'kyverno-svc' },
   labels: { 'webhook.kyverno.io/managed-by': 'kyverno' },

@@ -23,6 +23,7 @@ import { AdmissionError } from '#shared/errors.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { SEAL_TTL_MS } from '#shared/limits/seal.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
+import { ANY_ATTESTATION } from '#shared/policy/default-deny.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import type { KmsPort } from '#shared/ports.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
@@ -203,6 +204,7 @@ export function callFor(overrides: Partial<EngineCall> = {}): EngineCall {
     scope: 'ivpol',
     policies: [],
     signal: new AbortController().signal,
+    ...ANY_ATTESTATION,
     ...overrides,
   }
 }

@@ -7,6 +7,7 @@ import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
 import { getUrlPolicySet } from '#shared/deployment/deployment.ts'
 import { type JsonObject, stringifyJson } from '#shared/json.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
+import { ANY_ATTESTATION } from '#shared/policy/default-deny.ts'
 import { scriptedReply } from '#shared/tools/apiserver/answers/scripted.ts'
 import type { WebhookClient } from '#shared/tools/apiserver/webhook-client.ts'
 import { generateWebhooks } from '#shared/tools/webhook/generate.ts'
@@ -96,6 +97,7 @@ export async function createRelease(
   }
   const generated = await generateWebhooks(deployment.policies, {
     target: { kind: 'url', base: `https://admission.example.com/v1/prod/${TOKEN}` },
+    ...ANY_ATTESTATION,
     policySet: getUrlPolicySet(deployment, {}, nodeHash),
     trialUntilDeny,
     shortUrls,

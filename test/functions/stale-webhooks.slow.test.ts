@@ -2,6 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { WorkerMetrics } from '#cli/commands/serve/metrics.ts'
 import { formatSamples } from '#cli/common/metrics/samples.ts'
 import { objectsAt, stringAt } from '#shared/json/fields.ts'
+import { ANY_ATTESTATION } from '#shared/policy/default-deny.ts'
 import { generateWebhooks } from '#shared/tools/webhook/generate.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
 import { createWorld, type KeyName, type PushedImage, type World } from '#test/fakes/world.ts'
@@ -315,7 +316,11 @@ describe('the hashes in a URL', () => {
   test('are valid in the path of a Service', async () => {
     const { policies } = await load([policyDocument()])
     const target = { kind: 'service', namespace: 'a', name: 'b' } as const
-    const generated = await generateWebhooks(policies, { target, policySet: '0'.repeat(12) })
+    const generated = await generateWebhooks(policies, {
+      target,
+      policySet: '0'.repeat(12),
+      ...ANY_ATTESTATION,
+    })
     expect(generated.errors).toEqual([])
     expect(generated.validating.webhooks[0]?.clientConfig.service?.path).toContain('.hash.')
   })

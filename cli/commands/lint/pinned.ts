@@ -9,6 +9,7 @@ import { podSpecPath } from '#shared/image/extract.ts'
 import { isReference } from '#shared/image/reference.ts'
 import { SEAL_TTL_MS } from '#shared/limits/seal.ts'
 import { findFieldReads } from '#shared/policy/analysis/field-reads.ts'
+import { LISTED_ATTESTATIONS } from '#shared/policy/default-deny.ts'
 import { withValue } from '#shared/policy/mutation/stored.ts'
 import { everyExpression } from '#shared/policy/prepare.ts'
 import { type CompiledPolicy, POLICY_SCOPES } from '#shared/policy/types.ts'
@@ -122,6 +123,7 @@ function createApplier(policy: CompiledPolicy) {
     scope: POLICY_SCOPES[policy.kind],
     policies: [],
     triesAgain: true,
+    ...LISTED_ATTESTATIONS,
     signal: new AbortController().signal,
   }
   return async (request: AdmissionRequest): Promise<readonly AppliedPolicy[]> =>

@@ -78,7 +78,10 @@ async function test(io: Io, paths: readonly string[], options: TestOptions): Pro
     const engine = createEngineFactory(io, options, read, notes)
     const how = { load, engine, pinning, strict, signal: io.signal, warn }
     tests.push(
-      await runTest(file, { ...how, needsSignerAnnotation: cluster?.needsSignerAnnotation }),
+      await runTest(file, {
+        ...how,
+        needsSignerAnnotation: cluster?.needsSignerAnnotation === true,
+      }),
     )
   }
   for (const note of notes) io.err(`countersign test: ${note}\n`)

@@ -49,11 +49,12 @@ export async function evaluateAll(
   { operation, scope, mutating, options, pinning, signal, needsSignerAnnotation }: EvaluateOptions,
 ): Promise<EvaluatedResource[]> {
   const isValidating = scope === 'vpol'
-  const mutations = new TestEngine(mutating, options, signal)
+  const setting = { needsSignerAnnotation }
+  const mutations = new TestEngine(mutating, options, signal, setting)
   const forRequests = policies.filter(({ mode }) => mode !== 'JSON')
   const forJson = policies.filter(({ mode }) => mode === 'JSON').map(matchingEverything)
-  const requests = new TestEngine(forRequests, options, signal, { needsSignerAnnotation })
-  const payloads = new TestEngine(forJson, options, signal)
+  const requests = new TestEngine(forRequests, options, signal, setting)
+  const payloads = new TestEngine(forJson, options, signal, setting)
   // Kyverno's CLI sends an empty user. Tests of image policies have always had an administrator.
   const userInfo = inputs.userInfo ?? (scope === 'ivpol' ? undefined : {})
   const evaluated: EvaluatedResource[] = []
@@ -123,7 +124,7 @@ class TestEngine {
     policies: readonly CompiledPolicy[],
     options: TestEngineOptions,
     signal: AbortSignal,
-    setting: SignerSetting = {},
+    setting: SignerSetting,
   ) {
     this.#engine = createEngine({
       ...options,

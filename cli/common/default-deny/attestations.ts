@@ -1,7 +1,7 @@
 import { findCalls } from '#shared/policy/analysis/evidence.ts'
 import { mayTakeEvidence } from '#shared/policy/analysis/own-evidence.ts'
 import { isBlocked } from '#shared/policy/analysis/signature-counts.ts'
-import { isProvenance, SIGNER_ANNOTATION } from '#shared/policy/default-deny.ts'
+import { ANY_ATTESTATION, isProvenance, SIGNER_ANNOTATION } from '#shared/policy/default-deny.ts'
 import { AttestorValue } from '#shared/policy/image-library.ts'
 import { loadRuntime, preparePolicy } from '#shared/policy/prepare.ts'
 import { createView } from '#shared/policy/request-view.ts'
@@ -37,6 +37,7 @@ export async function listSufficientAttestations(policy: CompiledPolicy): Promis
     attestation ? { attestor, attestation: attestation.name } : [],
   )
   const isEnough = hasVerifiedSigner(prepared, view, IMAGE, {
+    ...ANY_ATTESTATION,
     listVerified: () => verified,
     lookUp: () => ({ kind: 'error', message: 'this is not looked up' }),
   })

@@ -2,7 +2,7 @@ import { DEFAULT_DENY_NAME } from '#cli/common/sample-policies/default-deny.ts'
 import type { ProjectOrPolicies } from '#cli/common/webhooks/setups.ts'
 import type { Diagnostic } from '#shared/errors.ts'
 import { namesSigner } from '#shared/policy/analysis/signers.ts'
-import { isDefaultDeny } from '#shared/policy/default-deny.ts'
+import { isDefaultDeny, LISTED_ATTESTATIONS } from '#shared/policy/default-deny.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 
 /**
@@ -28,7 +28,7 @@ function hasEnded(policy: CompiledPolicy): boolean {
   const isNamed =
     kind === 'ImageValidatingPolicy' && name.replace(/-\d+$/, '') === DEFAULT_DENY_NAME
   if (!isNamed || autogen || !required || isDefaultDeny(policy)) return false
-  return !namesSigner(policy, { needsSignerAnnotation: true })
+  return !namesSigner(policy, LISTED_ATTESTATIONS)
 }
 
 function warnOfEnded({ name, source }: CompiledPolicy): Diagnostic {

@@ -6,11 +6,10 @@ import {
 } from '#cli/common/webhooks/setups.ts'
 import { loadRegex } from '#shared/cel/regex/load.ts'
 import type { Diagnostic } from '#shared/errors.ts'
-import { namesSigner } from '#shared/policy/analysis/signers.ts'
+import { countsAsSigner, namesSigner } from '#shared/policy/analysis/signers.ts'
 import { denies } from '#shared/policy/decide.ts'
-import { IN_OTHER_WEBHOOK, isDefaultDeny, type SignerSetting } from '#shared/policy/default-deny.ts'
+import { ANY_ATTESTATION, getSettingAt, isDefaultDeny } from '#shared/policy/default-deny.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
-import { selectsByLabels } from '#shared/policy/url-hashes.ts'
 import type { Attestation } from '#shared/signature/types.ts'
 import { distinct } from '#shared/tools/grouped.ts'
 import { webhookEnvironment } from '#shared/tools/webhook/conditions.ts'
@@ -67,7 +66,7 @@ async function findInSetup({ policies, options }: WebhookSetup): Promise<Default
   const entries = await groupIntoEntries(await prepareAsDenying(sources, environment, options))
   const verifying = await Promise.all(
     sources
-      .filter(({ base }) => namesSigner(base, { needsSignerAnnotation: false }))
+      .filter(({ base }) => namesSigner(base, ANY_ATTESTATION))
       .map(async (source) => ({
         source,
         unlisted: await listUnlistedAttestations(source.base),
@@ -81,23 +80,19 @@ async function findInSetup({ policies, options }: WebhookSetup): Promise<Default
         .filter(({ source }) => mayOverlap(defaultDeny.base, source.base))
         .map((each) => ({ ...each, sharesWebhook: sharing.has(each.source.key) }))
       const signers = verifiers.filter((each) =>
-        namesSigner(each.source.base, getSetting(each, options)),
+        namesSigner(each.source.base, getSettingAt(each, options)),
       )
       return [
         ...warnOfUncounted(signers, defaultDeny, options),
         ...verifiers
           .filter(({ unlisted }) => unlisted.length > 0)
           .flatMap((each) =>
-            getSetting(each, options).needsSignerAnnotation
+            getSettingAt(each, options).needsSignerAnnotation
               ? warnOfUnlisted(each, signers, defaultDeny)
               : nameVouching(each, defaultDeny),
           ),
       ]
     })
-}
-
-function getSetting({ sharesWebhook }: Verifier, options: WebhookOptions): SignerSetting {
-  return sharesWebhook ? options : IN_OTHER_WEBHOOK
 }
 
 /** Before `defaults: "0.9"`, any attestation counts in the webhook of the default-deny policy. */
@@ -182,7 +177,7 @@ function toWarning(
 function explainUncounted(
   { source: { base }, sharesWebhook }: Verifier,
   defaultDeny: PolicySource,
-  { lacksApiLogin }: WebhookOptions,
+  options: WebhookOptions,
 ): Obstacle[] {
   const obstacles: Obstacle[] = []
   if (denies(defaultDeny.base) && !denies(base)) {
@@ -192,7 +187,8 @@ function explainUncounted(
       fix: `set the validationActions of ${base.name} to [Deny]. To admit an image that fails it, add an exception that names both policies`,
     })
   }
-  if (lacksApiLogin && selectsByLabels(base) && !sharesWebhook) {
+  // The policy names a signer, so only its selector can keep it from counting.
+  if (!countsAsSigner(base, { sharesWebhook }, options)) {
     obstacles.push({
       field: 'spec.matchConstraints.namespaceSelector',
       why: `the functions cannot read the labels by which ${base.name} selects namespaces`,

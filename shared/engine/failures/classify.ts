@@ -1,5 +1,5 @@
 import { type AdmissionError, isOutage } from '../../errors.ts'
-import { isDefaultDeny } from '../../policy/default-deny.ts'
+import { countsFor, isDefaultDeny } from '../../policy/default-deny.ts'
 import { TAG_CALL } from '../../policy/host-functions.ts'
 import { mayMatchImage } from '../../policy/images.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
@@ -15,7 +15,6 @@ import {
 } from '../messages/default-deny.ts'
 import { pointToPlatforms } from '../messages/platforms.ts'
 import { withFailures } from '../messages/summary.ts'
-import { countsFor } from '../required.ts'
 import { selectSigners } from '../signers.ts'
 import { type NameContext, rejectByName } from './by-name.ts'
 

@@ -1,8 +1,8 @@
 import { isPinned } from '../../image/pin.ts'
 import { MAX_LISTED_ERRORS } from '../../limits/review.ts'
-import { countsFromOtherWebhook, namesSigner } from '../../policy/analysis/signers.ts'
+import { countsAsSigner, namesSigner } from '../../policy/analysis/signers.ts'
 import { denies } from '../../policy/decide.ts'
-import { isProvenance, SIGNER_ANNOTATION } from '../../policy/default-deny.ts'
+import { countsFor, isProvenance, SIGNER_ANNOTATION } from '../../policy/default-deny.ts'
 import { shortenImages } from '../../policy/denial-message.ts'
 import { getImages, mayMatchImage } from '../../policy/images.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
@@ -15,7 +15,7 @@ import type { CallCache } from '../host-calls/call-cache.ts'
 import { isGood } from '../host-calls/call-parts.ts'
 import type { EngineRun } from '../instance.ts'
 import { comparePolicies } from '../reported.ts'
-import { countsFor, getSettingFor, isSignedFor, sharesWebhook } from '../required.ts'
+import { getPlace, getSettingFor, isSignedFor } from '../required.ts'
 import { selectSigners } from '../signers.ts'
 import type { EngineCall } from '../types.ts'
 import { isOnlyOutage } from './causes.ts'
@@ -181,7 +181,7 @@ function describeSigners(
   if (trial !== undefined)
     return [before, ', but counts only once it denies: add Deny to its validationActions']
   const undecided = counted.find(
-    (each) => !sharesWebhook(each.policy, call) && !countsFromOtherWebhook(each.policy, call),
+    (each) => !countsAsSigner(each.policy, getPlace(each.policy, call), call),
   )
   if (undecided === undefined)
     return [before, ', but its selectors or match conditions leave this request out']

@@ -1,4 +1,10 @@
-import { IN_OTHER_WEBHOOK, isDefaultDeny, namesMaker, type SignerSetting } from '../default-deny.ts'
+import {
+  getSettingAt,
+  isDefaultDeny,
+  namesMaker,
+  type SignerPlace,
+  type SignerSetting,
+} from '../default-deny.ts'
 import type { CompiledPolicy } from '../types.ts'
 import { selectsByLabels } from '../url-hashes.ts'
 import { type EvidenceCall, findCalls } from './evidence.ts'
@@ -12,7 +18,7 @@ const known = new WeakMap<CompiledPolicy, EvidenceCall[]>()
  * Whether a verification counts for a default-deny policy is decided for each image, in
  * `policy/required-signatures.ts`.
  */
-export function namesSigner(policy: CompiledPolicy, setting: SignerSetting = {}): boolean {
+export function namesSigner(policy: CompiledPolicy, setting: SignerSetting): boolean {
   if (policy.kind !== 'ImageValidatingPolicy') return false
   const calls =
     known.get(policy) ??
@@ -39,10 +45,15 @@ export function isAboutSigners(policy: CompiledPolicy, setting: SignerSetting): 
   return takesOnlySigners(policy, setting) || namesSigner(policy, setting)
 }
 
-/** True for a signer's policy that counts for a default-deny policy without sharing its webhook. */
-export function countsFromOtherWebhook(
+/**
+ * True if a default-deny policy counts this policy as a signer's. Admission, the verified list and
+ * the commands all ask here. In another webhook, the functions have to decide its selector themselves.
+ */
+export function countsAsSigner(
   policy: CompiledPolicy,
-  { lacksApiLogin }: SignerSetting,
+  place: SignerPlace,
+  setting: SignerSetting,
 ): boolean {
-  return namesSigner(policy, IN_OTHER_WEBHOOK) && !(lacksApiLogin && selectsByLabels(policy))
+  const isUndecided = !place.sharesWebhook && setting.lacksApiLogin && selectsByLabels(policy)
+  return !isUndecided && namesSigner(policy, getSettingAt(place, setting))
 }

@@ -3,6 +3,7 @@ import { mutateObject } from '../../engine/mutating/request.ts'
 import type { EngineCall } from '../../engine/types.ts'
 import { AdmissionError } from '../../errors.ts'
 import { SEAL_TTL_MS } from '../../limits/seal.ts'
+import { LISTED_ATTESTATIONS } from '../../policy/default-deny.ts'
 import { createView } from '../../policy/request-view.ts'
 import { type CompiledPolicy, isImagePolicy, POLICY_SCOPES } from '../../policy/types.ts'
 import { PODS, readObject } from './audit/objects/stored.ts'
@@ -71,6 +72,7 @@ async function mutate(
     scope: POLICY_SCOPES[kind],
     policies,
     webhookSelects: true,
+    ...LISTED_ATTESTATIONS,
     signal: new AbortController().signal,
   }
   const metadata = { name: 'test', namespace }

@@ -48,7 +48,8 @@ export function getGroupingOptions({
   sharedWebhooks,
   replacements,
   ...cluster
-}: Pick<WebhookOptions, 'trialUntilDeny' | 'sharedWebhooks' | 'needsSignerAnnotation'> & {
+}: Pick<WebhookOptions, 'trialUntilDeny' | 'sharedWebhooks'> & {
+  needsSignerAnnotation?: boolean | undefined
   api?: unknown
   replacements?: { tags?: boolean | undefined; comparesTime?: boolean | undefined } | undefined
 }): WebhookOptions {

@@ -1,7 +1,7 @@
 import { mayShareImages } from '../../policy/analysis/own-evidence.ts'
-import { countsFromOtherWebhook, namesSigner } from '../../policy/analysis/signers.ts'
+import { countsAsSigner, namesSigner } from '../../policy/analysis/signers.ts'
 import { denies } from '../../policy/decide.ts'
-import { isDefaultDeny } from '../../policy/default-deny.ts'
+import { ANY_ATTESTATION, countsFor, isDefaultDeny } from '../../policy/default-deny.ts'
 import { selectorKey } from '../../policy/selector.ts'
 import { isOnTrial } from '../../policy/trial.ts'
 import { groupsOf } from '../grouped.ts'
@@ -63,8 +63,7 @@ export function listSharing({ key }: PolicySource, entries: readonly Entry[]): P
 export function mayVouchFor(signer: Prepared, { source: { base }, selectors }: Prepared): boolean {
   const policy = signer.source.base
   return (
-    policy.admission !== false &&
-    (denies(policy) || !denies(base)) &&
+    countsFor(base, policy) &&
     mayShareImages(base, policy) &&
     maySelectBoth(selectors, signer.selectors)
   )
@@ -81,7 +80,8 @@ export function addSignerTimeouts(
   return policies.map((own) => {
     if (!isDefaultDeny(own.source.base)) return own
     const timeouts = policies
-      .filter((each) => countsFromOtherWebhook(each.source.base, options) && mayVouchFor(each, own))
+      .filter((each) => countsAsSigner(each.source.base, { sharesWebhook: false }, options))
+      .filter((each) => mayVouchFor(each, own))
       .map(({ source }) => source.base.timeoutSeconds)
     return { ...own, signerTimeouts: [...new Set(timeouts)] }
   })
@@ -102,7 +102,7 @@ export async function addTrialSigners(
   // The URLs of an older config name every signer, as they always have.
   const isNamed = ({ base }: PolicySource) =>
     namesSigner(base, options) &&
-    !(options.needsSignerAnnotation && countsFromOtherWebhook(base, options))
+    !(options.needsSignerAnnotation && countsAsSigner(base, { sharesWebhook: false }, options))
   return policies.map((own) => {
     if (!isTrialOfDefaultDeny(own.source)) return own
     const keys = new Set(listSharing(own.source, denying).map(({ key }) => key))
@@ -143,7 +143,7 @@ export async function partFromDefaultDeny(
     const sharing = listSharingEvidence(others)
     for (const source of others) {
       if (namesSigner(source.base, options) || sharing.has(source)) continue
-      const wantsAttestation = namesSigner(source.base, { needsSignerAnnotation: false })
+      const wantsAttestation = namesSigner(source.base, ANY_ATTESTATION)
       parted.set(source, { from, kind: wantsAttestation ? 'attestations' : 'blocks' })
     }
   }

@@ -4,6 +4,7 @@ import { createMutateApp } from '#functions/mutate.ts'
 import { createValidateApp } from '#functions/validate.ts'
 import { type JsonObject, stringifyJson } from '#shared/json.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
+import { ANY_ATTESTATION } from '#shared/policy/default-deny.ts'
 import type { TrialSetting } from '#shared/policy/trial.ts'
 import { scriptedReply } from '#shared/tools/apiserver/answers/scripted.ts'
 import type { WebhookClient } from '#shared/tools/apiserver/webhook-client.ts'
@@ -114,7 +115,12 @@ export async function installDocuments(
     return scriptedReply({ http: { status: response.status, body: await response.text() } }, call)
   }
   const target = { kind: 'url', base: `https://admission.example.com/v1/prod/${TOKEN}` } as const
-  const generated = await generateWebhooks(deployment.policies, { target, onMissing, ...trial })
+  const generated = await generateWebhooks(deployment.policies, {
+    target,
+    onMissing,
+    ...ANY_ATTESTATION,
+    ...trial,
+  })
   const { mutating, validating } = JSON.parse(JSON.stringify(generated))
   return { mutating, validating, answer }
 }

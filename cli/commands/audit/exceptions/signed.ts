@@ -3,7 +3,7 @@ import { toRepositoryGlob } from '#cli/common/sample-policies/signer-policy.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { type EvidenceCall, findCalls } from '#shared/policy/analysis/evidence.ts'
 import { isBlocked } from '#shared/policy/analysis/signature-counts.ts'
-import { getSignerSetting, IN_OTHER_WEBHOOK, namesMaker } from '#shared/policy/default-deny.ts'
+import { getSignerSetting, LISTED_ATTESTATIONS, namesMaker } from '#shared/policy/default-deny.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import type { Examined } from '#shared/tools/fleet/signers/examine.ts'
 import { getRepositoryName } from '#shared/tools/fleet/signers/names.ts'
@@ -63,7 +63,7 @@ function toSignerPolicy(
         namesMaker(
           policy,
           attestation.name,
-          isByMaker({ attestation }) ? setting : IN_OTHER_WEBHOOK,
+          isByMaker({ attestation }) ? setting : LISTED_ATTESTATIONS,
         ),
     )
   const calls = findCalls(policy).filter(

@@ -9,6 +9,7 @@ import { listMatchingSigners } from '#cli/common/printed-policy/project.ts'
 import { readText } from '#cli/files/read.ts'
 import { replaceText } from '#cli/files/write.ts'
 import { namesSigner } from '#shared/policy/analysis/signers.ts'
+import { ANY_ATTESTATION } from '#shared/policy/default-deny.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import type { ImageReport } from '../report.ts'
 import { printOnStderr } from '../text.ts'
@@ -35,7 +36,9 @@ export async function addToFile(
   const { reference, options, run } = given
   const { text } = await readText(file, 'POLICY_INVALID')
   const { policies } = await loadPolicyFolder(file, run.settings.projectPolicies, () => undefined)
-  const signers = await prepareImagePolicies(policies.filter((each) => namesSigner(each)))
+  // A scan's policy can be given another signer too.
+  const verifying = policies.filter((each) => namesSigner(each, ANY_ATTESTATION))
+  const signers = await prepareImagePolicies(verifying)
   if (signers.length === 0) throw new Refusal('it has no cluster-wide policy that names a signer')
   const matching = listMatchingSigners({ ...given.project, signers }, reference.text)
   const candidates = matching.length > 0 ? matching : signers.map(({ policy }) => policy)

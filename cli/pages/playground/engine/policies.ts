@@ -5,6 +5,7 @@ import { describeRepeats } from '#shared/engine/messages/repeats.ts'
 import type { EngineCall } from '#shared/engine/types.ts'
 import { SEAL_TTL_MS } from '#shared/limits/seal.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
+import { ANY_ATTESTATION } from '#shared/policy/default-deny.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { STAND_IN_SETTINGS } from '#shared/policy/document/stand-in.ts'
 import type { CompiledPolicy, PolicyError } from '#shared/policy/types.ts'
@@ -52,6 +53,7 @@ export async function loadKyvernoPolicies(
   const generated = await generateWebhooks(policies, {
     target: { kind: 'url', base: BASE_URL },
     minor,
+    ...ANY_ATTESTATION,
   })
   const configurations = generated.configurations.map(
     (configuration): InputObject => ({ object: JSON.parse(JSON.stringify(configuration)) }),
@@ -157,6 +159,7 @@ function getRoute({ url }: HookCall, all: readonly CompiledPolicy[]): EngineCall
     policies,
     signers,
     triesAgain: true,
+    ...ANY_ATTESTATION,
     signal,
   }
 }

@@ -2,6 +2,7 @@ import { createInstanceState } from '../../../engine/instance.ts'
 import { mutateObject } from '../../../engine/mutating/request.ts'
 import type { JsonObject } from '../../../json.ts'
 import { SEAL_TTL_MS } from '../../../limits/seal.ts'
+import { LISTED_ATTESTATIONS } from '../../../policy/default-deny.ts'
 import { matchesImage } from '../../../policy/images.ts'
 import { loadRuntime, preparePolicy } from '../../../policy/prepare.ts'
 import { createView } from '../../../policy/request-view.ts'
@@ -104,7 +105,8 @@ function createRunner(chain: readonly CompiledPolicy[], ports: EvaluationPorts) 
         // A namespace's labels may change, but its name cannot.
         const isSelected = matchesNamespace(matchConstraints.namespaceSelector, request, undefined)
         if (namespace !== pod.namespace || isSelected === false) continue
-        const call = { cluster: AUDIT_SCOPE, scope: POLICY_SCOPES[kind], policies: [name], signal }
+        const route = { scope: POLICY_SCOPES[kind], policies: [name] }
+        const call = { cluster: AUDIT_SCOPE, ...route, ...LISTED_ATTESTATIONS, signal }
         const run = { call, instance, resolver: instance.createResolver(call, request) }
         const mutation = await mutateObject(createView(request), run)
         object = mutation.object

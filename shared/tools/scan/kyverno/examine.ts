@@ -9,13 +9,9 @@ import type { Finding } from '../../../engine/finding.ts'
 import type { DenialContext } from '../../../engine/messages/default-deny.ts'
 import { withEndedExceptions } from '../../../engine/messages/ended-exceptions.ts'
 import type { Selection } from '../../../engine/policies-to-evaluate.ts'
-import {
-  countsFor,
-  type EvidenceScope,
-  getSettingFor,
-  requireEvidence,
-} from '../../../engine/required.ts'
+import { type EvidenceScope, getSettingFor, requireEvidence } from '../../../engine/required.ts'
 import { namesSigner } from '../../../policy/analysis/signers.ts'
+import { countsFor } from '../../../policy/default-deny.ts'
 import { listRemarks, withRemarks } from '../../../policy/denial-message.ts'
 import { matchesImage } from '../../../policy/images.ts'
 import type { PreparedPolicy } from '../../../policy/prepare.ts'

@@ -9,7 +9,7 @@ import { AdmissionError } from '../../../errors.ts'
 import { fieldAt, objectAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { SEAL_TTL_MS } from '../../../limits/seal.ts'
-import { getSignerSetting } from '../../../policy/default-deny.ts'
+import { ANY_ATTESTATION, getSignerSetting } from '../../../policy/default-deny.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
 import type { ServedResource } from '../../apiserver/catalog.ts'
 import type { ClusterState, RequestAttributes } from '../../apiserver/context.ts'
@@ -157,7 +157,7 @@ export function getEngine(
     hasPinPods: cluster?.pin === 'pods',
     dropsSuppliedDigests: cluster?.dropsSuppliedDigests,
     trialUntilDeny: cluster?.trialUntilDeny,
-    ...(cluster && getSignerSetting(cluster)),
+    ...(cluster ? getSignerSetting(cluster) : ANY_ATTESTATION),
   }
   const images = { unresolved: new Map<string, string>(), missing: new Map<string, string>() }
   return (route) => {

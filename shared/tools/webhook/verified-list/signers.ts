@@ -1,6 +1,6 @@
 import { isDecidedByCreation } from '../../../policy/analysis/creation.ts'
 import { listNeeds, type TimeSetting } from '../../../policy/analysis/list-needs.ts'
-import { countsFromOtherWebhook, namesSigner } from '../../../policy/analysis/signers.ts'
+import { countsAsSigner } from '../../../policy/analysis/signers.ts'
 import { isDefaultDeny, type SignerSetting } from '../../../policy/default-deny.ts'
 import { matchesPodCreation } from '../../../policy/match.ts'
 import { loadRuntime, preparePolicy } from '../../../policy/prepare.ts'
@@ -66,7 +66,7 @@ export async function findListSigners(
       const policy = signer.source.base
       if (isOwn.has(policy) && getScopeKey(policy) === scope) continue
       const sharesWebhook = sharing.has(signer.source)
-      const counts = (sharesWebhook ? namesSigner : countsFromOtherWebhook)(policy, setting)
+      const counts = countsAsSigner(policy, { sharesWebhook }, setting)
       if (!counts || !mayVouchFor(signer, defaultDeny)) continue
       const conditions = listOwnConditions(policy, of)
       const cause = (await findNarrowing(policy, of, conditions)) ?? findNeed(policy, filter, time)

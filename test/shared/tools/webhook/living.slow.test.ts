@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { JsonObject } from '#shared/json.ts'
+import { ANY_ATTESTATION } from '#shared/policy/default-deny.ts'
 import { generateWebhooks } from '#shared/tools/webhook/generate.ts'
 import { type Asked, callOf } from './api-server.ts'
 import { compiled, POD_RULE } from './policies.ts'
@@ -16,7 +17,10 @@ const OWNED = { owner: { controller: true } }
 async function called(specs: Record<string, unknown>[], what: Partial<Asked>): Promise<string[]> {
   const policies = await compiled(...specs.map((spec, i) => ({ name: `p${i}`, spec })))
   const target = { kind: 'url' as const, base: 'https://admission.example.com/v1/prod/token' }
-  const { mutating, validating, errors } = await generateWebhooks(policies, { target })
+  const { mutating, validating, errors } = await generateWebhooks(policies, {
+    target,
+    ...ANY_ATTESTATION,
+  })
   expect(errors).toEqual([])
   const spec = { template: { metadata: { labels: { app: 'web' } }, spec: {} } }
   const asked: Asked = {

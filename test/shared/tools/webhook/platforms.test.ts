@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { ANY_ATTESTATION } from '#shared/policy/default-deny.ts'
 import { generateWebhooks } from '#shared/tools/webhook/generate.ts'
 import {
   explainForbiddenNamespace,
@@ -40,7 +41,12 @@ describe('rules that a platform rejects', () => {
   ])('%s on %s', async (...[, platform, rule, { isImage, ...version }, error]) => {
     const spec = { matchConstraints: { resourceRules: [{ ...POD_RULE, ...rule }] } }
     const policies = await compiled({ spec, isValidating: !isImage })
-    const { errors } = await generateWebhooks(policies, { target, platform, ...version })
+    const { errors } = await generateWebhooks(policies, {
+      target,
+      platform,
+      ...version,
+      ...ANY_ATTESTATION,
+    })
     expect(errors.map(({ message }) => message)).toEqual(
       error ? [expect.stringMatching(error)] : [],
     )

@@ -1,5 +1,5 @@
 import { withoutDigest } from '../../../../image/pin.ts'
-import { countsFromOtherWebhook, namesSigner } from '../../../../policy/analysis/signers.ts'
+import { countsAsSigner, namesSigner } from '../../../../policy/analysis/signers.ts'
 import { isDefaultDeny } from '../../../../policy/default-deny.ts'
 import { textsOf } from '../../../../policy/exception-spellings.ts'
 import { isExpired } from '../../../../policy/exemption.ts'
@@ -114,7 +114,8 @@ function explainSharing(
 /** False if default deny would lose a signer that counts only while they share a webhook. */
 function mayLeave(policy: CompiledPolicy, { policies, signerSetting }: ImageList): boolean {
   const isBound = (each: CompiledPolicy) =>
-    namesSigner(each, signerSetting) && !countsFromOtherWebhook(each, signerSetting)
+    namesSigner(each, signerSetting) &&
+    !countsAsSigner(each, { sharesWebhook: false }, signerSetting)
   return (
     !policies.some(isDefaultDeny) || !(isDefaultDeny(policy) ? policies : [policy]).some(isBound)
   )

@@ -1,13 +1,17 @@
 import { describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
+import { ANY_ATTESTATION } from '#shared/policy/default-deny.ts'
 import { listPodCalls } from '#shared/tools/webhook/calls.ts'
 import { generateWebhooks } from '#shared/tools/webhook/generate.ts'
 import { saved } from '../../saved-project.ts'
 import { clusterPolicy, migrated, yamlOf } from '../world.ts'
 import { is, kinds, objectOf, oldPolicy, play, pod, type Row, translated } from './setup.ts'
 
-const OPTIONS = { target: { kind: 'url', base: 'https://admission.test' } } as const
+const OPTIONS = {
+  ...ANY_ATTESTATION,
+  target: { kind: 'url', base: 'https://admission.test' },
+} as const
 const OWNED = { pattern: { metadata: { labels: { owner: '?*' } } } }
 const where = (fields: object, names = ['Pod']) => ({
   any: [{ resources: { kinds: names, ...fields } }],

@@ -3,6 +3,7 @@ import type { AdmissionRequest } from '#shared/admission/types.ts'
 import { getClusterPolicies } from '#shared/deployment/deployment.ts'
 import { createEngine } from '#shared/engine/engine.ts'
 import { SEAL_TTL_MS } from '#shared/limits/seal.ts'
+import { getSignerSetting } from '#shared/policy/default-deny.ts'
 import { POLICY_SCOPES } from '#shared/policy/types.ts'
 import type { DeployedCluster } from '#shared/tools/fleet/inspect/wanted.ts'
 import type { PassingList } from '#shared/tools/webhook/verified-list/passing/plan.ts'
@@ -73,6 +74,7 @@ export function createFunctions({ deployment, cluster }: DeployedCluster, now: (
   return async ({ policies }: PassingList, request: AdmissionRequest): Promise<boolean> => {
     const { allowed } = await engine.validate(request, {
       cluster: cluster.name,
+      ...getSignerSetting(cluster),
       scope: POLICY_SCOPES[policies[0]!.kind],
       policies: policies.map(({ name }) => name),
       webhookSelects: true,
