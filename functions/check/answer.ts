@@ -141,7 +141,8 @@ async function evaluatePod(
     now: platform.now ?? Date.now,
   })
   // Validate gets no seal here, so it verifies the images itself, which tests its own permissions.
-  const unsealed = phase === 'validate' && ({ pin: 'nothing', standsInForMutate: true } as const)
+  const unsealed =
+    phase === 'validate' && ({ pin: 'nothing', forCommand: { standsInForMutate: true } } as const)
   const evaluating = create(instance)(request, { ...call, stale: undefined, ...unsealed })
   const toResults = (some: readonly CompiledPolicy[], result: Pick<Result, 'state' | 'code'>) =>
     some.map((policy): Result => ({ type: 'policy', name: policyId(policy), ...result }))

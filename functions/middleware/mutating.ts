@@ -29,7 +29,7 @@ export async function answerMutating(
   options: ReviewOptions,
 ): Promise<Response> {
   const call = c.get('call')
-  call.triesAgain = c.req.query(EXPLAIN_PARAMETER) !== undefined
+  if (c.req.query(EXPLAIN_PARAMETER) !== undefined) call.forCommand = { triesAgain: true }
   call.stale &&= readShare(c, call.stale, options)
   const { decision, error } = await evaluate(c, mutate, (thrown) =>
     followFailurePolicy(thrown, c, options),

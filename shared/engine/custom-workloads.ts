@@ -51,7 +51,8 @@ export async function readCustomWorkload(
   }
   // A workload that is older than the policy must still be able to lose its finalizers.
   const isSame = equals([...before], [...templates])
-  if (request.operation === 'UPDATE' && isSame && !call.evaluatesEveryUpdate) return undefined
+  if (request.operation === 'UPDATE' && isSame && !call.forCommand?.evaluatesEveryUpdate)
+    return undefined
   const refused = await refuse(policies, view, run, describeCount(templates.size, request))
   return { call, pods: new Map(), refused }
 }

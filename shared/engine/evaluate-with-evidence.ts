@@ -7,7 +7,7 @@ import { evaluateAll } from './evaluation.ts'
 import type { Exemptions } from './exemptions.ts'
 import { acceptTags, type Finding } from './finding.ts'
 import { withLookups } from './host-calls/lookups.ts'
-import { type EvidenceScope, listUnverified, requireEvidence } from './required.ts'
+import { type Evaluated, type EvidenceScope, listUnverified, requireEvidence } from './required.ts'
 
 const loadSigners = lazy(() => import('./signers.ts'))
 const loadRecheck = lazy(() => import('./recheck.ts'))
@@ -48,43 +48,37 @@ export async function evaluateWithEvidence(
   run: CachedRun,
   own: Partial<EvaluationSteps> = {},
 ): Promise<Evaluation> {
-  const { call, callCache } = run
   const steps = Object.assign(createSteps(sent, run), own)
-  const evaluate = async (some: Applied, on: CachedRun) => {
-    const first = await steps.evaluate(some, on)
-    const hasNewer =
-      first.findings.some(failsWithAttestation) &&
-      (await (await loadRecheck()).recheckAttestations(first.findings, on))
-    const { findings, view } = hasNewer ? await steps.evaluate(some, on) : first
-    return { findings: [...some.findings, ...findings], scope: { view, sent, callCache, call } }
+  const first = await evaluateNewest(applied, sent, run, steps)
+  const ofWebhook = await gatherFromWebhook(first, run, steps)
+  const { findings, scope, ofSigners, ofExempt, exemptions } = await gatherFromSigners(
+    first,
+    run,
+    steps,
+  )
+  return {
+    findings: findings.map((each) => requireEvidence(each, scope)),
+    view: scope.view,
+    ofSigners,
+    ofExempt: [...ofWebhook, ...ofExempt],
+    exemptions,
   }
-  let { findings, scope } = await evaluate(applied, run)
-  const ofExempt = await gatherFromWebhook(findings, scope, run, steps)
-  let ofSigners: Finding[] = []
-  let { exemptions } = applied
-  if (lacksEvidence(findings, scope, true)) {
-    const { findSigners, selectExceptedSigners } = await loadSigners()
-    const signers = await findSigners({ applied, findings, scope }, run, steps.apply)
-    if (signers !== undefined) {
-      // A tag is evaluated with the digest that its signer's policy would pin, so all run together.
-      const all = await evaluate(signers.applied, signers.run)
-      const isOwn = ({ prepared }: Finding) => !signers.added.includes(prepared)
-      findings = all.findings.filter(isOwn)
-      ofSigners = all.findings.filter((each) => !isOwn(each))
-      scope = all.scope
-      exemptions = signers.applied.exemptions
-    }
-    const exempt = selectExceptedSigners([...findings, ...ofSigners], findings, scope)
-    ofExempt.push(...(await steps.evaluateWithoutExceptions(exempt, scope.view)))
-    // A sealed result can end a validation before it has read the time or the cluster, or has asked
-    // for a signature. The verdict must be the same as without a seal.
-    const open = findings.map((each) => ({ ...each, images: listUnverified(each, scope) }))
-    await withLookups(run, (lookups) =>
-      open.map((each) => listUnverified(each, { ...scope, lookups })),
-    )
-  }
-  const required = findings.map((each) => requireEvidence(each, scope))
-  return { findings: required, view: scope.view, ofSigners, ofExempt, exemptions }
+}
+
+/** Evaluates the policies, and once more if a denial rests on an attestation that has a newer one. */
+async function evaluateNewest(
+  applied: Applied,
+  sent: RequestView,
+  run: CachedRun,
+  steps: EvaluationSteps,
+): Promise<Evaluated> {
+  const first = await steps.evaluate(applied, run)
+  const hasNewer =
+    first.findings.some(failsWithAttestation) &&
+    (await (await loadRecheck()).recheckAttestations(first.findings, run))
+  const { findings, view } = hasNewer ? await steps.evaluate(applied, run) : first
+  const scope = { view, sent, callCache: run.callCache, call: run.call }
+  return { applied, findings: [...applied.findings, ...findings], scope }
 }
 
 function failsWithAttestation({ status, learned = [] }: Finding): boolean {
@@ -110,8 +104,7 @@ function createSteps(view: RequestView, { callCache, resolver }: CachedRun): Eva
  * since a signed image would otherwise be denied. Returns the findings of the latter.
  */
 async function gatherFromWebhook(
-  findings: readonly Finding[],
-  scope: EvidenceScope,
+  { findings, scope }: Evaluated,
   run: CachedRun,
   { skipped, apply, evaluate, evaluateWithoutExceptions }: EvaluationSteps,
 ): Promise<Finding[]> {
@@ -120,6 +113,50 @@ async function gatherFromWebhook(
   const exempting = findings.filter(({ exempt, exempted }) => exempt || exempted?.size)
   if (exempting.length === 0 || !lacksEvidence(findings, scope, false)) return []
   return evaluateWithoutExceptions(exempting.map(acceptTags), scope.view)
+}
+
+type Gathered = Omit<Evaluation, 'view'> & Pick<Evaluated, 'scope'>
+
+/**
+ * Gathers the evidence for default deny. The signers' policies of other webhooks are run, and then
+ * those that an exception has kept from verifying an image.
+ */
+async function gatherFromSigners(
+  first: Evaluated,
+  run: CachedRun,
+  steps: EvaluationSteps,
+): Promise<Gathered> {
+  if (!lacksEvidence(first.findings, first.scope, true))
+    return { ...first, ofSigners: [], ofExempt: [], exemptions: first.applied.exemptions }
+  const { findSigners, selectExceptedSigners } = await loadSigners()
+  const signers = await findSigners(first, run, steps.apply)
+  // A tag is evaluated with the digest that its signer's policy would pin, so all run together.
+  const all = signers
+    ? await evaluateNewest(signers.applied, first.scope.sent, signers.run, steps)
+    : first
+  const { scope, applied } = all
+  const isAdded = ({ prepared }: Finding) => signers?.added.includes(prepared)
+  const findings = all.findings.filter((each) => !isAdded(each))
+  const ofSigners = all.findings.filter(isAdded)
+  const excepted = selectExceptedSigners([...findings, ...ofSigners], findings, scope)
+  const ofExempt = await steps.evaluateWithoutExceptions(excepted, scope.view)
+  await lookUpWhatSealsSkipped(findings, scope, run)
+  return { findings, scope, ofSigners, ofExempt, exemptions: applied.exemptions }
+}
+
+/**
+ * A sealed result can end a validation before it has read the time or the cluster, or has asked for
+ * a signature. The verdict must be the same as without a seal, so this asks for those.
+ */
+async function lookUpWhatSealsSkipped(
+  findings: readonly Finding[],
+  scope: EvidenceScope,
+  run: CachedRun,
+): Promise<void> {
+  const open = findings.map((each) => ({ ...each, images: listUnverified(each, scope) }))
+  await withLookups(run, (lookups) =>
+    open.map((each) => listUnverified(each, { ...scope, lookups })),
+  )
 }
 
 function lacksEvidence(findings: readonly Finding[], scope: EvidenceScope, ofDefaultDeny: boolean) {

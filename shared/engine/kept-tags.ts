@@ -111,7 +111,7 @@ export async function evaluateAsPinned(
     hasSeal,
     left,
   })
-  const wanted = run.call.standsInForMutate ? asWritten(open) : open
+  const wanted = run.call.forCommand?.standsInForMutate ? asWritten(open) : open
   const { digests: found, failures } = await resolvePins(wanted, resolver)
   const digests = await checkMirroredTags(found, {
     applied,

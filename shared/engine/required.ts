@@ -13,6 +13,7 @@ import { type RequestView, runsImages } from '../policy/request-view.ts'
 import { hasVerifiedSigner } from '../policy/required-signatures.ts'
 import type { CompiledPolicy } from '../policy/types.ts'
 import { isNewImage } from '../policy/update/new-images.ts'
+import type { Applied } from './apply-policies.ts'
 import type { Finding } from './finding.ts'
 import { type CallCache, createPass } from './host-calls/call-cache.ts'
 import { isGood } from './host-calls/call-parts.ts'
@@ -23,12 +24,19 @@ import type { EngineCall } from './types.ts'
 /** What the evidence of one request is taken from. */
 export interface EvidenceScope {
   view: RequestView
-  /** The request as it was sent, if `view` has digests that its object will not get. */
-  sent?: RequestView
+  /** The request as it was sent. `view` may have digests that its object will not get. */
+  sent: RequestView
   callCache: CallCache
   call: EngineCall
   /** Asks for what a signer's policy has not needed so far. Without it, only known answers are used. */
   lookups?: Lookups
+}
+
+/** A call's policies after an evaluation, before their `required` is enforced. */
+export interface Evaluated {
+  applied: Applied
+  findings: readonly Finding[]
+  scope: EvidenceScope
 }
 
 /**
@@ -55,7 +63,7 @@ export function requireEvidence(finding: Finding, scope: EvidenceScope): Finding
  */
 export function listUnverified(finding: Finding, scope: EvidenceScope): string[] {
   const { status, prepared, failedOpen, images } = finding
-  const { view, sent = view } = scope
+  const { view, sent } = scope
   if (status !== 'pass' || failedOpen || !prepared.policy.required || !runsImages(view)) return []
   // A policy may have been evaluated with either form of an added tag.
   const isAdded = (image: string) => [view, sent].some((of) => isNewImage(prepared, of, image))
@@ -87,7 +95,7 @@ export function wasAttempted(policy: CompiledPolicy, image: string, callCache: C
 export function isSignedFor(
   prepared: PreparedPolicy,
   image: string,
-  { view, callCache, lookups }: Omit<EvidenceScope, 'call'>,
+  { view, callCache, lookups }: Omit<EvidenceScope, 'call' | 'sent'>,
   { needsSignerAnnotation }: SignerSetting,
 ): boolean {
   const { policy } = prepared

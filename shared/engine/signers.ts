@@ -11,6 +11,7 @@ import type { EngineRun } from './instance.ts'
 import { toNameSet } from './names.ts'
 import { selectMatching } from './policies-to-evaluate.ts'
 import {
+  type Evaluated,
   type EvidenceScope,
   getPlace,
   getSettingFor,
@@ -21,13 +22,6 @@ import type { EngineCall } from './types.ts'
 
 // Webhooks only save calls: a default-deny policy takes its evidence from every signer's policy that
 // applies to the request, in whichever webhook that is. This is needed only once an image lacks it.
-
-/** A call's policies after their first evaluation. */
-interface Evaluated {
-  applied: Applied
-  findings: readonly Finding[]
-  scope: EvidenceScope
-}
 
 /** The policies of a call, together with the signers' policies that were `added` to them. */
 interface WithSigners {
@@ -48,7 +42,7 @@ export async function findSigners(
   apply: (policies: readonly PreparedPolicy[], run: CachedRun) => Promise<Applied>,
 ): Promise<WithSigners | undefined> {
   const { call, callCache } = run
-  const { view, sent = view } = scope
+  const { view, sent } = scope
   const evaluated = new Set(findings.map(({ prepared }) => prepared.policy.name))
   const names = (await selectSigners(view, run))
     .filter(createNeedTest(findings, scope))

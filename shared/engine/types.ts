@@ -54,17 +54,8 @@ export interface EngineCall extends TrialSetting, SignerSetting {
   reportsOwnImages?: boolean | undefined
   /** The cluster has `replacements`, so an update that changes a Pod template also pins its old tags. */
   pinsOldTags?: boolean
-  /** No mutate phase has run, so tags are resolved as mutate resolves those that it would pin. */
-  standsInForMutate?: boolean
-  /** ValidatingPolicies and MutatingPolicies spare no update and no owned workload, as Kyverno's tests expect. */
-  evaluatesEveryUpdate?: boolean
-  /**
-   * Also runs each MutatingPolicy on its own result, with and without digests. This only sets
-   * `breaksPin` and `mutatesAgain`.
-   */
-  triesAgain?: boolean
-  /** Validate also finds out which images each policy has verified as their signer's. This only sets `signed`. */
-  listsSigned?: boolean
+  /** Absent at admission. */
+  forCommand?: CommandModes
   /**
    * Set while a Pod template of this custom workload is evaluated as a Pod. Only then are the autogen
    * variants for custom workloads selected, and no other policies.
@@ -76,6 +67,21 @@ export interface EngineCall extends TrialSetting, SignerSetting {
   timeMs?: number
   /** Counts what the call reads from outside; nothing is counted when absent. */
   memory?: MemoryPort | undefined
+}
+
+/** How a command wants a request evaluated. A call of the API server has none of these. */
+export interface CommandModes {
+  /** No mutate phase has run, so tags are resolved as mutate resolves those that it would pin. */
+  standsInForMutate?: boolean
+  /** ValidatingPolicies and MutatingPolicies spare no update and no owned workload, as Kyverno's tests expect. */
+  evaluatesEveryUpdate?: boolean
+  /**
+   * Also runs each MutatingPolicy on its own result, with and without digests. This only sets
+   * `breaksPin` and `mutatesAgain`.
+   */
+  triesAgain?: boolean
+  /** Validate also finds out which images each policy has verified as their signer's. This only sets `signed`. */
+  listsSigned?: boolean
 }
 
 /** What a webhook that was generated from other policies still proves under `webhookSelects`. */

@@ -9,7 +9,7 @@ import { isImageScope, isValidatingKind, type PolicyScope } from '../policy/type
 import { emptySeal, type IncomingSeal, openIncomingSeal } from '../seal/incoming.ts'
 import { type Applied, applyPolicies, type CachedRun } from './apply-policies.ts'
 import { type Evaluation, evaluateWithEvidence } from './evaluate-with-evidence.ts'
-import { excuseFailures, isPass } from './excuses.ts'
+import { isPass } from './excuses.ts'
 import type { Finding } from './finding.ts'
 import { CallCache } from './host-calls/call-cache.ts'
 import type { EngineRun, InstanceState } from './instance.ts'
@@ -26,23 +26,10 @@ import type { Engine, EngineDecision } from './types.ts'
 import { needsNoSeal } from './unsealed-workloads.ts'
 import { toDecision, unvalidated } from './verdict.ts'
 
-/** The ordinary flow. `others` are findings of other kinds of policy, and are decided along with these. */
-async function validateImages(
-  view: RequestView,
-  run: EngineRun,
-  others: readonly Finding[],
-): Promise<EngineDecision> {
-  const matched = await matchPolicies(view, run)
-  const refusal = matched.needsSeal && checkOutcomesAnnotation(view.request, matched.sealed)
-  if (refusal) return denied(refusal)
-  const seal = await openSeal(matched, view, run)
-  const findings = await evaluateMatched(matched, view, seal, run)
-  const decision = toDecision([...findings, ...others], run.resolver, seal.use, run.call)
-  const warnings = warnOfSkipped(matched, view)
-  return warnings.length === 0
-    ? decision
-    : { ...decision, warnings: [...decision.warnings, ...warnings] }
-}
+const loadCustomWorkloads = lazy(() => import('./custom-workloads.ts'))
+const loadValidating = lazy(() => import('./validating.ts'))
+const loadKeptTags = lazy(() => import('./kept-tags.ts'))
+const loadFailures = lazy(() => import('./failures/conclude.ts'))
 
 /**
  * The validate phase: evaluates the policies on the final object, with facts from the seal and live
@@ -63,9 +50,6 @@ export function createValidate(instance: InstanceState): Engine['validate'] {
   }
 }
 
-const loadCustomWorkloads = lazy(() => import('./custom-workloads.ts'))
-const loadValidating = lazy(() => import('./validating.ts'))
-
 /** Chooses the flow. `custom` are the findings about the Pod templates of a custom workload. */
 function validate(
   view: RequestView,
@@ -75,6 +59,24 @@ function validate(
   const { scope, stale } = run.call
   if (stale !== undefined) return validateStale(view, run, custom)
   return isImageScope(scope) ? validateImages(view, run, custom) : validateOthers(view, run, custom)
+}
+
+/** Decides for image policies. `others` are findings of other kinds of policy, which count too. */
+async function validateImages(
+  view: RequestView,
+  run: EngineRun,
+  others: readonly Finding[],
+): Promise<EngineDecision> {
+  const matched = await matchPolicies(view, run)
+  const refusal = matched.needsSeal && checkOutcomesAnnotation(view.request, matched.sealed)
+  if (refusal) return denied(refusal)
+  const seal = await openSeal(matched, view, run)
+  const findings = await evaluateMatched(matched, view, seal, run)
+  const decision = toDecision([...findings, ...others], run.resolver, seal.use, run.call)
+  const warnings = warnOfSkipped(matched, view)
+  return warnings.length === 0
+    ? decision
+    : { ...decision, warnings: [...decision.warnings, ...warnings] }
 }
 
 async function validateOthers(
@@ -117,26 +119,13 @@ async function evaluateMatched(
   const callCache = new CallCache(seal.facts, {
     isSealed: (image) => matched.needsSeal && canBeSealed(image, view),
   })
-  const evaluation = await evaluatePolicies(matched, view, seal, { callCache, ...run })
-  const found = run.call.listsSigned
-    ? evaluation.findings.map((each) => withSigned(each, evaluation.view, { callCache, ...run }))
-    : evaluation.findings
+  const cached = { callCache, ...run }
+  const evaluation = withSigned(await evaluatePolicies(matched, view, seal, cached), cached)
+  const findings = evaluation.findings.every(isPass)
+    ? evaluation.findings
+    : await (await loadFailures()).concludeFailures(evaluation, { ...matched, view, seal }, cached)
   // The pass of a policy whose image an update removes ends that policy's finding in a report.
-  const report = (all: readonly Finding[]) =>
-    listReported(all, evaluation.view, run.call, view.update?.unchanged)
-  if (found.every(isPass)) return report(found)
-  const [{ explain }, { classifyFailures }] = await Promise.all([
-    import('./failures/explain.ts'),
-    import('./failures/classify.ts'),
-  ])
-  const known = { ...run, ...evaluation, callCache, request: view.request, seal }
-  const [explained, ofSigners] = [
-    await explain(found, known),
-    await explain(known.ofSigners, known),
-  ]
-  // Excuses compare a finding with that of the old object, which is not classified.
-  const findings = await excuseFailures(explained, { ...known, isNew: matched.isNew }, run)
-  return report(await classifyFailures({ ...known, findings, ofSigners }))
+  return listReported(findings, evaluation.view, run.call, view.update?.unchanged)
 }
 
 interface Matched extends Applied, Selection {
@@ -172,8 +161,6 @@ async function openSeal(
   return isLacking && needsNoSeal(request, run) ? emptySeal({ status: 'unused' }) : seal
 }
 
-const loadKeptTags = lazy(() => import('./kept-tags.ts'))
-
 function evaluatePolicies(
   { policies, exemptions, findings, skipped, keepsTags, needsSeal, sealed }: Matched,
   sent: RequestView,
@@ -188,12 +175,20 @@ function evaluatePolicies(
   return evaluateWithEvidence(applied, sent, run, keepsTags ? { skipped, evaluate } : { skipped })
 }
 
-/** A finding that is an error lists no images, so they are taken from its verifications too. */
-function withSigned(finding: Finding, view: RequestView, { callCache, call }: CachedRun): Finding {
-  const { prepared, images, learned = [] } = finding
-  const asked = new Set([...images, ...learned.map(({ query }) => query.image)])
-  const signed = [...asked].filter((each) => isSignedFor(prepared, each, { view, callCache }, call))
-  return { ...finding, signed }
+/** Adds to each finding the images whose signer its policy has verified, if a command asks for that. */
+function withSigned(evaluation: Evaluation, { callCache, call }: CachedRun): Evaluation {
+  if (!call.forCommand?.listsSigned) return evaluation
+  const scope = { view: evaluation.view, callCache }
+  const findings = evaluation.findings.map((finding) => {
+    const { prepared, images, learned = [] } = finding
+    // A finding that is an error lists no images, so they are taken from its verifications too.
+    const asked = new Set([...images, ...learned.map(({ query }) => query.image)])
+    return {
+      ...finding,
+      signed: [...asked].filter((each) => isSignedFor(prepared, each, scope, call)),
+    }
+  })
+  return { ...evaluation, findings }
 }
 
 /** Warns that the images of a ReplicaSet without replicas were not checked. A policy that only audits never warns. */

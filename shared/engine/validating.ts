@@ -39,7 +39,7 @@ export async function selectValidatingPolicies(
   const { request } = view
   const selected = await run.instance.select(request, run.call)
   const all = { concerned: selected, skipped: [], isNew: true, keepsTags: false }
-  if (request.operation !== 'UPDATE' || run.call.evaluatesEveryUpdate) return all
+  if (request.operation !== 'UPDATE' || run.call.forCommand?.evaluatesEveryUpdate) return all
   const changed = filterByUpdate(selected, view, run.call.workload)
   const concerned = onlyScalesDown(request) ? await withoutMatchedPods(changed, view, run) : changed
   return { ...all, concerned, skipped: selected.filter((each) => !concerned.includes(each)) }

@@ -132,7 +132,7 @@ async function createJudge(
       scope: rule.namespace === undefined ? 'vpol' : 'nvpol',
       policies: rule.policies.map((name) => name.slice(name.indexOf('/') + 1)),
       // Otherwise the engine would spare some updates that the written policy itself has to spare.
-      evaluatesEveryUpdate: true,
+      forCommand: { evaluatesEveryUpdate: true },
       signal: new AbortController().signal,
     })
     if (applied === undefined) throw new Error(`${rule.name} was not judged: ${status?.message}`)

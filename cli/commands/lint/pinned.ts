@@ -122,7 +122,7 @@ function createApplier(policy: CompiledPolicy) {
     cluster: 'lint',
     scope: POLICY_SCOPES[policy.kind],
     policies: [],
-    triesAgain: true,
+    forCommand: { triesAgain: true },
     ...LISTED_ATTESTATIONS,
     signal: new AbortController().signal,
   }

@@ -162,8 +162,7 @@ class TestEngine {
       cluster: CLUSTER,
       scope,
       policies: [],
-      evaluatesEveryUpdate: true,
-      triesAgain: true,
+      forCommand: { evaluatesEveryUpdate: true, triesAgain: true },
       signal,
       ...this.#setting,
     }))

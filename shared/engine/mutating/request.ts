@@ -47,7 +47,7 @@ export async function applyMutatingPolicies(
 export async function mutateObject(
   view: RequestView,
   run: EngineRun,
-  apply = run.call.triesAgain ? runPolicyTwice : runPolicy,
+  apply = run.call.forCommand?.triesAgain ? runPolicyTwice : runPolicy,
 ): Promise<Mutation> {
   const { request } = view
   const { policies, findings } = takeShare(
@@ -62,9 +62,9 @@ export async function mutateObject(
     mutated = after
   }
   mutated = await keepTemplatePins(view, keepOwnAnnotations(request, mutated), run)
-  const object = run.call.evaluatesEveryUpdate ? mutated : keepStored(request, mutated)
+  const object = run.call.forCommand?.evaluatesEveryUpdate ? mutated : keepStored(request, mutated)
   const found = [...findings, ...(await failUnverified(steps, object, view, run))]
-  if (run.call.triesAgain) await markBrokenPins(found, mutated, { policies, view, run })
+  if (run.call.forCommand?.triesAgain) await markBrokenPins(found, mutated, { policies, view, run })
   return {
     object,
     dropped: listDropped(object, mutated),
@@ -84,7 +84,7 @@ async function selectPolicies(
   { call, instance }: EngineRun,
 ): Promise<PreparedPolicy[]> {
   if (request.object === null || !isPatchableIfUnowned(request)) return []
-  if (call.evaluatesEveryUpdate) return instance.select(request, call)
+  if (call.forCommand?.evaluatesEveryUpdate) return instance.select(request, call)
   if (isOwnedReplicaSet(request) || changesAtMostFinalizers(request)) return []
   const selected = await instance.select(request, call)
   return runsAsStored(request, request.object)
@@ -130,7 +130,7 @@ function excuseErrors(
     // An outage fails the stored object too, and says nothing about it.
     if (
       !stored ||
-      run.call.evaluatesEveryUpdate ||
+      run.call.forCommand?.evaluatesEveryUpdate ||
       run.resolver.isInconclusive ||
       !runsAsStored(view.request, object)
     )

@@ -158,7 +158,7 @@ function getRoute({ url }: HookCall, all: readonly CompiledPolicy[]): EngineCall
     scope,
     policies,
     signers,
-    triesAgain: true,
+    forCommand: { triesAgain: true },
     ...ANY_ATTESTATION,
     signal,
   }

@@ -99,8 +99,7 @@ export class Replay {
         // No mutate phase runs, so validate evaluates a tag with the digest that it would be pinned
         // to.
         pin: 'nothing',
-        standsInForMutate: true,
-        listsSigned: this.listsSigned,
+        forCommand: { standsInForMutate: true, listsSigned: this.listsSigned },
       })
       if (applied === undefined) throw new AdmissionError('INTERNAL', status?.message ?? '')
       for (const result of applied()) results.set(result.policy, result)

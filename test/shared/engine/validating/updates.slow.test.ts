@@ -300,7 +300,9 @@ describe('an update of an object that fails a policy', () => {
   })
 
   test('is always judged for a caller that asks for it', async () => {
-    expect(await isAllowed(STATE, pod(), { evaluatesEveryUpdate: true })).toBe(false)
+    expect(await isAllowed(STATE, pod(), { forCommand: { evaluatesEveryUpdate: true } })).toBe(
+      false,
+    )
   })
 
   test.each<[string, JsonObject, boolean]>([

@@ -135,7 +135,7 @@ function createEvaluator(
   const pinning = {
     pin: 'nothing',
     hasPinPods: cluster.pin === 'pods',
-    standsInForMutate: true,
+    forCommand: { standsInForMutate: true },
   } as const
   const send = async (
     template: Template,
