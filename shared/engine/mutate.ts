@@ -29,12 +29,7 @@ import { CallCache } from './host-calls/call-cache.ts'
 import type { EngineRun, InstanceState } from './instance.ts'
 import { toTagFacts, withSealedDigests } from './kept-tags.ts'
 import { warnOfIgnoredAnnotation, warnOfUnwantedPins } from './messages/pin-annotation.ts'
-import {
-  exceptionErrorWarnings,
-  toRecord,
-  toResults,
-  unpinnedWarnings,
-} from './messages/reporting.ts'
+import { exceptionErrorWarnings, toRecord, unpinnedWarnings } from './messages/reporting.ts'
 import { checkMirroredTags } from './mirrored-tags.ts'
 import { annotationsOn, keepAnnotations, unmutated } from './own-annotations.ts'
 import {
@@ -51,6 +46,7 @@ import { isLeftOut, listReported } from './reported.ts'
 import { type Sealed, type SealingOptions, sealFindings } from './sealing.ts'
 import type { Engine, EngineDecision } from './types.ts'
 import { isFromTerraform, mustStayAsSent } from './unsealed-workloads.ts'
+import { toResults } from './verdict.ts'
 
 const loadMutating = lazy(() => import('./mutating/request.ts'))
 const loadOldTags = lazy(() => import('./existing/old-tags.ts'))

@@ -6,17 +6,17 @@ import type { PreparedPolicy } from '../../policy/prepare.ts'
 import { isImagePolicy } from '../../policy/types.ts'
 import type { Finding } from '../finding.ts'
 import { createPass } from '../host-calls/call-cache.ts'
-import { isOnlyOutage } from '../messages/causes.ts'
 import {
   adviseOnOutage,
   type DenialContext,
   describeDefaultDeny,
   findOwn,
 } from '../messages/default-deny.ts'
-import { pointToPlatforms } from '../messages/platforms.ts'
 import { withFailures } from '../messages/summary.ts'
 import { selectSigners } from '../signers.ts'
 import { type NameContext, rejectByName } from './by-name.ts'
+import { isOnlyOutage } from './causes.ts'
+import { pointToPlatforms } from './platforms.ts'
 
 // A failure and an error both deny. But a failure is answered with 403, and an error that may pass
 // with 503, which makes controllers try again and pages somebody. No finding becomes a pass here.

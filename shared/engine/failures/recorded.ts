@@ -1,8 +1,8 @@
 import { AdmissionError, ERROR_CAUSES } from '../../errors.ts'
 import type { OutcomeRecord } from '../../seal/types.ts'
 import type { Finding } from '../finding.ts'
-import { listFailureCauses } from '../messages/causes.ts'
 import { type FailureCause, isNotFound } from '../messages/failure.ts'
+import { listFailureCauses } from './causes.ts'
 
 // Mutate uses these properties of a policy's outcome to pass details of a failure to validate.
 // Validate reads them only if the seal covers them, and they never decide whether it admits.

@@ -3,8 +3,8 @@ import type { AdmissionError, ErrorCode, FailedCall } from '../../errors.ts'
 import { MAX_RECORDED, MAX_RECORDED_CHARS } from '../../limits/events.ts'
 import { type CompiledPolicy, isImagePolicy, policyKey } from '../../policy/types.ts'
 import { truncate } from '../../truncate.ts'
+import { listFailureCauses } from '../failures/causes.ts'
 import type { Finding } from '../finding.ts'
-import { listFailureCauses } from './causes.ts'
 import { type FailureCause, isNotFound } from './failure.ts'
 
 /** Errors that one policy's record lists, which is as many as its message reports. */

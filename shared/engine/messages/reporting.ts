@@ -1,79 +1,20 @@
 import { pinnedDigest } from '../../image/pin.ts'
 import { MAX_RECORDED } from '../../limits/events.ts'
-import type { FailedImage, PolicyResult } from '../../policy/denial-message.ts'
-import {
-  type CompiledPolicy,
-  isImagePolicy,
-  type PolicyOutline,
-  policyKey,
-} from '../../policy/types.ts'
+import { type CompiledPolicy, type PolicyOutline, policyKey } from '../../policy/types.ts'
 import type { SealUse } from '../../seal/incoming.ts'
 import type { Finding } from '../finding.ts'
 import type { Resolver } from '../host-calls/resolver.ts'
 import type { PinningFailure } from '../pinning.ts'
-import { isOnlyOutage } from './causes.ts'
-import { mergeReasons } from './merge-reasons.ts'
 import { toPolicyRecord, truncateRecorded } from './policy-record.ts'
 
 /** Warnings about exceptions on one denial: enough to act on, few enough to read. */
 const MAX_EXCEPTION_ERROR_WARNINGS = 5
-
-/** The findings as `policy/decide.ts` takes them. */
-export function toResults(findings: readonly Finding[]): PolicyResult[] {
-  return findings.map((finding) => {
-    const { prepared, status, message, auditAnnotations, failedOpen } = finding
-    return {
-      policy: prepared.policy.name,
-      key: policyKey(prepared.policy),
-      ...(!isImagePolicy(prepared.policy) && { isValidating: true as const }),
-      validationActions: prepared.policy.validationActions,
-      status,
-      message,
-      auditAnnotations,
-      ...(finding.summary && { summary: finding.summary }),
-      ...(isOnlyOutage(finding) && { isOutage: true as const }),
-      ...(finding.outageAdvice && { outageAdvice: finding.outageAdvice }),
-      ...(failedOpen && { failedOpen }),
-      ...(finding.excuse && { excuse: finding.excuse }),
-      ...(finding.ended && { ended: finding.ended }),
-      ...(finding.exceptions && { exempted: exemptedText(finding, finding.exceptions) }),
-      ...(status === 'fail' || status === 'error' ? { images: failedImages(finding) } : {}),
-    }
-  })
-}
 
 /** The rule name that Kyverno reports for such a finding. */
 export function getRuleName({ prepared, status, stage, exempt }: Finding): string {
   if (exempt) return 'exception'
   if (status !== 'error') return prepared.policy.name
   return stage === 'namespaceSelector' ? 'match' : 'evaluation'
-}
-
-function exemptedText(
-  { message, exempt, exempted }: Finding,
-  exceptions: readonly string[],
-): string {
-  if (exempt) return message
-  const images = [...(exempted ?? [])].map(([image, by]) => `image ${image} (${by})`)
-  const exempting = new Set(exempted?.values())
-  const others = exceptions.filter((name) => !exempting.has(name))
-  return [
-    ...(images.length > 0 ? [`exempted: ${images.join(', ')}`] : []),
-    ...(others.length > 0 ? [`values are allowed by ${others.join(', ')}`] : []),
-  ].join(', ')
-}
-
-/** The images known to have failed a policy, each with its attestors' reasons. */
-function failedImages({ image, reasons }: Finding): FailedImage[] {
-  const found = new Map<string, string[]>(image === undefined ? [] : [[image, []]])
-  for (const each of mergeReasons(reasons)) {
-    if (image !== undefined && image !== each.image) continue
-    const texts = found.get(each.image)
-    const text = `attestor ${each.attestor}: ${each.reason}`
-    if (texts === undefined) found.set(each.image, [text])
-    else texts.push(text)
-  }
-  return [...found].map(([name, texts]) => ({ image: name, reason: texts.join('; ') }))
 }
 
 /**

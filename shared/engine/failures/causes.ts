@@ -1,6 +1,6 @@
 import { classifyError } from '../../errors.ts'
 import type { Finding } from '../finding.ts'
-import type { FailureCause } from './failure.ts'
+import type { FailureCause } from '../messages/failure.ts'
 
 /** Lists each cause of a finding once. The list is empty unless it is a failure or an error. */
 export function listFailureCauses(finding: Finding): readonly FailureCause[] {
