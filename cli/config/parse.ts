@@ -166,6 +166,8 @@ function toConfig(document: ConfigDocument): Config {
     clusters: document.clusters.map((cluster) => ({
       ...(pin && { pin }),
       ...(trialUntilDeny && { trialUntilDeny }),
+      ...(trialUntilDeny &&
+        hasDefault(document.defaults, 'trialKeepsTags') && { trialKeepsTags: true }),
       ...(hasDefault(document.defaults, 'sharedWebhooks') && { sharedWebhooks: true }),
       ...(hasDefault(document.defaults, 'dropsSuppliedDigests') && { dropsSuppliedDigests: true }),
       ...(hasDefault(document.defaults, 'needsSignerAnnotation') && {

@@ -1,5 +1,5 @@
 # Selects the defaults of this version. An upgrade changes none of them until you raise it.
-defaults: "0.9"
+defaults: "0.10"
 policies: policies
 # Pin images to their digests only in Pods, so that Helm, Terraform and GitOps tools see no drift.
 pin: pods

@@ -94,6 +94,8 @@ export interface ClusterConfig {
   pin?: 'workloads' | 'pods'
   /** From the top level: policies that do not deny are on trial. See `isOnTrial`. */
   trialUntilDeny?: true
+  /** From `defaults`: a policy on trial writes no digest. */
+  trialKeepsTags?: true
   /** From `defaults`: policies with the same match conditions share a webhook. */
   sharedWebhooks?: true
   /** From `defaults`: under `pin: pods`, a digest that somebody has supplied is not written back. */

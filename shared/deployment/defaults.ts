@@ -1,8 +1,8 @@
 /** The value of `defaults` that `init` writes. */
-export const NEWEST_DEFAULTS = '0.9'
+export const NEWEST_DEFAULTS = '0.10'
 
 /** The values of the config's `defaults`, oldest first. A value freezes with its release. */
-export const DEFAULTS_VERSIONS = ['0.7', '0.8', NEWEST_DEFAULTS] as const
+export const DEFAULTS_VERSIONS = ['0.7', '0.8', '0.9', NEWEST_DEFAULTS] as const
 
 export type DefaultsVersion = (typeof DEFAULTS_VERSIONS)[number]
 
@@ -42,6 +42,10 @@ const SINCE = {
   smallBundles: '0.9',
   /** An image policy that only compares with the time can use the verified list. */
   comparesTime: '0.9',
+  /** A policy on trial writes no digest, not even into a Pod. */
+  trialKeepsTags: '0.10',
+  /** What `lint` has learned to find since 0.9 is a warning, and otherwise a note. */
+  newestLintWarnings: '0.10',
 } as const satisfies Record<string, DefaultsVersion>
 
 type Default = keyof typeof SINCE

@@ -79,6 +79,7 @@ const FORMERLY_WITHOUT_VERDICT: ReadonlySet<string> = new Set([
   ...[
     'clusters.pin',
     'clusters.dropsSuppliedDigests',
+    'clusters.trialKeepsTags',
     'registries.tagCacheSeconds',
     'clusters.api',
   ],

@@ -8,6 +8,8 @@ import { isMutatingKind, type PolicyOutline } from './types.ts'
 export interface TrialSetting {
   /** Policies that do not deny are on trial. */
   trialUntilDeny?: boolean | undefined
+  /** A policy on trial writes no digest, not even into a Pod. */
+  trialKeepsTags?: boolean | undefined
 }
 
 /**

@@ -58,7 +58,7 @@ const HTTP = z.strictObject({
 export const CONFIG = z
   .strictObject({
     defaults: DEFAULTS.exactOptional().describe(
-      'Selects the defaults that `countersign init` of this version chooses, such as "0.9". Keys in this file win. Without it, the defaults are those of 0.6. docs/guides/upgrading.md lists what each value changes.',
+      'Selects the defaults that `countersign init` of this version chooses, such as "0.10". Keys in this file win. Without it, the defaults are those of 0.6. docs/guides/upgrading.md lists what each value changes.',
     ),
     policies: text(/\S/, 'expected a folder, such as policies').describe(
       'Folder with the policy documents, relative to this file.',

@@ -55,7 +55,7 @@ describe('init', () => {
     const config = await read('countersign.yaml')
     expect(config).toContain(hashOf(tokenIn(out)))
     expect(config).toContain('\npin: pods\n')
-    expect(config).toContain('\ndefaults: "0.9"\n')
+    expect(config).toContain('\ndefaults: "0.10"\n')
     expect(config).not.toMatch(/staleWebhooks|trialUntilDeny|deployCheck/)
     expect(config).toContain('endpoint: https://a.example.com/x\n')
     expect(await read('policies/signed-images.yaml')).toContain('validationActions: [Audit]')

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { CONFIG, PROJECT, saved } from './saved-project.ts'
 
-const DEFAULTS = 'defaults: "0.9"'
+const DEFAULTS = 'defaults: "0.10"'
 const PIN = 'pin: pods'
 const OTHER_CLUSTER = `  - { name: other, tokens: ["${'b'.repeat(64)}"] }\n`
 

@@ -19,6 +19,7 @@ test.each([
   ['"0.7" sets three keys, and not pin', { defaults: '0.7' }, NEW],
   ['"0.8" sets the same keys', { defaults: '0.8' }, NEW],
   ['"0.9" sets the same keys', { defaults: '0.9' }, NEW],
+  ['"0.10" sets the same keys', { defaults: '0.10' }, NEW],
   ['a key that the config names wins', { defaults: '0.7', ...OLD }, { ...OLD, trialUntilDeny: undefined }],
   ['the other keys are still set', { defaults: '0.7', deployCheck: 'warn' }, { ...NEW, deployCheck: 'warn' }],
 ])('%s', (_, keys, expected) => {
@@ -28,13 +29,13 @@ test.each([
 })
 
 test.each([
-  ['0.10', '"0.10" is newer than this program, which knows the defaults up to "0.9": upgrade'],
+  ['0.11', '"0.11" is newer than this program, which knows the defaults up to "0.10": upgrade'],
   ['1.0', '"1.0" is newer than this program'],
-  [0.7, 'expected a version in quotes, such as "0.9"'],
-  ['0.6', 'expected "0.7" or "0.8" or "0.9"'],
-  ['0.7.0', 'expected "0.7" or "0.8" or "0.9"'],
-  ['latest', 'expected "0.7" or "0.8" or "0.9"'],
-  [null, 'expected "0.7" or "0.8" or "0.9"'],
+  [0.7, 'expected a version in quotes, such as "0.10"'],
+  ['0.6', 'expected "0.7" or "0.8" or "0.9" or "0.10"'],
+  ['0.7.0', 'expected "0.7" or "0.8" or "0.9" or "0.10"'],
+  ['latest', 'expected "0.7" or "0.8" or "0.9" or "0.10"'],
+  [null, 'expected "0.7" or "0.8" or "0.9" or "0.10"'],
 ])('the value %j is refused', (defaults, message) => {
   expect(() => parseConfig({ ...minimal, defaults })).toThrow(`defaults: ${message}`)
 })
@@ -66,3 +67,16 @@ test.each([hashVerdictSettings, hashSettings, hashAdmissionSettings])(
     expect(after).not.toBe(before)
   },
 )
+
+// Mutate has to be deployed for it, and the verified list stays valid.
+test.each([
+  [hashVerdictSettings, false],
+  [hashSettings, true],
+  [hashAdmissionSettings, true],
+])('going from "0.9" to "0.10" changes %o: %s', (hash, isChanged) => {
+  const [before, after] = ['0.9', '0.10'].map((defaults) => {
+    const config = parseConfig({ ...minimal, defaults })
+    return hash(config, config.clusters[0]!, nodeHash)
+  })
+  expect(after !== before).toBe(isChanged)
+})

@@ -2,7 +2,7 @@ import { CONFIG } from '#test/cli/commands/saved-project.ts'
 import { type Files, scratch } from '#test/cli/commands/simulate/scratch.ts'
 import { validatingDocument } from '#test/shared/policy/documents.ts'
 
-export const CURRENT = 'defaults: "0.9"\n'
+export const CURRENT = 'defaults: "0.10"\n'
 /** The keys that a folder with a kustomization needed in 0.6.0. */
 export const RELEASED = 'ignoreOtherKinds: true\nvalidatingPolicies: true\nmutatingPolicies: true\n'
 
