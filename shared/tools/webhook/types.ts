@@ -62,7 +62,7 @@ export type WebhookTarget =
   | { kind: 'url'; base: ByPhase }
   | { kind: 'service'; namespace: string; name: string; port?: number; path?: ByPhase }
 
-export interface WebhookOptions extends TrialSetting, SignerSetting {
+export interface WebhookOptions extends Pick<TrialSetting, 'trialUntilDeny'>, SignerSetting {
   target: WebhookTarget
   /**
    * The hash of the cluster's policies and exceptions, under `staleWebhooks: evaluate`. With it, each
