@@ -7,7 +7,13 @@ import { evaluateAll } from './evaluation.ts'
 import type { Exemptions } from './exemptions.ts'
 import { acceptTags, type Finding } from './finding.ts'
 import { withLookups } from './host-calls/lookups.ts'
-import { type Evaluated, type EvidenceScope, listUnverified, requireEvidence } from './required.ts'
+import {
+  type Evaluated,
+  type EvidenceScope,
+  listFailing,
+  listUnverified,
+  requireEvidence,
+} from './required.ts'
 
 const loadSigners = lazy(() => import('./signers.ts'))
 const loadRecheck = lazy(() => import('./recheck.ts'))
@@ -22,6 +28,7 @@ export interface Evaluation {
   /** The findings of policies without their exceptions. They are not reported either. */
   ofExempt: readonly Finding[]
   exemptions: Exemptions
+  failing: EvidenceScope['failing']
 }
 
 /** How policies are run. A caller replaces the steps in which it differs from a plain admission. */
@@ -62,6 +69,7 @@ export async function evaluateWithEvidence(
     ofSigners,
     ofExempt: [...ofWebhook, ...ofExempt],
     exemptions,
+    failing: scope.failing,
   }
 }
 
@@ -76,9 +84,14 @@ async function evaluateNewest(
   const hasNewer =
     first.findings.some(failsWithAttestation) &&
     (await (await loadRecheck()).recheckAttestations(first.findings, run))
-  const { findings, view } = hasNewer ? await steps.evaluate(applied, run) : first
-  const scope = { view, sent, callCache: run.callCache, call: run.call }
-  return { applied, findings: [...applied.findings, ...findings], scope }
+  const { findings: evaluated, view } = hasNewer ? await steps.evaluate(applied, run) : first
+  const findings = [...applied.findings, ...evaluated]
+  const failing = await listFailing(findings, [sent, view])
+  return {
+    applied,
+    findings,
+    scope: { view, sent, failing, callCache: run.callCache, call: run.call },
+  }
 }
 
 function failsWithAttestation({ status, learned = [] }: Finding): boolean {
@@ -115,7 +128,7 @@ async function gatherFromWebhook(
   return evaluateWithoutExceptions(exempting.map(acceptTags), scope.view)
 }
 
-type Gathered = Omit<Evaluation, 'view'> & Pick<Evaluated, 'scope'>
+type Gathered = Omit<Evaluation, 'view' | 'failing'> & Pick<Evaluated, 'scope'>
 
 /**
  * Gathers the evidence for default deny. The signers' policies of other webhooks are run, and then

@@ -11,8 +11,8 @@ import { IMAGE_CALLS } from '../policy/host-functions.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import { type RequestView, runsImages } from '../policy/request-view.ts'
 import { hasVerifiedSigner } from '../policy/required-signatures.ts'
-import type { CompiledPolicy } from '../policy/types.ts'
-import { isNewImage } from '../policy/update/new-images.ts'
+import { type CompiledPolicy, policyKey } from '../policy/types.ts'
+import { bringsImages, isNewImage } from '../policy/update/new-images.ts'
 import type { Applied } from './apply-policies.ts'
 import type { Finding } from './finding.ts'
 import { type CallCache, createPass } from './host-calls/call-cache.ts'
@@ -28,6 +28,8 @@ export interface EvidenceScope {
   sent: RequestView
   callCache: CallCache
   call: EngineCall
+  /** The keys of the policies that would deny the request. Default deny takes no evidence from them. */
+  failing: ReadonlySet<string>
   /** Asks for what a signer's policy has not needed so far. Without it, only known answers are used. */
   lookups?: Lookups
 }
@@ -42,7 +44,7 @@ export interface Evaluated {
 /**
  * Enforces `validationConfigurations.required`: every matched image of a passing policy must have
  * been verified, by signature or attestation, by some policy of its webhook. For a default-deny
- * policy, that has to be a signer's policy, in any webhook. The first image that was not turns the
+ * policy, that has to be a signer's policy, in any webhook, that does not fail the request. The first image that was not turns the
  * pass into a failure.
  */
 export function requireEvidence(finding: Finding, scope: EvidenceScope): Finding {
@@ -54,7 +56,28 @@ export function requireEvidence(finding: Finding, scope: EvidenceScope): Finding
     ? `image ${image} failed signature or attestation verification`
     : `image ${image} is not verified: no policy performed a signature or attestation check on it`
   const failed: Finding = { ...finding, status: 'fail', image, message }
-  return isDefaultDeny(policy) ? { ...failed, images, lacksSigner: true } : failed
+  if (!isDefaultDeny(policy)) return failed
+  // One unsigned image fails its signer's policy, and the denial should not blame the signed ones.
+  const unsigned = listUnverified(finding, { ...scope, failing: new Set() })
+  const named = unsigned.length > 0 ? unsigned : images
+  return { ...failed, image: named[0] ?? image, images: named, lacksSigner: true }
+}
+
+/**
+ * Lists the keys of the policies whose findings deny a request, or would after their trial. An update
+ * without a new image has none: nothing new runs, and a failure that the old object had is excused.
+ */
+export async function listFailing(
+  findings: readonly Finding[],
+  views: readonly RequestView[],
+): Promise<ReadonlySet<string>> {
+  const failing = new Set<string>()
+  for (const { status, prepared } of findings) {
+    if (status !== 'fail' && status !== 'error') continue
+    for (const view of views)
+      if (await bringsImages([prepared], view)) failing.add(policyKey(prepared.policy))
+  }
+  return failing
 }
 
 /**
@@ -73,11 +96,12 @@ export function listUnverified(finding: Finding, scope: EvidenceScope): string[]
 }
 
 function hasEvidence(policy: CompiledPolicy, image: string, scope: EvidenceScope): boolean {
-  const { view, callCache, call } = scope
+  const { view, callCache, call, failing } = scope
   if (!isDefaultDeny(policy)) return callCache.evidence(policy, image) === 'verified'
   return callCache.evaluated.some(
     (signer) =>
       countsFor(policy, signer.policy) &&
+      !failing.has(policyKey(signer.policy)) &&
       !isLeftUnpinned(signer, image, view) &&
       isSignedFor(signer, image, scope, getSettingFor(signer.policy, call)),
   )
@@ -95,7 +119,7 @@ export function wasAttempted(policy: CompiledPolicy, image: string, callCache: C
 export function isSignedFor(
   prepared: PreparedPolicy,
   image: string,
-  { view, callCache, lookups }: Omit<EvidenceScope, 'call' | 'sent'>,
+  { view, callCache, lookups }: Pick<EvidenceScope, 'view' | 'callCache' | 'lookups'>,
   { needsSignerAnnotation }: SignerSetting,
 ): boolean {
   const { policy } = prepared

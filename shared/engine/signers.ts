@@ -33,8 +33,8 @@ interface WithSigners {
 
 /**
  * Finds the signers' policies that apply to the request, have not been evaluated, and match an
- * image for which a default-deny policy lacks evidence. Undefined if there are none, or if the seal
- * has that evidence.
+ * image for which a default-deny policy lacks evidence. Undefined if there are none. A seal holds no
+ * verdict, so they are evaluated even if it has their verifications.
  */
 export async function findSigners(
   { applied, findings, scope }: Evaluated,
@@ -57,9 +57,6 @@ export async function findSigners(
     if (!selectsAll(call) && !toNameSet(call.policies).has(policy.name))
       callCache.noteOtherWebhook(policy)
   const more = await apply(added, wider)
-  const excepted = more.findings.filter(isExcepted).map(({ prepared }) => prepared)
-  readSeal([...more.policies, ...excepted], scope)
-  if (!added.some(createNeedTest(findings, scope))) return undefined
   return { applied: mergeApplied([applied, more]), added, run: wider }
 }
 

@@ -72,16 +72,30 @@ export async function classifyMissingSigner(
         .map((each) => inheritError(finding, each, image, context))
         .find(Boolean) ?? findTagOutage(finding, image, context),
   )
-  const images = finding.images.filter((_, at) => errors[at] === undefined)
+  const certain = finding.images.filter((_, at) => errors[at] === undefined)
+  const images = preferBlamed(certain, context)
   const [image] = images
   if (image === undefined) return errors[0] ?? finding
   const failed = { ...finding, image, images }
   // The API server shows the denial of only one webhook, which may not be the signer's.
-  const reasons = context.ofSigners
-    .filter((each) => each.status === 'fail' && each.images.some((one) => images.includes(one)))
-    .flatMap(({ summary }) => summary ?? [])
+  const failing = context.ofSigners.filter(
+    (each) => each.status === 'fail' && each.images.some((one) => images.includes(one)),
+  )
+  const reasons = [...new Set(failing.map(({ summary, message }) => summary ?? message))]
   const message = await describeDefaultDeny(failed, context)
   return { ...failed, message, ...(reasons.length > 0 && { summary: reasons.join('; ') }) }
+}
+
+/** Leaves out the images that lack evidence only because another image fails their signer's policy. */
+function preferBlamed(images: readonly string[], context: DenialContext): readonly string[] {
+  const failing = [...context.findings, ...context.ofSigners].filter(
+    ({ status, lacksSigner }) => status === 'fail' && !lacksSigner,
+  )
+  const isBystander = (image: string) =>
+    failing.some(({ images }) => images.includes(image)) &&
+    !failing.some(({ failures }) => failures?.some((each) => each.image === image) ?? true)
+  const blamed = images.filter((image) => !isBystander(image))
+  return blamed.length > 0 ? blamed : images
 }
 
 /** The finding with the error that kept this signer's policy from deciding about the image, if any did. */

@@ -163,8 +163,11 @@ function describeSigners(
   }
   const failed = found.find(({ status }) => status !== 'pass')
   if (failed !== undefined) {
-    const { name } = failed.prepared.policy
-    return [`policy ${name} has not verified`, '']
+    const { prepared } = failed
+    const { name } = prepared.policy
+    return isSignedFor(prepared, image, context, getSettingFor(prepared.policy, call))
+      ? [`policy ${name} fails, so its verification of`, ' does not count']
+      : [`policy ${name} has not verified`, '']
   }
   const evaluated = counted.find((each) =>
     callCache.evaluated.some((other) => policyKey(other.policy) === policyKey(each.policy)),

@@ -45,7 +45,7 @@ export async function examine(
   const { steps, matches, evaluated, open } = createSteps(sent, keepsTags)
   const applied = await steps.apply(concerned, sent)
   const evaluation = await evaluateWithEvidence(applied, sent.view, sent, { ...steps, skipped })
-  const { findings: found, view, ofSigners } = evaluation
+  const { findings: found, view, ofSigners, failing } = evaluation
   const exam = { ...sent, view }
   const outcomes: Outcomes = new Map()
   for (const prepared of concerned) {
@@ -53,7 +53,7 @@ export async function examine(
     if (outcome) outcomes.set(prepared.policy, outcome)
   }
   const own = applied.policies.flatMap((each) => evaluated.get(each) ?? [])
-  const scope = { view, sent: sent.view, callCache, call }
+  const scope = { view, sent: sent.view, failing, callCache, call }
   const context = {
     ...exam,
     findings: [...applied.findings, ...own.map(({ result }) => result.value)],
@@ -145,7 +145,7 @@ async function requiredChecks(
   if (finding.status !== 'pass' || !finding.prepared.policy.required) return []
   const { view, call } = context
   const checks: PolicyCheck[] = []
-  for (const image of finding.images) {
+  for (const image of requireEvidence(finding, scope).images) {
     const found = requireEvidence({ ...finding, images: [image] }, scope)
     if (found.status !== 'fail') continue
     const mayCount = ({ policy }: PreparedPolicy) =>

@@ -1,0 +1,110 @@
+import { afterAll, beforeEach, expect, test } from 'vitest'
+import { withMetadata } from '#shared/json/fields.ts'
+import { TOKEN } from '#test/contract/deploy.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
+import { createWorld, podWith } from '#test/fakes/world.ts'
+import { AUDIT, by, connect, createDocuments, deploy, exception, start } from './setup.ts'
+
+// A policy that would deny the request is no evidence for default deny.
+
+const world = await createWorld()
+const { host } = world.registry
+const { shopWith, defaultDeny } = createDocuments(world)
+const [approved, built, unsigned] = await Promise.all([
+  world.push('shop/approved', ['release', 'other']),
+  world.push('shop/built', ['release']),
+  world.push('shop/unsigned', []),
+])
+
+const BOTH = `${by('release', 'other')} == 2`
+const TIMEOUT = { webhookConfiguration: { timeoutSeconds: 20 } }
+const NOT_COUNTED = `policy shop fails, so its verification of image ${built.tagged} does not count`
+const settings = (config = {}) => ({ config: { defaults: '0.10', ...config } })
+
+useHeldTimers((ms) => ms > 1000)
+beforeEach(() => world.reset())
+afterAll(() => world.close())
+
+/** The signer's policy is deployed and has no webhook yet, so only default deny is called. */
+async function beforeTheSync() {
+  const named = settings({ staleWebhooks: 'deny' })
+  const synced = await deploy(world, [defaultDeny()], named)
+  return connect(world, await deploy(world, [shopWith([BOTH]), defaultDeny()], named), synced)
+}
+
+test.each([
+  ['admits an image with both signatures', approved, undefined],
+  ['denies an image with one of two signatures', built, expect.stringContaining(NOT_COUNTED)],
+])('before the sync, default deny %s', async (_, image, denial) => {
+  expect((await (await beforeTheSync())(podWith([image.pinned]))).denial).toEqual(denial)
+})
+
+test("default deny cannot tell while the signer's policy ends in an error", async () => {
+  const unreadable = `${by('release')} > 0 && object.metadata.labels.absent == ''`
+  const named = settings({ staleWebhooks: 'deny' })
+  const signer = shopWith([`${by('release')} > 0`, unreadable])
+  const functions = await deploy(world, [signer, defaultDeny()], named)
+  const admit = await connect(world, functions, await deploy(world, [defaultDeny()], named))
+  expect((await admit(podWith([built.pinned]))).denial).toMatch(/^Policy default-deny error: /)
+})
+
+test("a sealed signature does not stand for its policy's verdict", async () => {
+  const { admit } = await start(world, [shopWith([BOTH], TIMEOUT), defaultDeny(AUDIT)], settings())
+  const { warnings } = await admit(podWith([built.tagged]))
+  expect(warnings).toEqual([expect.stringContaining(NOT_COUNTED)])
+})
+
+test.each([
+  ['shares its webhook', {}],
+  ['has a webhook of its own', TIMEOUT],
+])(
+  'a denial gives the reason once, and blames no good image, if the signer %s',
+  async (_, spec) => {
+    const { admit } = await start(world, [shopWith([BOTH], spec), defaultDeny()], settings())
+    for (const bad of [built, unsigned]) {
+      const { denial = '' } = await admit(podWith([approved.tagged, bad.tagged]))
+      expect(denial).not.toContain(approved.reference)
+      expect(denial.match(/attestors? (release and )?other/g)).toHaveLength(1)
+    }
+  },
+)
+
+test('an ImageReview names default deny too', async () => {
+  const plain = { matchConditions: [], images: [] }
+  const { post } = await start(world, [shopWith([BOTH], plain), defaultDeny(plain)], {
+    ...settings(),
+    cluster: { imageReview: true },
+  })
+  const spec = { namespace: 'shop', containers: [{ image: built.pinned }] }
+  const review = { apiVersion: 'imagepolicy.k8s.io/v1alpha1', kind: 'ImageReview', spec }
+  const { status } = JSON.parse(await (await post(`/v1/prod/${TOKEN}/image-review`, review)).text())
+  expect([status.allowed, status.reason]).toEqual([false, expect.stringContaining(NOT_COUNTED)])
+})
+
+test.each([
+  ['the whole policy', {}],
+  ['its images', { images: [`${host}/shop/*`] }],
+])('under an exception for %s, one required signature is enough', async (_, spec) => {
+  const documents = [shopWith([BOTH], TIMEOUT), exception(['shop'], spec), defaultDeny()]
+  const { admit } = await start(world, documents, settings())
+  expect((await admit(podWith([built.tagged]))).denial).toBeUndefined()
+  expect((await admit(podWith([unsigned.tagged]))).isAdmitted).toBe(false)
+})
+
+test('an update without a new image stays excused', async () => {
+  const reading = {
+    matchConditions: [
+      { name: 'a', expression: '!object.metadata.?labels.orValue({}).exists(k, k == "a")' },
+    ],
+  }
+  const documents = [shopWith([BOTH], { ...reading, ...TIMEOUT }), defaultDeny(reading)]
+  const { admit } = await start(world, documents, settings())
+  const earlier = await start(world, [shopWith([`${by('release')} > 0`])], settings())
+  const oldObject = (await earlier.admit(podWith([built.pinned]))).object!
+  const object = withMetadata(oldObject, { labels: { b: '2' } })
+  const { denial, warnings } = await admit(object, { operation: 'UPDATE', oldObject })
+  expect([denial, warnings]).toEqual([
+    undefined,
+    [expect.stringMatching(/^Policy shop .*already failing/)],
+  ])
+})
