@@ -20,6 +20,18 @@ export function valueAt(json: Bytes, path: readonly string[]): Bytes | undefined
   return json.subarray(start, endOfValue(json, start))
 }
 
+/** The bytes of each item of a list that `valueAt` has found; none for any other value. */
+export function* itemsOf(list: Bytes | undefined): Generator<Bytes> {
+  if (list?.[0] !== OPEN_LIST) return
+  let at = 0
+  do {
+    const start = skipSpace(list, at + 1)
+    const end = endOfValue(list, start)
+    if (end > start) yield list.subarray(start, end)
+    at = skipSpace(list, end)
+  } while (list[at] === COMMA)
+}
+
 /**
  * Parses a document with `null` in place of a value that `valueAt` found in it. The rest is parsed
  * strictly, so a second member of the same name is refused. Throws `JSON_INVALID`.

@@ -3,12 +3,12 @@ import { fieldAt } from '../../json/fields.ts'
 import type { SignatureCheck } from '../check.ts'
 import type { FoundSignatures, ImageSubject, SignedContent } from '../content.ts'
 import { IN_TOTO, openEnvelope, readEnveloping } from '../dsse.ts'
-import { plainString, valueAt } from '../json-span.ts'
+import { valueAt } from '../json-span.ts'
 import { attestationTag } from '../layouts/cosign.ts'
 import type { Finder } from '../layouts/discover.ts'
 import type { Attestation, AttestationVerification, AttestedBlob, Candidate } from '../types.ts'
-import { parseInstant } from '../untrusted.ts'
 import { findNewest } from './newest.ts'
+import { findStatedTime } from './stated-time.ts'
 import { conclude } from './verdict.ts'
 
 export interface StatementSources {
@@ -20,24 +20,6 @@ export interface StatementSources {
 }
 
 type Attested = SignedContent & { statement: Bytes; blob: AttestedBlob }
-
-const SCAN = ['metadata.scanFinishedOn', 'metadata.scanStartedOn']
-
-/** The fields that date a predicate, best first, by the beginning of its type without the scheme. */
-const TIME_FIELDS: Readonly<Record<string, readonly string[]>> = {
-  'cosign.sigstore.dev/attestation/v1': ['Timestamp'],
-  'cosign.sigstore.dev/attestation/vuln/': SCAN,
-  'in-toto.io/attestation/vulns': SCAN,
-  'slsa.dev/provenance/v0.': ['metadata.buildFinishedOn', 'metadata.buildStartedOn'],
-  'slsa.dev/provenance/v1': ['runDetails.metadata.finishedOn', 'runDetails.metadata.startedOn'],
-  'slsa.dev/verification_summary/': ['timeVerified'],
-  'spdx.dev/Document': ['creationInfo.created'],
-  'cyclonedx.org/bom': ['metadata.timestamp'],
-  'openvex.dev/ns': ['last_updated', 'timestamp'],
-}
-
-/** Longer than any time of RFC 3339, bytes. */
-const MAX_TIME_BYTES = 64
 
 /**
  * Verifies that the attestor signed an in-toto statement of this predicate type, in a Sigstore
@@ -64,7 +46,7 @@ export async function examineStatements(
         check,
         prepare: check.prepare,
         fitsAttestor: check.fitsAttestor,
-        statedIn: ({ statement }) => statementTime(statement, predicateType),
+        statedIn: ({ statement }) => findStatedTime(statement, predicateType),
         maxBytes,
       },
       thorough,
@@ -109,19 +91,4 @@ export function extractPayload(blob: Bytes, attestation: Attestation): Bytes {
   const isBundle = valueAt(blob, ['dsseEnvelope']) !== undefined
   const { json, encoded } = readEnveloping(blob, isBundle ? 'bundle' : 'envelope')
   return openEnvelope(fieldAt(json, 'dsseEnvelope') ?? json, blob.length, IN_TOTO, encoded).payload
-}
-
-/** The time that a statement of a well-known type gives itself, epoch milliseconds, and its field. */
-export function statementTime(
-  statement: Bytes,
-  predicateType: string,
-): { at: number; field: string } | undefined {
-  const type = predicateType.replace(/^https?:\/\//, '')
-  const [, fields = []] = Object.entries(TIME_FIELDS).find(([name]) => type.startsWith(name)) ?? []
-  for (const field of fields) {
-    const text = plainString(valueAt(statement, ['predicate', ...field.split('.')]))
-    const at = text && parseInstant(new TextDecoder().decode(text.subarray(0, MAX_TIME_BYTES)))
-    if (at !== undefined) return { at, field: `predicate.${field}` }
-  }
-  return undefined
 }

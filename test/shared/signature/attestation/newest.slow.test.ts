@@ -5,7 +5,6 @@ import { type PushedReferrer, pushReferrer } from '#cli/emulators/publish/push.t
 import { pushAttestationTag } from '#cli/emulators/publish/sign.ts'
 import { utf8 } from '#shared/bytes.ts'
 import type { Descriptor } from '#shared/registry/types.ts'
-import { statementTime } from '#shared/signature/attestation/statement.ts'
 import { createCosignKeyAttestor } from '#shared/signature/attestor.ts'
 import { CREATED_ANNOTATION, EMPTY_TYPE } from '#shared/signature/layouts/referrer.ts'
 import { createNotaryAttestor } from '#shared/signature/notary/attestor.ts'
@@ -23,7 +22,6 @@ import {
   requestsFor,
   type Scan,
   theirs,
-  VULN,
   verifyScans,
 } from './setup.ts'
 
@@ -248,40 +246,5 @@ describe('referrers with Notary Project signatures', () => {
     })
     await bare.close()
     expect(nameIn(found)).toBe('newest')
-  })
-})
-
-describe('the time in a statement', () => {
-  const AT = day(5)
-  test.each([
-    { type: 'https://cosign.sigstore.dev/attestation/v1', predicate: { Timestamp: AT } },
-    { type: VULN, predicate: { metadata: { scanStartedOn: day(1), scanFinishedOn: AT } } },
-    {
-      type: 'cosign.sigstore.dev/attestation/vuln/v1',
-      predicate: { metadata: { scanStartedOn: AT } },
-    },
-    { type: 'https://slsa.dev/provenance/v0.2', predicate: { metadata: { buildFinishedOn: AT } } },
-    {
-      type: 'https://slsa.dev/provenance/v1',
-      predicate: { runDetails: { metadata: { finishedOn: AT } } },
-    },
-    { type: 'https://spdx.dev/Document/v2.3', predicate: { creationInfo: { created: AT } } },
-    {
-      type: 'https://cyclonedx.org/bom',
-      predicate: { metadata: { timestamp: '2025-01-05T01:00:00+01:00' } },
-    },
-    { type: 'https://openvex.dev/ns/v0.2.0', predicate: { timestamp: day(1), last_updated: AT } },
-  ])('of $type is read', ({ type, predicate }) => {
-    expect(statementTime(utf8(JSON.stringify({ predicate })), type)?.at).toBe(Date.parse(AT))
-  })
-
-  test.each([
-    { name: 'of an unknown type', type: 'https://example.com/scan', scanFinishedOn: AT },
-    { name: 'without a zone', type: VULN, scanFinishedOn: '2025-01-05T00:00:00' },
-    { name: 'of a reproducible build', type: VULN, scanFinishedOn: '1970-01-01T00:00:00Z' },
-    { name: 'that is a number', type: VULN, scanFinishedOn: 1_750_000_000 },
-  ])('$name is ignored', ({ type, scanFinishedOn }) => {
-    const statement = JSON.stringify({ predicate: { metadata: { scanFinishedOn } } })
-    expect(statementTime(utf8(statement), type)).toBeUndefined()
   })
 })
