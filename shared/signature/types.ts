@@ -184,6 +184,9 @@ export type Attestation = {
   isRechecked?: boolean | undefined
 } & ({ intoto: string } | { referrer: string })
 
+/** What a verifier is asked for. `needsHistory` is set if no date orders a copy and its origin. */
+export type AttestationQuery = Attestation & { needsHistory?: boolean }
+
 /** A blob of a registry that held a verified attestation. */
 export interface AttestedBlob {
   /** `sha256:…`. */
@@ -213,6 +216,14 @@ export interface Dates {
   createdAt?: number | undefined
 }
 
+/** The digests by which a verified attestation is recognised in another repository. */
+export interface Fingerprint {
+  /** That of its envelope or signed manifest, which only copying keeps. */
+  stored: string
+  /** That of what it says about the image, which attesting the same again keeps too. */
+  content: string
+}
+
 /** The verdict on an attestation. When several verify, `payload` is that of the newest. */
 export type AttestationVerification =
   | {
@@ -223,6 +234,8 @@ export type AttestationVerification =
       location: string
       payload: VerifiedPayload
       dates?: Dates
+      /** With `needsHistory`: the attestation that gave the payload, and the last ones before it. */
+      history?: { newest: Fingerprint; older: readonly Fingerprint[] }
       /** Set when an attestation that might supersede `payload` could not be read. */
       unread?: AdmissionError
       candidates: readonly Candidate[]
@@ -261,14 +274,14 @@ export interface Verifier {
   /** Whether the attestor made an attestation of this type about the image. */
   verifyAttestation(
     image: LocatedImage,
-    attestation: Attestation,
+    attestation: AttestationQuery,
     attestor: Attestor,
     context: VerificationContext,
   ): Promise<AttestationVerification>
   /** As `recall`, for attestations. */
   recallAttestation(
     reference: ImageReference,
-    attestation: Attestation,
+    attestation: AttestationQuery,
     attestor: Attestor,
     cluster: string,
   ): AttestationVerification | undefined

@@ -11,6 +11,7 @@ export interface CosignReferrerSearch extends CosignSearch {
   registry: RegistrySession
   /** Reads its referrers and their signatures, which an attestor may have elsewhere. */
   source: RegistrySession
+  needsHistory?: boolean | undefined
 }
 
 /**
@@ -32,6 +33,7 @@ export async function examineCosignReferrers(
       return Promise.all([tag(), bundle()])
     },
     thorough: search.thorough,
+    needsHistory: search.needsHistory,
   }
   const own = await examineReferrers(subject, type, referrers)
   if (own.status !== 'rejected') return own

@@ -15,7 +15,7 @@ import {
   type SignatureVerdict,
 } from '../layouts/examine.ts'
 import { UnwantedPredicate } from '../statement.ts'
-import type { Dates, KeyVersion } from '../types.ts'
+import type { Dates, Fingerprint, KeyVersion } from '../types.ts'
 import { chooseError } from '../untrusted.ts'
 
 /**
@@ -35,6 +35,7 @@ export interface Contender<Content> extends Dates {
   location: string
   /** Its place in the listing, from the end. */
   rank: number
+  fingerprint: Fingerprint | undefined
 }
 
 /** A layout of attestations. */
@@ -45,12 +46,16 @@ export interface AttestationLayout<Content> extends Layout<Content> {
   maxBytes: number
   /** Set to stop at the first attestation that verifies, instead of looking for the newest. */
   isAnyEnough?: boolean
+  /** Set to go on past the newest attestation, and to note each one that verifies. */
+  getFingerprint?: ((content: Content) => Promise<Fingerprint>) | undefined
 }
 
 /** The result of one layout, with its newest verified attestation. */
 export interface Examined<Content> {
   result: LayoutResult
   newest: Contender<Content> | undefined
+  /** Those of all that have verified, if the layout asks for them. */
+  fingerprints: readonly Fingerprint[]
 }
 
 type Listing = Pick<Contender<never>, 'location' | 'rank' | 'createdAt'>
@@ -68,7 +73,8 @@ export async function findNewest<Content>(
   const search = new Search(place)
   const result = await examineLayout(search.layout(), thorough)
   const error = chooseError(result.error, search.error)
-  return { result: { ...result, ...(error && { error }) }, newest: search.newest }
+  const { newest, fingerprints } = search
+  return { result: { ...result, ...(error && { error }) }, newest, fingerprints }
 }
 
 /** Negative when `a` is the newer one, zero when nothing tells. */
@@ -78,6 +84,16 @@ export function byAge(a: Dates, b: Dates): number {
     latestFirst(a.witnessedAt, b.witnessedAt) ||
     latestFirst(a.createdAt, b.createdAt)
   )
+}
+
+/** True if a date that both have says that `a` is newer. Unlike in `byAge`, no date is not old. */
+export function isDatedLater(a: Dates, b: Dates): boolean {
+  const subtract = (first?: number, second?: number) => (first && second ? first - second : 0)
+  const lead =
+    subtract(timeOf(a), timeOf(b)) ||
+    subtract(a.witnessedAt, b.witnessedAt) ||
+    subtract(a.createdAt, b.createdAt)
+  return lead > 0
 }
 
 /** The time by which an attestation is ordered, and where it is from, for people. */
@@ -105,6 +121,7 @@ function latestFirst(a = 0, b = 0): number {
 
 class Search<Content> {
   newest: Contender<Content> | undefined
+  readonly fingerprints: Fingerprint[] = []
   /** Set when an attestation that may be newer was left unread for its bytes. */
   #cut: AdmissionError | undefined
   /** Those whose manifest is there and whose blob is not, as in a replica that lags. */
@@ -118,6 +135,8 @@ class Search<Content> {
   #verified = 0
   /** One was signed after it claims to have been created, so those claims bound nothing. */
   #isDisordered = false
+  /** The rest is read for its fingerprints alone, so that asking for them changes no order. */
+  #isSettled = false
 
   constructor(place: AttestationLayout<Content>) {
     this.#place = place
@@ -195,8 +214,8 @@ class Search<Content> {
   #admits(size: number): boolean {
     const { maxBytes, source } = this.#place
     const isCompared = this.newest !== undefined
-    if (isCompared && source === 'tag' && this.#bytes + size > MAX_COMPARED_LAYER_BYTES)
-      return false
+    const isOptional = source === 'tag' || this.#isSettled
+    if (isCompared && isOptional && this.#bytes + size > MAX_COMPARED_LAYER_BYTES) return false
     if (isCompared && this.#bytes + size > maxBytes) {
       const message = `cannot find the newest attestation: the candidates together exceed the limit of ${maxBytes / MIB} MiB`
       this.#cut = new AdmissionError('REGISTRY_TOO_LARGE', message)
@@ -216,18 +235,24 @@ class Search<Content> {
       keyVersion,
       witnessedAt,
       stated: this.#place.statedIn(listed.content),
-    }
-    const { newest } = this
-    if (newest === undefined || (byAge(found, newest) || found.rank - newest.rank) < 0) {
-      this.newest = found
+      fingerprint: await this.#place.getFingerprint?.(listed.content),
     }
     this.#verified++
-    const pushedBy = (found.createdAt ?? Number.POSITIVE_INFINITY) + ATTESTATION_SKEW_MS
-    if ((signedTimeOf(found) ?? 0) > pushedBy) this.#isDisordered = true
+    if (found.fingerprint !== undefined) this.fingerprints.push(found.fingerprint)
+    if (!this.#isSettled) this.#compare(found)
     return {
       ...verdict,
       steps: [...steps, { check: 'age', passed: true, detail: describeAge(found) }],
     }
+  }
+
+  #compare(found: Contender<Content>): void {
+    const { newest } = this
+    if (newest === undefined || (byAge(found, newest) || found.rank - newest.rank) < 0) {
+      this.newest = found
+    }
+    const pushedBy = (found.createdAt ?? Number.POSITIVE_INFINITY) + ATTESTATION_SKEW_MS
+    if ((signedTimeOf(found) ?? 0) > pushedBy) this.#isDisordered = true
   }
 
   /**
@@ -236,9 +261,12 @@ class Search<Content> {
    */
   #batchAt(at: number): number {
     if (this.#cut !== undefined) return 0
-    const next = this.#queue
-      .slice(at, at + MAX_CONCURRENT_CALLS)
-      .filter((each) => this.#mayBeNewer(each))
+    const coming = this.#queue.slice(at, at + MAX_CONCURRENT_CALLS)
+    const next = coming.filter((each) => this.#mayBeNewer(each))
+    if (next.length === 0 && this.#place.getFingerprint !== undefined) {
+      this.#isSettled = true
+      return Math.max(0, Math.min(SIGNATURE_BATCH, MAX_COMPARED_LAYERS - this.#verified))
+    }
     if (at >= this.#ahead.until) {
       const done = Promise.allSettled(next.map((each) => each.screen?.()))
       this.#ahead = { until: at + next.length, done }

@@ -14,7 +14,7 @@ import {
   unlisted,
 } from '../layouts/referrer.ts'
 import { UnwantedPredicate } from '../statement.ts'
-import type { AttestationVerification } from '../types.ts'
+import type { AttestationVerification, Fingerprint } from '../types.ts'
 import { toUnsupportedError } from '../unsupported.ts'
 import { chooseError, malformed, parseInstant, readDescriptor } from '../untrusted.ts'
 import { describeOmitted } from '../verdict.ts'
@@ -39,6 +39,7 @@ export interface ReferrerSearch {
   thorough: boolean
   /** Set if nobody will read the payload, so that any referrer that verifies is enough. */
   isAnyEnough?: boolean
+  needsHistory?: boolean | undefined
 }
 
 const TOOLS = {
@@ -63,7 +64,7 @@ interface Referrer {
 export async function examineReferrers(
   subject: ImageSubject,
   type: string,
-  { registry, tool, examine, thorough, isAnyEnough = false }: ReferrerSearch,
+  { registry, tool, examine, thorough, isAnyEnough = false, needsHistory }: ReferrerSearch,
 ): Promise<AttestationVerification> {
   const { source, unsigned } = TOOLS[tool]
   const store = getStore(subject)
@@ -84,6 +85,7 @@ export async function examineReferrers(
         at === undefined ? undefined : { at, field: CREATED_ANNOTATION },
       maxBytes: registry.maxAttestationBytes,
       isAnyEnough,
+      getFingerprint: needsHistory && !isAnyEnough ? getFingerprint : undefined,
     },
     thorough,
   )
@@ -93,6 +95,10 @@ export async function examineReferrers(
     ...(!isAnyEnough && { bytes: await registry.attestation(store, layer) }),
     blob: { digest: layer.digest, size: layer.size },
   }))
+}
+
+async function getFingerprint({ artifact, layer }: Referrer): Promise<Fingerprint> {
+  return { stored: artifact.digest, content: layer.digest }
 }
 
 /** An artifact type is a media type, so a URL cannot be one. */

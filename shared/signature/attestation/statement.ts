@@ -1,12 +1,20 @@
-import type { Bytes } from '../../bytes.ts'
+import { type Bytes, sha256Digest, utf8 } from '../../bytes.ts'
 import { fieldAt } from '../../json/fields.ts'
+import { canonicalJson } from '../../json.ts'
 import type { SignatureCheck } from '../check.ts'
 import type { FoundSignatures, ImageSubject, SignedContent } from '../content.ts'
 import { IN_TOTO, openEnvelope, readEnveloping } from '../dsse.ts'
 import { valueAt } from '../json-span.ts'
 import { attestationTag } from '../layouts/cosign.ts'
 import type { Finder } from '../layouts/discover.ts'
-import type { Attestation, AttestationVerification, AttestedBlob, Candidate } from '../types.ts'
+import type {
+  Attestation,
+  AttestationVerification,
+  AttestedBlob,
+  Candidate,
+  Fingerprint,
+} from '../types.ts'
+import { readJson, unlessMalformed } from '../untrusted.ts'
 import { findNewest } from './newest.ts'
 import { findStatedTime } from './stated-time.ts'
 import { conclude } from './verdict.ts'
@@ -17,9 +25,13 @@ export interface StatementSources {
   /** Of all attestations of the review. */
   maxBytes: number
   thorough: boolean
+  needsHistory?: boolean | undefined
 }
 
 type Attested = SignedContent & { statement: Bytes; blob: AttestedBlob }
+
+/** A predicate up to this size is compared as a value, and a larger one as it is written, bytes. */
+const MAX_PARSED_PREDICATE_BYTES = 65_536
 
 /**
  * Verifies that the attestor signed an in-toto statement of this predicate type, in a Sigstore
@@ -29,7 +41,7 @@ type Attested = SignedContent & { statement: Bytes; blob: AttestedBlob }
 export async function examineStatements(
   subject: ImageSubject,
   predicateType: string,
-  { finder, check, maxBytes, thorough }: StatementSources,
+  { finder, check, maxBytes, thorough, needsHistory }: StatementSources,
 ): Promise<AttestationVerification> {
   const { digest, tagPrefix } = subject
   const expected = [predicateType]
@@ -48,6 +60,7 @@ export async function examineStatements(
         fitsAttestor: check.fitsAttestor,
         statedIn: ({ statement }) => findStatedTime(statement, predicateType),
         maxBytes,
+        getFingerprint: needsHistory ? getFingerprint : undefined,
       },
       thorough,
     )
@@ -65,6 +78,18 @@ export async function examineStatements(
       blob: { digest: blob.digest, size: blob.size },
     }),
   )
+}
+
+/**
+ * Only the predicate counts as content, because a statement's subject names the repository in which
+ * it was attested. Two signing tools also differ in spaces and in the order of members.
+ */
+async function getFingerprint({ statement, blob }: Attested): Promise<Fingerprint> {
+  const predicate = valueAt(statement, ['predicate']) ?? statement
+  const isSmall = predicate.length <= MAX_PARSED_PREDICATE_BYTES
+  const value = isSmall ? unlessMalformed(() => readJson(predicate)) : undefined
+  const content = await sha256Digest(value === undefined ? predicate : utf8(canonicalJson(value)))
+  return { stored: blob.digest, content }
 }
 
 /** A message signature over the manifest may match a wanted type, but has no statement. */

@@ -40,6 +40,10 @@ export async function conclude<Content>(
   if (newest !== undefined) {
     const { signer, keyVersion, location, content, stated, witnessedAt, createdAt } = newest
     const payload = await payloadOf(content)
+    const { fingerprint } = newest
+    const older = examined
+      .flatMap((each) => each.fingerprints)
+      .filter((each) => each !== fingerprint)
     return {
       status: 'verified',
       signer,
@@ -47,6 +51,7 @@ export async function conclude<Content>(
       payload,
       dates: { stated, witnessedAt, createdAt },
       candidates,
+      ...(fingerprint && { history: { newest: fingerprint, older } }),
       ...(keyVersion && { keyVersion }),
       ...(unread && { unread }),
     }

@@ -14,7 +14,7 @@ import { sourceSession, withSource } from '../layouts/source.ts'
 import type { RevocationLoader } from '../revocation/load.ts'
 import { searchWithSecondLook } from '../second-look.ts'
 import type {
-  Attestation,
+  AttestationQuery,
   AttestationVerification,
   AttestedBlob,
   Attestor,
@@ -89,11 +89,12 @@ export function attestationVerifier(sources: Sources): AttestationVerifier {
 function cacheKey(
   { host, repository }: Repository,
   digest: string,
-  attestation: Attestation,
+  attestation: AttestationQuery,
   attestor: Attestor,
   cluster: string,
 ): string {
   const expected = 'intoto' in attestation ? ['i', attestation.intoto] : ['r', attestation.referrer]
+  if (attestation.needsHistory) expected.push('history')
   return JSON.stringify([cluster, attestor.hash, host, repository, digest, ...expected])
 }
 
@@ -119,13 +120,14 @@ function cacheVerdict(
 
 async function examine(
   image: LocatedImage,
-  attestation: Attestation,
+  attestation: AttestationQuery,
   attestor: Attestor,
   { registry, signal }: VerificationContext,
   sources: Sources,
 ): Promise<AttestationVerification> {
   const subject = withSource(toSubject(image), attestor)
   const { thorough, revocation } = sources
+  const { needsHistory } = attestation
   if (attestor.kind === 'notary') {
     if ('intoto' in attestation)
       throw new AdmissionError('POLICY_UNSUPPORTED', NOTARY_NEEDS_REFERRER)
@@ -144,11 +146,12 @@ async function examine(
         ),
       ],
       thorough,
+      needsHistory,
     })
   }
   const source = sourceSession(registry, attestor)
   const check = createSignatureCheck(attestor, { ...sources, signal })
-  const search = { finder: sources.finders.of(source), check, thorough }
+  const search = { finder: sources.finders.of(source), check, thorough, needsHistory }
   if ('referrer' in attestation) {
     const { examineCosignReferrers } = await import('./cosign-referrer.ts')
     return examineCosignReferrers(image, subject, attestation.referrer, {

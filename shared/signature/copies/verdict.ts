@@ -1,12 +1,10 @@
-import { AdmissionError } from '../../errors.ts'
+import type { AdmissionError } from '../../errors.ts'
 import type { ImageReference } from '../../image/types.ts'
 import { toRepository } from '../../registry/resolve.ts'
 import { formatRepository } from '../../registry/types.ts'
-import { byAge } from '../attestation/newest.ts'
 import type { AttestationVerification, Verification } from '../types.ts'
 
 export type Verdict = Verification | AttestationVerification
-type Attested = Extract<AttestationVerification, { status: 'verified' }>
 
 /** Says in a verdict that it is the origin's, since the Pod names another registry. */
 export function nameOrigin<V extends Verdict>(verdict: V, original: ImageReference): V {
@@ -50,32 +48,4 @@ export function joinErrors(copy: AdmissionError, origin: AdmissionError): Admiss
   if (copy.message === origin.message) return copy
   const [first, second] = copy.code === 'REGISTRY_NOT_FOUND' ? [origin, copy] : [copy, origin]
   return first.append([second.message], first.code, { others: [...(first.others ?? []), second] })
-}
-
-/** The newest attestation of both. Its payload cannot be read if either may hold a newer one. */
-export function joinAttestations(
-  copy: AttestationVerification,
-  origin: AttestationVerification,
-): AttestationVerification {
-  const joined = joinVerdicts(copy, origin)
-  if (joined.status !== 'verified') return joined
-  const newest =
-    copy.status === 'verified' && origin.status === 'verified' ? chooseNewer(copy, origin) : joined
-  const unread = getError(copy) ?? getError(origin)
-  return { ...newest, candidates: joined.candidates, ...(unread && { unread }) }
-}
-
-/** Whoever can push to the copy must not bring an old attestation back by giving it a new date. */
-function chooseNewer(copy: Attested, origin: Attested): Attested {
-  const [copied = {}, original = {}] = [copy.dates, origin.dates]
-  const isSame = copy.payload.blob.digest === origin.payload.blob.digest
-  if (isSame || byAge(copied, original) >= 0) return origin
-  if (byAge({ ...copied, createdAt: undefined }, original) < 0) return copy
-  const message = `cannot find the newest attestation: only an unsigned annotation says that ${copy.location} is newer than ${origin.location}; attest the copy again with a log entry or a timestamp, or delete its attestation`
-  return { ...origin, unread: new AdmissionError('SIGNATURE_UNSUPPORTED', message) }
-}
-
-function getError(verdict: AttestationVerification): AdmissionError | undefined {
-  if (verdict.status === 'rejected') return undefined
-  return verdict.status === 'verified' ? verdict.unread : verdict.error
 }

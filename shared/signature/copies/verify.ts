@@ -10,8 +10,9 @@ import {
 } from '../../registry/original.ts'
 import { startResolving, toRepository } from '../../registry/resolve.ts'
 import { formatRepository, type LocatedImage } from '../../registry/types.ts'
-import type { Attestor, VerificationContext, Verifier } from '../types.ts'
-import { joinAttestations, joinErrors, joinVerdicts, nameOrigin, type Verdict } from './verdict.ts'
+import type { AttestationQuery, Attestor, VerificationContext, Verifier } from '../types.ts'
+import { isTied, joinAttestations } from './newest.ts'
+import { joinErrors, joinVerdicts, nameOrigin, type Verdict } from './verdict.ts'
 
 type Inconclusive = Extract<Verdict, { status: 'inconclusive' }>
 
@@ -78,12 +79,19 @@ export function verifyThroughOrigins(
     },
     recallAttestation(reference, attestation, attestor, cluster) {
       const image = find(reference, attestor)
-      const own = verifier.recallAttestation(reference, attestation, attestor, cluster)
-      if (image === undefined) return own
+      if (image === undefined)
+        return verifier.recallAttestation(reference, attestation, attestor, cluster)
       const scope = toScope(cluster, image)
-      const known = verifier.recallAttestation(image.original, attestation, attestor, scope)
-      const origin = known && nameOrigin(known, image.original)
-      if (attestation.isOnlyCounted) return recallAny(own, origin)
+      const recallBoth = (wanted: AttestationQuery) => {
+        const own = verifier.recallAttestation(reference, wanted, attestor, cluster)
+        const known = verifier.recallAttestation(image.original, wanted, attestor, scope)
+        return [own, known && nameOrigin(known, image.original)] as const
+      }
+      const first = recallBoth(attestation)
+      if (attestation.isOnlyCounted) return recallAny(...first)
+      const [own, origin] = isTied(...first)
+        ? recallBoth({ ...attestation, needsHistory: true })
+        : first
       return own && origin && joinAttestations(own, origin)
     },
     verifyImage(located, attestor, context) {
@@ -94,13 +102,23 @@ export function verifyThroughOrigins(
       return findAny(image, toSearches(image, attestor, context, verify), options)
     },
     async verifyAttestation(located, attestation, attestor, context) {
-      const verify = (each: LocatedImage, at: VerificationContext) =>
-        verifier.verifyAttestation(each, attestation, attestor, at)
       const image = find(toPinned(located), attestor)
-      if (image === undefined) return verify(located, context)
-      const searches = toSearches(image, attestor, context, verify)
-      if (attestation.isOnlyCounted) return findAny(image, searches, options)
-      const [own, origin] = await Promise.all([searches.atCopy(), searches.atOrigin()])
+      if (image === undefined)
+        return verifier.verifyAttestation(located, attestation, attestor, context)
+      const searchFor = (wanted: AttestationQuery) =>
+        toSearches(image, attestor, context, (each, at) =>
+          verifier.verifyAttestation(each, wanted, attestor, at),
+        )
+      if (attestation.isOnlyCounted) return findAny(image, searchFor(attestation), options)
+      const searchBoth = (wanted: AttestationQuery) => {
+        const { atCopy, atOrigin } = searchFor(wanted)
+        return Promise.all([atCopy(), atOrigin()])
+      }
+      const first = await searchBoth(attestation)
+      // Older attestations cost downloads, so only a tie has them read.
+      const [own, origin] = isTied(...first)
+        ? await searchBoth({ ...attestation, needsHistory: true })
+        : first
       return lacksImage(own) ? own : joinAttestations(own, origin)
     },
     async readPayload(reference, attestation, attestor, blob, registry) {

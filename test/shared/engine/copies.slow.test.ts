@@ -291,7 +291,7 @@ describe('extractPayload', () => {
   test.each([
     ["the copy's scan if it is newer", 1, ADMITTED],
     ["the origin's scan if it is newer", 3, DENIED],
-    ["the origin's scan if both are as old", 2, DENIED],
+    ['neither scan if both are as old', 2, UNKNOWN],
   ])('reads %s, also from the cache', async (_, hoursAgo, says) => {
     const one = await image()
     await scan(one, true, hoursAgo)
