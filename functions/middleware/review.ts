@@ -15,6 +15,7 @@ import { type AdmissionError, type ErrorCode, toAdmissionError } from '#shared/e
 import { type JsonValue, parseJson } from '#shared/json.ts'
 import { lazy } from '#shared/lazy.ts'
 import { getSignerSetting } from '#shared/policy/default-deny.ts'
+import { getTrialSetting } from '#shared/policy/trial.ts'
 import { isMutatingScope, type PolicyScope } from '#shared/policy/types.ts'
 import type { HashPort } from '#shared/ports.ts'
 import { type Body, readBody } from './body.ts'
@@ -86,6 +87,14 @@ export function review(
       if (isStale) {
         const { readStaleUrl, refuseFallback } = await loadStaleWebhook()
         call.stale = readStaleUrl(url, deployment, granted, hash)
+        if (call.trialKeepsTags) {
+          const isOfTrial = (await loadTrial()).readTrialMark(
+            { call, url },
+            deployment,
+            c.get('cluster'),
+          )
+          call.stale = { ...call.stale, isOfTrial }
+        }
         if (c.env.isFallback) c.env.refused ??= refuseFallback()
       }
       return next()
@@ -175,7 +184,7 @@ function engineCall(
     dropsSuppliedDigests: cluster.dropsSuppliedDigests,
     reportsOwnImages: cluster.reportsOwnImages,
     pinsOldTags: cluster.replacements !== undefined,
-    trialUntilDeny: cluster.trialUntilDeny,
+    ...getTrialSetting(cluster),
     signal,
     timeMs,
     memory: c.get('slot'),

@@ -14,6 +14,7 @@ import { ofAllWebhooks } from './existing/unchanged.ts'
 import { acceptTags, type Finding, isExcepted, splitValidations } from './finding.ts'
 import type { EngineRun } from './instance.ts'
 import { sealsExemptTags } from './on-missing.ts'
+import { keepsTagsOnTrial } from './trial-tags.ts'
 
 // A signer's policy pins and seals for default deny too, even where an exception exempts an image
 // from it. The default-deny policy is usually not among the policies of that mutate call.
@@ -22,12 +23,13 @@ import { sealsExemptTags } from './on-missing.ts'
  * Selects the policies that an exception skips, and that pin a Pod's tags all the same: a
  * default-deny policy still needs them verified, and a verified tag proves nothing. An operator's
  * Pod is left as it is, because such an exception is how an operator is kept from fighting a digest.
+ * Those in `forTrial` are needed only by a default-deny policy on trial, and write no digest.
  */
 export async function selectExemptSigners(
-  { findings }: Pick<Applied, 'findings'>,
+  { policies, findings }: Applied,
   view: RequestView,
   run: EngineRun,
-): Promise<PreparedPolicy[]> {
+): Promise<Record<'pinning' | 'forTrial', PreparedPolicy[]>> {
   const { request } = view
   const skipped = findings
     .filter(
@@ -35,9 +37,20 @@ export async function selectExemptSigners(
     )
     .map(({ prepared }) => prepared)
     .filter((each) => findTags(each, view).length > 0)
-  if (skipped.length === 0 || !isPod(request) || hasCustomController(request.object)) return []
-  const needed = await listNeededImages(await selectDefaultDeny(view, run), view, run)
-  return skipped.filter((each) => findTags(each, view).some(({ image }) => needed.includes(image)))
+  if (skipped.length === 0 || !isPod(request) || hasCustomController(request.object))
+    return { pinning: [], forTrial: [] }
+  const selectNeeded = async (defaultDeny: readonly PreparedPolicy[]) => {
+    const needed = await listNeededImages(defaultDeny, view, run)
+    return skipped.filter((each) =>
+      findTags(each, view).some(({ image }) => needed.includes(image)),
+    )
+  }
+  const keepsTags = ({ policy }: PreparedPolicy) =>
+    isDefaultDeny(policy) && keepsTagsOnTrial(policy, view, run.call)
+  const all = await selectDefaultDeny(view, run)
+  const pinning = await selectNeeded(all.filter((each) => !keepsTags(each)))
+  const forTrial = await selectNeeded(policies.filter(keepsTags))
+  return { pinning, forTrial: forTrial.filter((each) => !pinning.includes(each)) }
 }
 
 /** Lists a workload's tags that stay as written because of an exception, and whose digests default deny needs. */

@@ -1,16 +1,10 @@
-import { isPod } from '../admission/workloads.ts'
-import { pinPatches, withoutDigest } from '../image/pin.ts'
-import { withDigest } from '../image/reference.ts'
+import { pinPatches } from '../image/pin.ts'
 import { isDefaultDeny } from '../policy/default-deny.ts'
-import { TAG_CALL } from '../policy/host-functions.ts'
 import { getPinScopeOf } from '../policy/pin-scope.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { RequestView } from '../policy/request-view.ts'
-import { findTags } from '../policy/tags.ts'
-import { policyKey } from '../policy/types.ts'
 import type { FactSet } from '../seal/facts.ts'
 import type { IncomingSeal } from '../seal/incoming.ts'
-import type { Fact } from '../seal/types.ts'
 import { type Applied, applyPolicies, type CachedRun } from './apply-policies.ts'
 import { evaluateAll } from './evaluation.ts'
 import { ofAllWebhooks } from './existing/unchanged.ts'
@@ -28,48 +22,9 @@ import {
   planPins,
   resolvePins,
 } from './pinning.ts'
+import { readSealedDigests } from './tag-facts.ts'
+import { selectLeftByTrial } from './trial-tags.ts'
 import { needsNoSeal } from './unsealed-workloads.ts'
-
-/**
- * Makes a fact of each digest that mutate resolved and did not write, so that validate verifies the
- * same digest without asking the registry.
- */
-export function toTagFacts(pins: readonly Pin[], digests: ReadonlyMap<string, string>): Fact[] {
-  return pins.flatMap(({ image, policy, isWritten }): Fact[] => {
-    const digest = digests.get(image)
-    if (isWritten || digest === undefined) return []
-    const about = { policy: policyKey(policy), policyHash: policy.hash, attestor: '' }
-    return [{ ...about, function: TAG_CALL, image: withDigest(image, digest), digest }]
-  })
-}
-
-/** Reads the digests that a seal gives for tags, whichever webhook's policy resolved them. */
-function readSealedDigests(facts: FactSet, isWanted = (_: Fact) => true): Map<string, string> {
-  const tags = facts.outcomes().facts.filter((fact) => fact.function === TAG_CALL && isWanted(fact))
-  return new Map(tags.map(({ image, digest }) => [withoutDigest(image), digest]))
-}
-
-/**
- * Selects the policies that would have pinned a tag that mutate left as written because it ran
- * different policies, as happens while a trial begins or ends. These policies must not deny the tag
- * for having no digest. Pods get no such allowance, since a Pod would run whatever its tag points
- * to.
- */
-function selectLeftByTrial(
-  policies: readonly PreparedPolicy[],
-  view: RequestView,
-  { call, instance }: EngineRun,
-  facts: FactSet,
-): PreparedPolicy[] {
-  if (!call.trialUntilDeny || isPod(view.request)) return []
-  const left = readSealedDigests(facts, ({ policyHash }) =>
-    instance.options.policies.every(({ hash }) => hash !== policyHash),
-  )
-  if (left.size === 0) return []
-  return policies.filter(
-    (each) => each.policy.mutateDigest && findTags(each, view).some(({ image }) => left.has(image)),
-  )
-}
 
 /**
  * Adds to mutate's digests those that an earlier webhook resolved and did not write. A policy

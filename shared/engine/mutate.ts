@@ -27,7 +27,7 @@ import {
 import type { Finding } from './finding.ts'
 import { CallCache } from './host-calls/call-cache.ts'
 import type { EngineRun, InstanceState } from './instance.ts'
-import { toTagFacts, withSealedDigests } from './kept-tags.ts'
+import { withSealedDigests } from './kept-tags.ts'
 import { warnOfIgnoredAnnotation, warnOfUnwantedPins } from './messages/pin-annotation.ts'
 import { exceptionErrorWarnings, toRecord, unpinnedWarnings } from './messages/reporting.ts'
 import { checkMirroredTags } from './mirrored-tags.ts'
@@ -44,6 +44,7 @@ import {
 import { selectMatching } from './policies-to-evaluate.ts'
 import { isLeftOut, listReported } from './reported.ts'
 import { type Sealed, type SealingOptions, sealFindings } from './sealing.ts'
+import { toTagFacts } from './tag-facts.ts'
 import type { Engine, EngineDecision } from './types.ts'
 import { isFromTerraform, mustStayAsSent } from './unsealed-workloads.ts'
 import { toResults } from './verdict.ts'
@@ -223,7 +224,10 @@ function sealFacts(
   { incoming, key, reported }: Pick<SealingOptions, 'incoming' | 'key' | 'reported'>,
   { call, instance, resolver: { silent } }: EngineRun,
 ): Promise<Sealed> {
-  const tags = toTagFacts(pins, digests)
+  const tags = toTagFacts(
+    pins.filter(({ isWritten }) => !isWritten),
+    digests,
+  )
   return sealFindings(findings, view.request, call, {
     callCache,
     reported,

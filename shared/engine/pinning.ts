@@ -10,7 +10,7 @@ import { getPinScopeOf } from '../policy/pin-scope.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import { createView, type RequestView } from '../policy/request-view.ts'
 import { findTags, isNewAt } from '../policy/tags.ts'
-import { isOnTrial, isPinnedOnTrial } from '../policy/trial.ts'
+import { isOnTrial } from '../policy/trial.ts'
 import type { CompiledPolicy } from '../policy/types.ts'
 import type { ResolvePurpose } from '../registry/types.ts'
 import type { Applied } from './apply-policies.ts'
@@ -19,6 +19,7 @@ import { selectCoveringPodImages, withoutPoliciesLeftToPods } from './existing/c
 import type { Resolver } from './host-calls/resolver.ts'
 import type { EngineRun } from './instance.ts'
 import { describeUnpinned } from './messages/outage.ts'
+import { keepsTagsOnTrial } from './trial-tags.ts'
 import type { EngineCall } from './types.ts'
 import { needsNoSeal } from './unsealed-workloads.ts'
 
@@ -63,7 +64,7 @@ export async function policiesToPin(
 
 /**
  * Selects the policies that leave the object's tags as they are written: all in audit mode and in
- * a workload that a controller owns, those on trial in workloads and in operators' Pods, and under
+ * a workload that a controller owns, those on trial, and under
  * `pin: pods` those that will pin and verify the same images in the workload's Pods.
  */
 async function selectKeepingTags(
@@ -76,9 +77,7 @@ async function selectKeepingTags(
   const isTemplate = scope === 'pods' && getPodTemplate(view.request) !== undefined
   const leftToPods = isTemplate ? await selectCoveringPodImages(policies, view, run) : []
   return policies.filter(
-    (each) =>
-      leftToPods.includes(each) ||
-      (isOnTrial(each.policy, run.call) && !isPinnedOnTrial(view.request)),
+    (each) => leftToPods.includes(each) || keepsTagsOnTrial(each.policy, view, run.call),
   )
 }
 
@@ -107,8 +106,9 @@ export async function planPins(
   run: EngineRun,
   left: readonly PreparedPolicy[] = [],
 ): Promise<{ pins: Pin[]; keeping: readonly PreparedPolicy[] }> {
-  const policies = [...applied.policies, ...(await selectExemptSigners(applied, view, run))]
-  const keeping = [...(await selectKeepingTags(policies, view, run)), ...left]
+  const { pinning, forTrial } = await selectExemptSigners(applied, view, run)
+  const policies = [...applied.policies, ...pinning, ...forTrial]
+  const keeping = [...(await selectKeepingTags(policies, view, run)), ...forTrial, ...left]
   const pins = listPins({ ...applied, policies }, view, keeping, run.call)
   for (const tag of await listExemptTagsToSeal(applied, view, run))
     pins.push({ ...tag, isWritten: false, staysTag: true, isExempt: true, isExemptByTag: false })

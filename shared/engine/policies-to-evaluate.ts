@@ -1,10 +1,11 @@
 import { isControllerOwned, isEmptyReplicaSet } from '../admission/owner.ts'
 import { isPatchableIfUnowned } from '../admission/patchable.ts'
+import { isPod } from '../admission/workloads.ts'
 import { lazy } from '../lazy.ts'
 import { getPinScopeOf } from '../policy/pin-scope.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { RequestView } from '../policy/request-view.ts'
-import { isPinnedOnTrial } from '../policy/trial.ts'
+import { isOnTrial, isPinnedOnTrial } from '../policy/trial.ts'
 import { bringsImages } from '../policy/update/new-images.ts'
 import type { EngineRun } from './instance.ts'
 import { sealsExemptTags } from './on-missing.ts'
@@ -57,12 +58,22 @@ export async function selectImagePolicies(view: RequestView, run: EngineRun): Pr
     concerned = concerned.filter((each) => isAffected(each, view))
   }
   const skipped = selected.filter((each) => !concerned.includes(each))
-  const { pin, trialUntilDeny } = run.call
   const leavesTags =
-    getPinScopeOf(request.object, pin) !== undefined ||
+    getPinScopeOf(request.object, run.call.pin) !== undefined ||
     isControllerOwned(request) ||
     sealsExemptTags(view, run) ||
-    (trialUntilDeny === true && !isPinnedOnTrial(request))
+    mayMeetTrial(selected, view, run)
   const keepsTags = leavesTags && isNew && isPatchableIfUnowned(request)
   return { concerned, skipped, isNew, keepsTags }
+}
+
+/** True if a trial, in these policies or in those that mutate ran, may have left the object's tags. */
+function mayMeetTrial(
+  selected: readonly PreparedPolicy[],
+  { request }: RequestView,
+  { call }: EngineRun,
+): boolean {
+  if (!call.trialUntilDeny || isPinnedOnTrial(request, call)) return false
+  if (!call.trialKeepsTags || !isPod(request) || call.stale) return true
+  return selected.some(({ policy }) => isOnTrial(policy, call))
 }

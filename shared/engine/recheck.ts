@@ -27,7 +27,8 @@ export async function recheckAttestations(
       const newest = await resolver.recheck(query)
       // An outage must not turn the failure into an error, which `failurePolicy: Ignore` would admit.
       if (newest?.status !== 'verified' || 'unread' in newest) return false
-      if (getPayload(newest).blob?.digest === getPayload(settled).blob?.digest) return false
+      const isSame = getPayload(newest).blob?.digest === getPayload(settled).blob?.digest
+      if (isSame && !('unread' in settled)) return false
       callCache.settle(query, newest)
       return true
     }),

@@ -90,6 +90,8 @@ export interface StaleWebhook {
   selector: string | undefined
   /** Policies that select by other labels have webhooks that send them all that they need. */
   hasOtherSelectors: boolean
+  /** Whether the policies that it names were on trial when it was generated. Absent if its URL cannot tell. */
+  isOfTrial?: boolean | undefined
   /** Set for a webhook of MutatingPolicies, which must not run those of another webhook again. */
   share?: WebhookShare
 }

@@ -12,19 +12,23 @@ export interface TrialSetting {
   trialKeepsTags?: boolean | undefined
 }
 
+/** Takes the setting from a cluster's config. */
+export function getTrialSetting({ trialUntilDeny, trialKeepsTags }: TrialSetting): TrialSetting {
+  return { trialUntilDeny, trialKeepsTags }
+}
+
 /**
- * True for a policy that must stop nothing: it pins only Pods that no operator controls, its
- * webhooks fail open, and its failures are warnings. A MutatingPolicy has no actions, and is never
- * on trial.
+ * True for a policy that must stop nothing: its webhooks fail open, and its failures are warnings. A
+ * MutatingPolicy has no actions, and is never on trial.
  */
 export function isOnTrial(policy: PolicyOutline, { trialUntilDeny }: TrialSetting): boolean {
   return trialUntilDeny === true && !isMutatingKind(policy.kind) && !denies(policy)
 }
 
 /**
- * True for the only objects that a policy on trial pins: Pods without a custom controller. Some
- * operators replace each Pod whose image differs from the one that they asked for.
+ * True if a policy on trial writes digests into this object. Without `trialKeepsTags` it pins Pods,
+ * except those of an operator, which may replace each Pod whose image it has not asked for.
  */
-export function isPinnedOnTrial(request: AdmissionRequest): boolean {
-  return isPod(request) && !hasCustomController(request.object)
+export function isPinnedOnTrial(request: AdmissionRequest, setting: TrialSetting): boolean {
+  return !setting.trialKeepsTags && isPod(request) && !hasCustomController(request.object)
 }

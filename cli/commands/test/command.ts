@@ -10,6 +10,7 @@ import type { FolderOptions } from '#cli/common/policy-folder/select.ts'
 import { findTests, TEST_FILE, type TestDocument } from '#cli/common/test-file.ts'
 import { type ConfigFiles, readConfig } from '#cli/config/files.ts'
 import { loadTrust } from '#cli/config/trust/store.ts'
+import { getTrialSetting } from '#shared/policy/trial.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import type { Inputs } from './inputs.ts'
 import { createRecordingFetch } from './record.ts'
@@ -68,7 +69,7 @@ async function test(io: Io, paths: readonly string[], options: TestOptions): Pro
   const pinning = pin
     ? {
         pin: cluster?.pin === 'pods' ? cluster.pin : undefined,
-        trialUntilDeny: cluster?.trialUntilDeny,
+        ...getTrialSetting(cluster ?? {}),
       }
     : undefined
   const tests: TestRun[] = []

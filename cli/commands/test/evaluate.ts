@@ -25,7 +25,7 @@ import { getNamespaceObject, toPayloadRequest, toTestRequest } from './requests.
 export type TestEngineOptions = Omit<EngineOptions, 'policies' | 'outcomes'>
 
 /** The settings of a cluster that say where tags are pinned. */
-export type PinSettings = Pick<EngineCall, 'pin' | 'trialUntilDeny'>
+export type PinSettings = Pick<EngineCall, 'pin' | 'trialUntilDeny' | 'trialKeepsTags'>
 
 interface EvaluateOptions extends SignerSetting {
   operation: TestOperation

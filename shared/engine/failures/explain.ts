@@ -1,13 +1,16 @@
 import type { AdmissionRequest } from '../../admission/types.ts'
+import { isPod } from '../../admission/workloads.ts'
 import {
   type AdmissionError,
   hasFailedCall,
   toAdmissionError,
   toPublicError,
 } from '../../errors.ts'
+import { policyKey } from '../../policy/types.ts'
 import { getAnnotation, OUTCOMES_ANNOTATION } from '../../seal/annotation.ts'
 import type { IncomingSeal } from '../../seal/incoming.ts'
 import { withRecords } from '../../seal/record.ts'
+import { evaluateAll } from '../evaluation.ts'
 import type { Finding } from '../finding.ts'
 import type { EngineRun, InstanceState } from '../instance.ts'
 import { withEndedExceptions } from '../messages/ended-exceptions.ts'
@@ -17,7 +20,8 @@ import { describeUnpinned, NO_SEALING_KEY } from '../messages/outage.ts'
 import type { Evaluated } from '../messages/reevaluate.ts'
 import { recordKey } from '../messages/reporting.ts'
 import { withFailures } from '../messages/summary.ts'
-import type { PinningFailure } from '../pinning.ts'
+import { listPins, type PinningFailure, patchView, resolvePins, writePins } from '../pinning.ts'
+import { listLeftByOtherVersion } from '../trial-tags.ts'
 import { withRecordedFailure } from './recorded.ts'
 
 /** In the mutate phase, replaces "does not have a digest" by the reason why pinning failed. */
@@ -88,6 +92,7 @@ export async function explain(
       const record = seal.records.get(recordKey(finding.prepared.policy, options.policies))
       if ((record?.status === 'fail' || record?.status === 'error') && record.message)
         return withRecordedFailure(finding, record)
+      if (isOfOtherVersion(finding, known)) return toVersionError(finding)
       if (finding.isUnpinned)
         return whyUnpinned(finding, known).then((each) => withOtherImages(each, known))
       if (unsealed === undefined) return finding
@@ -132,27 +137,48 @@ async function whyUnsealed({
   }
 }
 
-/** Where the mutate phase could not record its reason, as with `kubectl debug` or without a sealing key, the registry is asked once more. */
-async function whyUnpinned(
-  finding: Finding,
-  { request, seal, resolver }: Circumstances,
-): Promise<Finding> {
-  const {
-    image,
-    prepared: { policy },
-  } = finding
-  if (image === undefined || !policy.mutateDigest) return finding
+/** True if mutate has left the finding's tag, or sealed its policy, under other policies than validate has. */
+function isOfOtherVersion(
+  { prepared: { policy }, isUnpinned, image = '' }: Finding,
+  known: Circumstances,
+): boolean {
+  const { facts } = known.seal
+  if (isUnpinned) return listLeftByOtherVersion(facts, known).has(image)
+  const key = policyKey(policy)
+  return facts
+    .outcomes()
+    .policies.some((each) => each.policy === key && each.policyHash !== policy.hash)
+}
+
+/** A deployment reaches the two functions one after the other, so the next try may pass. */
+function toVersionError(finding: Finding, cause = OTHER_VERSION): Finding {
+  const message = `${cause}, as happens during a deployment: try again, and if this lasts, an operator has to finish the deployment`
+  return { ...finding, status: 'error', message, summary: undefined, failureCauses: ['outage'] }
+}
+
+const OTHER_VERSION = 'the mutate and validate functions have different versions of the policies'
+
+/**
+ * Where the mutate phase could not record its reason, as with `kubectl debug` or without a sealing
+ * key, the tags are resolved once more, and the policy is evaluated with their digests.
+ */
+async function whyUnpinned(finding: Finding, known: Circumstances): Promise<Finding> {
+  const { request, view, seal, resolver, call } = known
+  const { image, prepared } = finding
+  if (image === undefined || !prepared.policy.mutateDigest) return finding
   const isUnsealed =
     (seal.use.status === 'absent' || seal.use.status === 'unavailable') &&
     getAnnotation(request.object, OUTCOMES_ANNOTATION) !== undefined
   if (!isUnsealed && !request.subResource) return finding
-  try {
-    await resolver.resolve(image, policy)
-    return finding
-  } catch (thrown) {
-    const error = toAdmissionError(thrown, 'resolving')
-    if (error.code === 'INTERNAL') return finding
-    const images = [{ image, error }]
+  const pins = listPins({ ...known, policies: [prepared] }, view, [], call)
+  const { digests, errors } = await resolvePins(pins, resolver)
+  const images = errors.filter(({ error }) => error.code !== 'INTERNAL')
+  if (images.length > 0)
     return withUnresolved(finding, { message: describeUnpinned(images), images })
-  }
+  if (!digests.has(image) || known.callCache.isSealed(image)) return finding
+  const pinned = { ...known, view: patchView(view, writePins(pins, digests)) }
+  const found = withFailingImages(await evaluateAll([prepared], pinned.view, known), pinned)
+  const failure = found.find(({ status }) => status !== 'pass')
+  if (failure !== undefined || !call.trialKeepsTags || !isPod(request)) return failure ?? finding
+  return toVersionError(finding, `the mutate function has not pinned image ${image}`)
 }

@@ -8,6 +8,7 @@ import { toAdmissionError } from '../../../errors.ts'
 import { isPinned, pinnedDigest } from '../../../image/pin.ts'
 import { denies } from '../../../policy/decide.ts'
 import { createView } from '../../../policy/request-view.ts'
+import { getTrialSetting } from '../../../policy/trial.ts'
 import { policyKey } from '../../../policy/types.ts'
 import { grouped, groupsOf } from '../../grouped.ts'
 import {
@@ -125,7 +126,7 @@ async function listPins(
   const pins: Pin[] = []
   const exempt: Pin[] = []
   for (const planned of listCalls(plan, request.namespace, signal)) {
-    const call = { ...planned, trialUntilDeny: cluster.trialUntilDeny }
+    const call = { ...planned, ...getTrialSetting(cluster) }
     const run = { call, instance, resolver: instance.createResolver(call, request) }
     const applied = await applyPolicies(await instance.select(request, call), view, run)
     const { pins: found } = await planPins(applied, view, run)

@@ -4,6 +4,7 @@ import { createMutate } from '../../../engine/mutate.ts'
 import { getPinScope } from '../../../engine/types.ts'
 import { getName, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
+import { getTrialSetting } from '../../../policy/trial.ts'
 import { isValidatingKind } from '../../../policy/types.ts'
 import { readContainerImages, withContainerImages } from '../../pod-images.ts'
 import { needsPods } from '../needs.ts'
@@ -39,7 +40,7 @@ export function createPodPinner({ cluster, shared, ports, evaluateObject }: Audi
       const { patch } = await mutate(request, {
         ...call,
         pin: getPinScope(cluster),
-        trialUntilDeny: cluster.trialUntilDeny,
+        ...getTrialSetting(cluster),
       })
       const pins = patch.filter(({ path }) => path.endsWith('/image'))
       object = applyPatch(

@@ -38,6 +38,7 @@ export interface AuditedCluster
     | 'name'
     | 'pin'
     | 'trialUntilDeny'
+    | 'trialKeepsTags'
     | 'sharedWebhooks'
     | 'needsSignerAnnotation'
     | 'reportsOwnImages'

@@ -10,6 +10,7 @@ import { fieldAt, objectAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { SEAL_TTL_MS } from '../../../limits/seal.ts'
 import { ANY_ATTESTATION, getSignerSetting } from '../../../policy/default-deny.ts'
+import { getTrialSetting } from '../../../policy/trial.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
 import type { ServedResource } from '../../apiserver/catalog.ts'
 import type { ClusterState, RequestAttributes } from '../../apiserver/context.ts'
@@ -156,7 +157,7 @@ export function getEngine(
     pin: getPinScope(cluster ?? {}),
     hasPinPods: cluster?.pin === 'pods',
     dropsSuppliedDigests: cluster?.dropsSuppliedDigests,
-    trialUntilDeny: cluster?.trialUntilDeny,
+    ...getTrialSetting(cluster ?? {}),
     ...(cluster ? getSignerSetting(cluster) : ANY_ATTESTATION),
   }
   const images = { unresolved: new Map<string, string>(), missing: new Map<string, string>() }
