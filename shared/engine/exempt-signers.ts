@@ -104,13 +104,13 @@ async function selectDefaultDeny(
   return (await ofAllWebhooks(request, run)).filter(({ policy }) => isDefaultDeny(policy))
 }
 
-/** The images that these default-deny policies match, and do not exempt. */
-async function listNeededImages(
-  defaultDeny: readonly PreparedPolicy[],
+/** The images that these policies match, and do not exempt. */
+export async function listNeededImages(
+  selected: readonly PreparedPolicy[],
   view: RequestView,
   run: EngineRun,
 ): Promise<string[]> {
-  const { policies, exemptions, findings } = await applyPolicies(defaultDeny, view, run)
+  const { policies, exemptions, findings } = await applyPolicies(selected, view, run)
   // The labels of the namespace may be unknown here. An image too many is the safe side then.
   const undecided = findings
     .filter(({ status }) => status === 'error')

@@ -37,6 +37,8 @@ export interface Finding extends Pick<EvaluationError, 'stage' | 'fault'> {
   platform?: string | undefined
   /** The policy failed because that image has no digest. */
   isUnpinned?: true
+  /** Mutate has evaluated digests that it does not write, so validate cannot repeat this finding. */
+  isLeftUnpinned?: true
   /** A default-deny policy failed because no signer's policy has verified `images`, which lists no others. */
   lacksSigner?: true
   /** The policy fails whatever a registry answers, so no error of a registry decides anything. */
@@ -51,9 +53,9 @@ export interface Finding extends Pick<EvaluationError, 'stage' | 'fault'> {
   exempted?: ReadonlyMap<string, string>
   /** Why exceptions that might have applied could not be evaluated; never empty. */
   unjudged?: readonly string[]
-  /** For each expired exception that would have applied, a text with its expiry; never empty. */
+  /** A text for each exception that would have applied but for its expiry or a digest; never empty. */
   ended?: readonly string[]
-  /** The names of those exceptions. */
+  /** The names of those that have expired. */
   endedExceptions?: readonly string[]
   /** The errors of outside calls that the message of an error reports. */
   causes?: readonly AdmissionError[]

@@ -3,16 +3,17 @@ import { isPatchable } from '../admission/patchable.ts'
 import { admitted } from '../admission/response.ts'
 import type { AdmissionRequest, Decision, JsonPatchOperation } from '../admission/types.ts'
 import { isOutage, toAdmissionError } from '../errors.ts'
-import { pinPatches } from '../image/pin.ts'
 import { lazy, startEarly } from '../lazy.ts'
 import { decide, denies } from '../policy/decide.ts'
 import { createView, type RequestView } from '../policy/request-view.ts'
 import { isMutatingScope } from '../policy/types.ts'
 import { dropIfAging, type IncomingSeal, openIncomingSeal } from '../seal/incoming.ts'
 import { withEarlierWebhooks } from '../seal/record.ts'
-import { answerMark, NOTHING_RESOLVED, type Resolved } from './answer-mark.ts'
+import { answerMark, NOTHING_RESOLVED } from './answer-mark.ts'
 import { type Applied, applyPolicies, type CachedRun } from './apply-policies.ts'
-import { type Evaluation, evaluateForSeal } from './evaluate-for-seal.ts'
+import { findDigestEffects } from './digest-effects/find.ts'
+import type { Guarded, Unguarded } from './digest-effects/guard.ts'
+import { evaluateForSeal } from './evaluate-for-seal.ts'
 import { appliedPolicies } from './event-data.ts'
 import { recordDigestManagers } from './existing/digest-managers.ts'
 import { warnOfDroppedDigests, warnOfOldDigests } from './existing/old-digests.ts'
@@ -27,20 +28,11 @@ import {
 import type { Finding } from './finding.ts'
 import { CallCache } from './host-calls/call-cache.ts'
 import type { EngineRun, InstanceState } from './instance.ts'
-import { withSealedDigests } from './kept-tags.ts'
 import { warnOfIgnoredAnnotation, warnOfUnwantedPins } from './messages/pin-annotation.ts'
 import { exceptionErrorWarnings, toRecord, unpinnedWarnings } from './messages/reporting.ts'
-import { checkMirroredTags } from './mirrored-tags.ts'
 import { annotationsOn, keepAnnotations, unmutated } from './own-annotations.ts'
-import {
-  leavesTagsToPods,
-  type Pinning,
-  patchView,
-  planPins,
-  policiesToPin,
-  resolvePins,
-  writePins,
-} from './pinning.ts'
+import { type Pinned, pinTags } from './pin-tags.ts'
+import { leavesTagsToPods, type Pin, patchView, policiesToPin, writePins } from './pinning.ts'
 import { selectMatching } from './policies-to-evaluate.ts'
 import { isLeftOut, listReported } from './reported.ts'
 import { type Sealed, type SealingOptions, sealFindings } from './sealing.ts'
@@ -51,6 +43,7 @@ import { toResults } from './verdict.ts'
 
 const loadMutating = lazy(() => import('./mutating/request.ts'))
 const loadOldTags = lazy(() => import('./existing/old-tags.ts'))
+const loadGuard = lazy(() => import('./digest-effects/guard.ts'))
 
 /**
  * The mutate phase: pins digests, evaluates the policies on the pinned object and seals what that
@@ -83,15 +76,19 @@ export function createMutate(instance: InstanceState): Engine['mutate'] {
   }
 }
 
+type Forms = Pick<Unguarded, 'written' | 'view'>
+type Mutation = EngineDecision & Partial<Pick<Guarded, 'staysAsWritten'>>
+
 /** Writes stored digests back, and asks about their tags while the rest of the phase runs. */
 async function mutate(sent: RequestView, run: EngineRun): Promise<EngineDecision> {
   const kept = await keepDigests(sent, run)
   const restored = restoreDigests(kept)
   const view = patchView(sent, restored)
-  const [decision, warnings] = await Promise.all([
-    pinAllAndSeal(view, run),
+  const [{ staysAsWritten, ...decision }, warnings] = await Promise.all([
+    pinAllAndSeal({ written: sent, view }, run),
     warnOfOldDigests(view, kept, run),
   ])
+  if (staysAsWritten) return decision
   const { calls } = run.resolver
   const hasAsked = view.update !== undefined && (kept.length > 0 || calls.registry !== 0)
   return {
@@ -108,11 +105,15 @@ async function mutate(sent: RequestView, run: EngineRun): Promise<EngineDecision
 }
 
 /** The old tags that an update pins are new images to the rest of the phase. */
-async function pinAllAndSeal(view: RequestView, run: EngineRun): Promise<EngineDecision> {
+async function pinAllAndSeal({ written, view }: Forms, run: EngineRun): Promise<Mutation> {
   if (!run.call.pinsOldTags || view.update === undefined)
-    return pinAndSeal(await renewTags(view, run), run)
+    return pinAndSeal({ written, view: await renewTags(view, run) }, run)
   const { patch, warnings } = await (await loadOldTags()).pinOldTags(view, run)
-  const decision = await pinAndSeal(await renewTags(patchView(view, patch), run), run)
+  const decision = await pinAndSeal(
+    { written, view: await renewTags(patchView(view, patch), run) },
+    run,
+  )
+  if (decision.staysAsWritten) return decision
   return {
     ...decision,
     patch: [...patch, ...decision.patch],
@@ -135,7 +136,7 @@ async function recordManagers(
   return recordDigestManagers(view, pinned, await ofAllWebhooks(request, run))
 }
 
-async function pinAndSeal(view: RequestView, run: EngineRun): Promise<EngineDecision> {
+async function pinAndSeal({ written, view }: Forms, run: EngineRun): Promise<Mutation> {
   if (await addsNoImage(view, run))
     return mustStayAsSent(view.request, run)
       ? admitted()
@@ -145,13 +146,25 @@ async function pinAndSeal(view: RequestView, run: EngineRun): Promise<EngineDeci
   const incoming = await openEarlierSeal(view.request, run)
   const key = startFetchingKey(matched, view, incoming, run)
   const callCache = new CallCache(incoming.facts, { isSealed: () => false })
-  const runWithCache = { callCache, ...run }
-  const pinned = await pinTags(matched, view, incoming, runWithCache)
-  const evaluation = await evaluateForSeal(matched, pinned, incoming, runWithCache)
+  const guarded = await pinAndEvaluate({ written, view, matched, incoming }, { callCache, ...run })
+  const { pinned, evaluation, staysAsWritten } = guarded
   const reported = listReported(evaluation.findings, pinned.view, run.call)
-  const sealed = await sealFacts(evaluation, pinned, { incoming, key, reported }, run)
+  const sealed = await sealFacts(guarded, { incoming, key, reported }, run)
   const decision = respond({ pinned, findings: reported, sealed, incoming }, run)
-  return withAnswer(decision, view.request, pinned)
+  return { ...withAnswer(decision, view.request, pinned), staysAsWritten }
+}
+
+/** Takes the longer way only if a digest would change what a denying policy applies to. */
+async function pinAndEvaluate(unguarded: Unguarded, run: CachedRun): Promise<Guarded> {
+  const { written, view, matched, incoming } = unguarded
+  const pinned = await pinTags(matched, view, incoming, run)
+  const stored = pinned.pins.every(({ isWritten }) => isWritten)
+    ? pinned.view
+    : patchView(view, writePins(pinned.pins, pinned.digests))
+  if ((await findDigestEffects({ written, pinned: stored }, run)).length > 0)
+    return (await loadGuard()).pinAndGuard(unguarded, run)
+  const evaluation = await evaluateForSeal(matched, pinned, incoming, run)
+  return { pinned, evaluation, passed: [], staysAsWritten: false }
 }
 
 /** Adds mutate's answer to the mark of the digest map, if the Pod has one. */
@@ -199,35 +212,19 @@ function startFetchingKey(
   return options.keyRing && startEarly(options.keyRing.current(options.now(), call.signal))
 }
 
-interface Pinned extends Pinning, Resolved {
-  /** The object with all digests, those that are not written included. */
-  view: RequestView
-}
-
-async function pinTags(
-  matched: Applied,
-  view: RequestView,
-  { facts }: IncomingSeal,
-  run: CachedRun,
-): Promise<Pinned> {
-  const { pins } = await planPins(matched, view, run)
-  const resolved = await resolvePins(pins, run.resolver)
-  const mirrored = { applied: matched, view, pins, ...run }
-  const pinning = { ...resolved, digests: await checkMirroredTags(resolved.digests, mirrored) }
-  const patches = pinPatches(pins, withSealedDigests(pins, pinning, facts))
-  return { pins, view: patchView(view, patches), ...pinning }
-}
-
 function sealFacts(
-  { findings, unreported, callCache }: Evaluation,
-  { view, pins, digests }: Pinned,
+  {
+    evaluation: { findings, unreported, callCache },
+    pinned: { view, pins, digests },
+    passed,
+  }: Guarded,
   { incoming, key, reported }: Pick<SealingOptions, 'incoming' | 'key' | 'reported'>,
   { call, instance, resolver: { silent } }: EngineRun,
 ): Promise<Sealed> {
-  const tags = toTagFacts(
-    pins.filter(({ isWritten }) => !isWritten),
-    digests,
-  )
+  // Default deny has to know which digests a signer's match conditions would not have seen.
+  const isWanted = ({ isWritten, policy }: Pin) =>
+    !isWritten || passed.some((each) => each.policy.hash === policy.hash)
+  const tags = toTagFacts(pins.filter(isWanted), digests)
   return sealFindings(findings, view.request, call, {
     callCache,
     reported,

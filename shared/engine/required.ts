@@ -96,14 +96,16 @@ export function listUnverified(finding: Finding, scope: EvidenceScope): string[]
 }
 
 function hasEvidence(policy: CompiledPolicy, image: string, scope: EvidenceScope): boolean {
-  const { view, callCache, call, failing } = scope
+  const { callCache, call, failing } = scope
   if (!isDefaultDeny(policy)) return callCache.evidence(policy, image) === 'verified'
+  // A policy that got the tag has not seen the digest that was resolved for a trial.
+  const view = isPinned(image) ? scope.view : scope.sent
   return callCache.evaluated.some(
     (signer) =>
       countsFor(policy, signer.policy) &&
       !failing.has(policyKey(signer.policy)) &&
       !isLeftUnpinned(signer, image, view) &&
-      isSignedFor(signer, image, scope, getSettingFor(signer.policy, call)),
+      isSignedFor(signer, image, { ...scope, view }, getSettingFor(signer.policy, call)),
   )
 }
 

@@ -262,7 +262,10 @@ function record(finding: Finding, { outcomes }: SealingOptions): OutcomeRecord {
   const warns = isBad && prepared.policy.validationActions.includes('Warn')
   // Validate can rebuild the summary of a failure, unless it lacks the digests or may not verify.
   const needsSummary =
-    status === 'error' || finding.isByName === true || outcomes.onMissing === 'deny'
+    status === 'error' ||
+    finding.isByName === true ||
+    finding.isLeftUnpinned === true ||
+    outcomes.onMissing === 'deny'
   return {
     name: getRuleName(finding),
     ruleType: finding.exempt ? 'Validation' : 'ImageVerify',

@@ -57,7 +57,7 @@ export interface PolicyResult {
   failedOpen?: true
   /** Why the failure does not deny the request. */
   excuse?: Excuse
-  /** For each expired exception that would have applied, a text with its expiry. */
+  /** A text for each exception that would have applied but for its expiry or a digest. */
   ended?: readonly string[]
   /** Describes what exceptions exempted. */
   exempted?: string

@@ -2,7 +2,7 @@ import { findAllChains } from '../cel/chains.ts'
 import type { CheckedExpression } from '../cel/types.ts'
 import { type JsonValue, stringifyJson } from '../json.ts'
 import type { RequestView } from './request-view.ts'
-import type { CompiledPolicy } from './types.ts'
+import type { CompiledCondition, CompiledPolicy } from './types.ts'
 
 // A tag that cannot be resolved is evaluated with a placeholder for its digest. The verdict holds
 // for the real digest too, unless the policy compares digests.
@@ -16,6 +16,11 @@ export function withoutStandIns(text: string): string {
 /** The distinct digests that these texts spell out. */
 export function listDigests(texts: readonly string[]): string[] {
   return [...new Set(texts.flatMap((text) => text.match(/sha256:[0-9a-f]{64}/g) ?? []))]
+}
+
+/** False if these conditions certainly have the same result whatever the object's images are. */
+export function readsObject(conditions: readonly CompiledCondition[]): boolean {
+  return conditions.some(({ expression }) => /\bobject\b|\brequest\b(?!\.)/.test(expression.source))
 }
 
 const DIGEST = /sha256:[0-9a-f]|[0-9a-f]{64}/

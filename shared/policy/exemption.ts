@@ -2,6 +2,7 @@ import { nestFaults } from '../cel/fault.ts'
 import type { Host, HostAnswer } from '../cel/types.ts'
 import { toPlainGlob } from '../image/spelling.ts'
 import { failsOpen } from './decide.ts'
+import { readsObject } from './digest-reads.ts'
 import {
   type ConditionError,
   isAskedBesidePods,
@@ -57,6 +58,12 @@ export type RemainingImages = { status: 'pending' } | MatchedImages
 export interface Exceptions {
   /** `now` is epoch milliseconds; `enabled` names the cluster's exceptions, all when absent. */
   about(view: RequestView, now: number, enabled?: ReadonlySet<string>): Exemption
+  /** The valid exceptions whose conditions read the object, and hold for this one. */
+  listMetByObject(
+    view: RequestView,
+    now: number,
+    enabled?: ReadonlySet<string>,
+  ): CompiledException[]
 }
 
 /** An exception whose expressions are planned. */
@@ -88,9 +95,16 @@ export function prepareExceptions(
       globs: (exception.images ?? []).map(toPlainGlob).map(compileGlob),
     }),
   )
+  const readingObject = all.filter(({ matchConditions }) => readsObject(matchConditions))
+  const selectValid = (some: readonly Prepared[], now: number, enabled?: ReadonlySet<string>) =>
+    some.filter((each) => (enabled?.has(each.name) ?? true) && !isExpired(each, now))
   return {
+    listMetByObject: (view, now, enabled) =>
+      selectValid(readingObject, now, enabled).filter(
+        ({ conditions }) => matchException(conditions, policy, view) === true,
+      ),
     about(view, now, enabled) {
-      const valid = all.filter((each) => (enabled?.has(each.name) ?? true) && !isExpired(each, now))
+      const valid = selectValid(all, now, enabled)
       const applying: Prepared[] = []
       const errors = new Map<string, ConditionError>()
       for (const exception of valid) {

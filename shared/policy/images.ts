@@ -1,6 +1,7 @@
 import { Program } from '../cel/run/program.ts'
 import type { Budget } from '../cel/types.ts'
 import { AdmissionError } from '../errors.ts'
+import { getPodTemplate } from '../image/extract.ts'
 import { parseReference } from '../image/reference.ts'
 import { plainSpellings, spellings } from '../image/spelling.ts'
 import { CEL_POLICY_COST } from '../limits/cel.ts'
@@ -90,6 +91,7 @@ function filter(prepared: PreparedPolicy, view: RequestView, found: ImageLists):
   for (const [name, images] of Object.entries(found)) {
     const kept: string[] = []
     for (const image of images) {
+      if (isLeftBlank(image, prepared, view)) continue
       const result = matchesImage(prepared, view, image)
       if (result.status === 'error') return result
       if (!result.matched) continue
@@ -99,6 +101,15 @@ function filter(prepared: PreparedPolicy, view: RequestView, found: ImageLists):
     map[name] = kept
   }
   return { status: 'ok', map, all: [...all] }
+}
+
+/**
+ * True for the blank that a template has until a controller writes its image, as OpenShift's triggers
+ * do. The API server refuses a Pod with it, and the update that fills it in is evaluated.
+ */
+function isLeftBlank(image: string, { policy }: PreparedPolicy, { request }: RequestView): boolean {
+  if (image.trim() !== '') return false
+  return policy.autogen === 'extract' || getPodTemplate(request) !== undefined
 }
 
 /** One reference that matches is enough; an error counts only when none does. */

@@ -309,12 +309,14 @@ describe('going to Deny, or back', () => {
     },
   )
 
-  test("an operator's Pod is denied while validate denies and mutate is still on trial", async () => {
+  test("an operator's Pod gets 503 while validate denies and mutate is still on trial", async () => {
     const { Audit, Deny } = releases
     const admit = await startApiServer(world, { ...pair(Deny, Deny), mutate: Audit })
-    expect(outcome(await admit(create('Pod', signed.tag, ownedBy())))).toContain(
-      'does not have a digest',
-    )
+    const { status } = await admit(create('Pod', signed.tag, ownedBy()))
+    expect([status.code, status.message]).toEqual([
+      503,
+      expect.stringContaining('different versions'),
+    ])
   })
 
   test('a tag that mutate has not seen is denied in a template, as without the key', async () => {

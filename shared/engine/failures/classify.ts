@@ -82,8 +82,14 @@ export async function classifyMissingSigner(
     (each) => each.status === 'fail' && each.images.some((one) => images.includes(one)),
   )
   const reasons = [...new Set(failing.map(({ summary, message }) => summary ?? message))]
+  const ended = [...new Set([finding, ...failing].flatMap((each) => each.ended ?? []))]
   const message = await describeDefaultDeny(failed, context)
-  return { ...failed, message, ...(reasons.length > 0 && { summary: reasons.join('; ') }) }
+  return {
+    ...failed,
+    message,
+    ...(ended.length > 0 && { ended }),
+    ...(reasons.length > 0 && { summary: reasons.join('; ') }),
+  }
 }
 
 /** Leaves out the images that lack evidence only because another image fails their signer's policy. */

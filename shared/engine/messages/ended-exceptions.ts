@@ -3,8 +3,9 @@ import type { RequestView } from '../../policy/request-view.ts'
 import type { CompiledException } from '../../policy/types.ts'
 import type { Finding } from '../finding.ts'
 import type { EngineRun } from '../instance.ts'
+import { describeDigestExceptions } from './digest-exceptions.ts'
 
-/** Names, in each failure, the exceptions that would have applied had they not ended. */
+/** Names, in each failure, the exceptions that would have applied but for their expiry or a digest. */
 export function withEndedExceptions(
   findings: readonly Finding[],
   view: RequestView,
@@ -12,13 +13,18 @@ export function withEndedExceptions(
 ): Finding[] {
   return findings.map((finding) => {
     if (finding.status !== 'fail' && finding.status !== 'error') return finding
-    const ended = listEndedExceptions(finding, view, instance.options.now(), call.exceptions)
+    const valid = { now: instance.options.now(), enabled: call.exceptions }
+    const expired = listEndedExceptions(finding, view, valid.now, valid.enabled)
+    const ended = [
+      ...expired.map(
+        ({ name, expiresAt }) =>
+          `exception ${name} expired at ${new Date(expiresAt).toISOString().replace('.000', '')}`,
+      ),
+      ...describeDigestExceptions(finding.prepared, view, valid),
+    ]
     if (ended.length === 0) return finding
-    const remarks = ended.map(
-      ({ name, expiresAt }) =>
-        `exception ${name} expired at ${new Date(expiresAt).toISOString().replace('.000', '')}`,
-    )
-    return { ...finding, ended: remarks, endedExceptions: ended.map(({ name }) => name) }
+    const names = expired.map(({ name }) => name)
+    return { ...finding, ended, ...(names.length > 0 && { endedExceptions: names }) }
   })
 }
 

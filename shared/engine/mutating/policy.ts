@@ -130,7 +130,10 @@ async function runOnTemplate(
   if (path === undefined || pod === null) return { object }
   const { exceptions } = prepared
   const forPod: PreparedPolicy = exceptions
-    ? { ...prepared, exceptions: { about: (_, ...rest) => exceptions.about(workload, ...rest) } }
+    ? {
+        ...prepared,
+        exceptions: { ...exceptions, about: (_, ...rest) => exceptions.about(workload, ...rest) },
+      }
     : prepared
   const result = await runOnObject(forPod, pod, createView(asPodRequest(sent.request), sent), run)
   const copy = (into: JsonObject, field: string[]) =>

@@ -37,7 +37,7 @@ function chooseNewer(copy: Attested, origin: Attested): Attested {
     ? `only an unsigned annotation says that ${copy.location} is newer than ${origin.location}`
     : `${copy.location} and ${origin.location} differ, and neither a date nor their order tells which is newer`
   const message = `cannot find the newest attestation: ${cause}; attest the current result in both repositories, or delete the attestations that are out of date`
-  return { ...origin, unread: new AdmissionError('SIGNATURE_UNSUPPORTED', message) }
+  return { ...origin, unread: new AdmissionError('ATTESTATIONS_UNORDERED', message) }
 }
 
 /** Whoever can push to the copy must not bring an old attestation back by giving it a new date. */

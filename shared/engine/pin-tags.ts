@@ -1,0 +1,28 @@
+import { pinPatches } from '../image/pin.ts'
+import type { RequestView } from '../policy/request-view.ts'
+import type { IncomingSeal } from '../seal/incoming.ts'
+import type { Resolved } from './answer-mark.ts'
+import type { Applied, CachedRun } from './apply-policies.ts'
+import { withSealedDigests } from './kept-tags.ts'
+import { checkMirroredTags } from './mirrored-tags.ts'
+import { type Pinning, patchView, planPins, resolvePins } from './pinning.ts'
+
+export interface Pinned extends Pinning, Resolved {
+  /** The object with all digests, those that are not written included. */
+  view: RequestView
+}
+
+/** Plans and resolves the pins of one call of mutate. */
+export async function pinTags(
+  matched: Applied,
+  view: RequestView,
+  { facts }: IncomingSeal,
+  run: CachedRun,
+): Promise<Pinned> {
+  const { pins } = await planPins(matched, view, run)
+  const resolved = await resolvePins(pins, run.resolver)
+  const mirrored = { applied: matched, view, pins, ...run }
+  const pinning = { ...resolved, digests: await checkMirroredTags(resolved.digests, mirrored) }
+  const patches = pinPatches(pins, withSealedDigests(pins, pinning, facts))
+  return { pins, view: patchView(view, patches), ...pinning }
+}
