@@ -95,7 +95,7 @@ export const CONFIG = z
       .boolean()
       .exactOptional()
       .describe(
-        'An image policy or ValidatingPolicy without the action Deny is on trial: it pins only Pods that no operator controls, its webhooks fail open, and its failures are also warnings. Defaults to true with `defaults`, and to false without.',
+        'An image policy or ValidatingPolicy without the action Deny is on trial: its webhooks fail open, and its failures are also warnings. It writes no digest, or before `defaults: "0.10"` only into Pods that no operator controls. Defaults to true with `defaults`, and to false without.',
       ),
     deployCheck: z
       .enum(['stop', 'warn'])
