@@ -12,7 +12,6 @@ import path from 'node:path'
 import { getCluster } from '#cli/commands/test/requests.ts'
 import { runTest, type TestRun } from '#cli/commands/test/run.ts'
 import { createTestClients } from '#cli/common/local/clients.ts'
-import { ANY_ATTESTATION } from '#shared/policy/default-deny.ts'
 import { type SuiteResult, Tally } from '#test/conformance/cel.ts'
 import { KYVERNO_DEVIATIONS } from '#test/conformance/kyverno-deviations.ts'
 import {
@@ -119,7 +118,7 @@ export async function runCliCase(
   return runTest(file, {
     load: { trustedRoot: () => trustedRoot },
     warn: () => undefined,
-    ...ANY_ATTESTATION,
+    signers: undefined,
     engine: async (_, { existing }) => {
       const { live } = await createTestClients({
         fetch: registries.fetch,

@@ -3,7 +3,6 @@ import { getCluster } from '#cli/commands/test/requests.ts'
 import { runTest } from '#cli/commands/test/run.ts'
 import { createTestClients, NO_FETCH } from '#cli/common/local/clients.ts'
 import { findTests, TEST_FILE } from '#cli/common/test-file.ts'
-import { ANY_ATTESTATION } from '#shared/policy/default-deny.ts'
 import { type SuiteResult, Tally } from './cel.ts'
 
 /** Runs a folder of tests from Kyverno's library as `countersign test` does. */
@@ -22,7 +21,7 @@ export async function runKyvernoLibrary(casesDir: string, folder: string): Promi
     } = await runTest(file, {
       load: {},
       warn: () => undefined,
-      ...ANY_ATTESTATION,
+      signers: undefined,
       engine: async (_, { existing }) => {
         const cluster = getCluster(existing)
         return { live: async () => live, context: async () => ({ cluster: () => cluster }), now }

@@ -1,7 +1,7 @@
 import { listWebhookSetups, type ProjectOrPolicies, TARGET } from '#cli/common/webhooks/setups.ts'
 import type { Diagnostic } from '#shared/errors.ts'
 import { counted } from '#shared/numbers.ts'
-import { ANY_ATTESTATION } from '#shared/policy/default-deny.ts'
+import { LISTED_ATTESTATIONS } from '#shared/policy/default-deny.ts'
 import { policyKey } from '#shared/policy/types.ts'
 import { groupsOf } from '#shared/tools/grouped.ts'
 import { joinFirst } from '#shared/tools/listing.ts'
@@ -67,7 +67,7 @@ const CAUSES: Readonly<Record<SplitCause, { field: string; reason: string; fix: 
 /** Warns if a new Pod would cost many calls of the functions, in the cluster where it costs most. */
 export async function warnAboutManyCalls(subject: ProjectOrPolicies): Promise<Diagnostic[]> {
   const costs = await Promise.all(
-    listWebhookSetups(subject, { target: TARGET, ...ANY_ATTESTATION }).map(async (each) => ({
+    listWebhookSetups(subject, { target: TARGET, ...LISTED_ATTESTATIONS }).map(async (each) => ({
       where: each.cluster === undefined ? '' : ` in cluster ${each.cluster}`,
       calls: await listPodCalls(each.policies, each.options),
     })),

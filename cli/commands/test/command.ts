@@ -72,18 +72,14 @@ async function test(io: Io, paths: readonly string[], options: TestOptions): Pro
         ...getTrialSetting(cluster ?? {}),
       }
     : undefined
+  const signers = cluster && { needsSignerAnnotation: cluster.needsSignerAnnotation === true }
   const tests: TestRun[] = []
   const notes = new Set<string>()
   const warn = (note: string) => notes.add(note)
   for (const file of files) {
     const engine = createEngineFactory(io, options, read, notes)
-    const how = { load, engine, pinning, strict, signal: io.signal, warn }
-    tests.push(
-      await runTest(file, {
-        ...how,
-        needsSignerAnnotation: cluster?.needsSignerAnnotation === true,
-      }),
-    )
+    const how = { load, engine, pinning, signers, strict, signal: io.signal, warn }
+    tests.push(await runTest(file, how))
   }
   for (const note of notes) io.err(`countersign test: ${note}\n`)
   io.err(listErrors(read?.trust.notes() ?? []))

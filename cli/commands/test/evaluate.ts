@@ -6,7 +6,11 @@ import type { EngineOptions } from '#shared/engine/instance.ts'
 import type { Engine, EngineCall, EngineDecision } from '#shared/engine/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { SEAL_TTL_MS } from '#shared/limits/seal.ts'
-import type { SignerSetting } from '#shared/policy/default-deny.ts'
+import {
+  ANY_ATTESTATION,
+  LISTED_ATTESTATIONS,
+  type SignerSetting,
+} from '#shared/policy/default-deny.ts'
 import { matchesConstraints } from '#shared/policy/match.ts'
 import { labelsIn, matchesNamespace } from '#shared/policy/selector.ts'
 import {
@@ -18,6 +22,7 @@ import {
   policyKeys,
 } from '#shared/policy/types.ts'
 import { abortAfter } from '#shared/timeout.ts'
+import { listAffectedByDefaults, noteOlderDefaults } from '#shared/tools/older-defaults.ts'
 import type { EvaluatedResource, Verdicts } from './compare.ts'
 import type { Inputs } from './inputs.ts'
 import { getNamespaceObject, toPayloadRequest, toTestRequest } from './requests.ts'
@@ -27,7 +32,7 @@ export type TestEngineOptions = Omit<EngineOptions, 'policies' | 'outcomes'>
 /** The settings of a cluster that say where tags are pinned. */
 export type PinSettings = Pick<EngineCall, 'pin' | 'trialUntilDeny' | 'trialKeepsTags'>
 
-interface EvaluateOptions extends SignerSetting {
+interface EvaluateOptions {
   operation: TestOperation
   /** The kind of the policies. */
   scope: ClusterScope
@@ -36,7 +41,10 @@ interface EvaluateOptions extends SignerSetting {
   options: TestEngineOptions
   /** If this is set, images are pinned first, as the mutating webhook does it. */
   pinning: PinSettings | undefined
+  /** The config's rule for signers. Undefined without a config. */
+  signers: SignerSetting | undefined
   signal: AbortSignal
+  warn: (note: string) => void
 }
 
 /**
@@ -46,15 +54,16 @@ interface EvaluateOptions extends SignerSetting {
 export async function evaluateAll(
   policies: readonly CompiledPolicy[],
   inputs: Inputs,
-  { operation, scope, mutating, options, pinning, signal, needsSignerAnnotation }: EvaluateOptions,
+  { operation, scope, mutating, options, pinning, signers, signal, warn }: EvaluateOptions,
 ): Promise<EvaluatedResource[]> {
   const isValidating = scope === 'vpol'
-  const setting = { needsSignerAnnotation }
+  const setting = signers ?? LISTED_ATTESTATIONS
   const mutations = new TestEngine(mutating, options, signal, setting)
   const forRequests = policies.filter(({ mode }) => mode !== 'JSON')
   const forJson = policies.filter(({ mode }) => mode === 'JSON').map(matchingEverything)
   const requests = new TestEngine(forRequests, options, signal, setting)
   const payloads = new TestEngine(forJson, options, signal, setting)
+  const affected = listAffectedByDefaults(signers ? [] : forRequests)
   // Kyverno's CLI sends an empty user. Tests of image policies have always had an administrator.
   const userInfo = inputs.userInfo ?? (scope === 'ivpol' ? undefined : {})
   const evaluated: EvaluatedResource[] = []
@@ -68,6 +77,10 @@ export async function evaluateAll(
       continue
     }
     const verdicts = [...(await requests.evaluate(request, isValidating ? undefined : pinning))]
+    const notes = await noteOlderDefaults(affected, object, verdicts, () =>
+      new TestEngine(forRequests, options, signal, ANY_ATTESTATION).evaluate(request, pinning),
+    )
+    for (const note of notes) warn(note)
     if (isValidating) {
       verdicts.push(...listSkipped(forRequests, verdicts, request, inputs))
       if (forJson.length > 0) verdicts.push(...(await payloads.evaluate(toPayloadRequest(object))))

@@ -41,15 +41,17 @@ export interface TestRun {
   faults?: readonly Diagnostic[]
 }
 
-export interface RunOptions extends SignerSetting {
+export interface RunOptions {
   /** Policy loader options from the config: keys, logins and trusted roots. */
   load: LoadOptions
   engine: (test: TestDocument, inputs: Inputs) => Promise<TestEngineOptions>
   /** If this is set, images are pinned first, as the mutating webhook does it. */
   pinning: PinSettings | undefined
+  /** The config's rule for signers. Undefined without a config. */
+  signers: SignerSetting | undefined
   strict: boolean
   signal: AbortSignal
-  /** Gets a line for each file or result that is left out, and for a mutation that repeats. */
+  /** Gets each note, such as on a file or result that is left out, or on a mutation that repeats. */
   warn: (note: string) => void
 }
 
@@ -92,7 +94,7 @@ const NOT_OPTED_IN =
 
 async function evaluateTest(
   test: TestDocument,
-  { load, engine, pinning, strict, signal, warn, needsSignerAnnotation }: RunOptions,
+  { load, engine, pinning, signers, strict, signal, warn }: RunOptions,
 ): Promise<Pick<TestRun, 'rows' | 'others' | 'error'>> {
   const inputs = await readInputs(test, warn, load)
   const found = classifyPolicies(inputs, load)
@@ -115,7 +117,7 @@ async function evaluateTest(
     for (const { policies, keys, noun, scope, evaluated: known } of meant) {
       const operation =
         result.operation ?? (scope === 'ivpol' ? undefined : inputs.operation) ?? 'CREATE'
-      const how = { operation, scope, mutating, options, pinning, signal, needsSignerAnnotation }
+      const how = { operation, scope, mutating, options, pinning, signers, signal, warn }
       const evaluated = known.get(operation) ?? (await evaluateAll(policies, inputs, how))
       known.set(operation, evaluated)
       const unscored = found.unscored[scope === 'ivpol' ? 'image' : 'validating']

@@ -8,12 +8,20 @@ import { isException, kyvernoPolicyKey } from '#shared/tools/apiserver/input/kyv
 import type { InputObject } from '#shared/tools/apiserver/source.ts'
 import { readKmsSettings } from './clients.ts'
 
-/** Without a config, keys come from the environment, and policies may name any credentials. */
+/**
+ * Without a config, keys come from the environment, and policies may name any credentials. Signers
+ * count as in a new project, but no other setting of `defaults` applies.
+ */
 export async function createBareConfig(
   env: Io['env'],
 ): Promise<Pick<ConfigFiles, 'config' | 'policyOptions'>> {
   const { region } = readKmsSettings(env)
-  const config = parseConfig({ ...STAND_IN, policies: '.', ...(region && { kms: { region } }) })
+  const parsed = parseConfig({ ...STAND_IN, policies: '.', ...(region && { kms: { region } }) })
+  const clusters = parsed.clusters.map((each) => ({
+    ...each,
+    needsSignerAnnotation: true as const,
+  }))
+  const config = { ...parsed, clusters }
   const trust = await loadTrust([], '.', Date.now())
   const { registries: _, ...policyOptions } = getPolicyOptions(config, trust, Date.now())
   return { config, policyOptions }

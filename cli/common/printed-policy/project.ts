@@ -9,7 +9,11 @@ import { isReference } from '#shared/image/reference.ts'
 import { isRecord } from '#shared/json.ts'
 import { namesSigner } from '#shared/policy/analysis/signers.ts'
 import { denies } from '#shared/policy/decide.ts'
-import { getSignerSetting, isDefaultDeny } from '#shared/policy/default-deny.ts'
+import {
+  getSignerSetting,
+  isDefaultDeny,
+  LISTED_ATTESTATIONS,
+} from '#shared/policy/default-deny.ts'
 import { listObjects, readDocuments } from '#shared/policy/document/read.ts'
 import { Diagnostics, own } from '#shared/policy/document/shape.ts'
 import type { PreparedPolicy } from '#shared/policy/prepare.ts'
@@ -31,7 +35,7 @@ export interface Project {
   /** The cluster-wide policies that ask for a signer. */
   signers: readonly PreparedPolicy[]
   defaultDeny: CompiledPolicy | undefined
-  /** That of the default-deny policy without its selectors, unless it is the one that `init` writes. */
+  /** The requests that the default-deny policy matches, apart from its selectors. Undefined if they are those that `init` writes. */
   scope: Scope | undefined
 }
 
@@ -42,7 +46,8 @@ export async function readProject(
   image?: string,
 ): Promise<Project> {
   const prepared = await prepareImagePolicies(policies)
-  const setting = getSignerSetting(config?.clusters[0] ?? {})
+  const [cluster] = config?.clusters ?? []
+  const setting = cluster ? getSignerSetting(cluster) : LISTED_ATTESTATIONS
   const rank = (each: PreparedPolicy) =>
     (image && matchesName(each, image) ? 2 : 0) + Number(denies(each.policy))
   const defaultDeny = prepared

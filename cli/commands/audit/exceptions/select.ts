@@ -3,7 +3,11 @@ import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { isPinned } from '#shared/image/pin.ts'
 import { isReference } from '#shared/image/reference.ts'
 import { namesSigner } from '#shared/policy/analysis/signers.ts'
-import { getSignerSetting, isDefaultDeny } from '#shared/policy/default-deny.ts'
+import {
+  getSignerSetting,
+  isDefaultDeny,
+  LISTED_ATTESTATIONS,
+} from '#shared/policy/default-deny.ts'
 import { isNamespace } from '#shared/policy/document/names.ts'
 import type { PreparedPolicy } from '#shared/policy/prepare.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
@@ -49,11 +53,12 @@ export async function createSelector(policies: readonly CompiledPolicy[]) {
   const mayMatch = (policy: PreparedPolicy, image: RunningImage) =>
     [image.image, getRunningReference(image)].some((text) => matchesName(policy, text) !== false)
 
-  function select(own: AuditedWorkload, workload: string, cluster: Partial<ClusterConfig>) {
+  function select(own: AuditedWorkload, workload: string, cluster: ClusterConfig | undefined) {
     const granted = prepared.filter(
-      ({ policy }) => cluster.policies?.includes(policyKey(policy)) ?? true,
+      ({ policy }) => cluster?.policies?.includes(policyKey(policy)) ?? true,
     )
-    const isSigner = ({ policy }: PreparedPolicy) => namesSigner(policy, getSignerSetting(cluster))
+    const setting = cluster ? getSignerSetting(cluster) : LISTED_ATTESTATIONS
+    const isSigner = ({ policy }: PreparedPolicy) => namesSigner(policy, setting)
     const { namespace } = own
     const findings = own.findings.filter(isAboutImages)
     const others = findings.filter(({ policy = '' }) => !defaultDeny.has(policy))
@@ -92,7 +97,7 @@ export async function createSelector(policies: readonly CompiledPolicy[]) {
 
   return ({ clusters }: AuditReport, configs: readonly ClusterConfig[]) => {
     const all = clusters.flatMap(({ name, workloads }) => {
-      const config = configs.find((each) => each.name === name) ?? {}
+      const config = configs.find((each) => each.name === name)
       const prefix = clusters.length > 1 ? `${name}: ` : ''
       return workloads.map((each) => select(each, `${prefix}${each.kind}/${each.name}`, config))
     })

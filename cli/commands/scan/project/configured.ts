@@ -54,7 +54,7 @@ export async function loadScanProject(io: Io, options: ScanProjectOptions): Prom
         load: { ...load, defaultNamespace: namespace, missingOptIns: [] },
         choice,
         now: Date.now(),
-        cluster: withGrants(added, cluster, namespace),
+        cluster: project && withGrants(added, cluster, namespace),
         services: outside?.forScan(),
       })
       return {

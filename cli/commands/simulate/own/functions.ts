@@ -31,6 +31,7 @@ import { parseOwnRoute } from '../hooks.ts'
 import type { SimulateSession } from '../options.ts'
 import { type PhaseApps, startBundles } from './bundles.ts'
 import { ClusterLookups } from './lookups.ts'
+import { withOlderDefaultsNotes } from './older-defaults.ts'
 import type { SimulatedProject } from './project.ts'
 
 interface OwnFunctions {
@@ -59,12 +60,18 @@ export async function startFunctions(
     fetch: async (url, init) =>
       url.startsWith(`${LOCAL_SERVER}/`) ? lookups.answer(new URL(url)) : outside(url, init),
   }
-  const apps = await (bundles === undefined
-    ? compose(deployment, project, ports, session)
-    : startBundles(bundles, deployment, ports))
+  const start =
+    bundles === undefined
+      ? await createComposer(deployment, project, ports, session)
+      : (each: Deployment) => startBundles(bundles, each, ports)
+  const apps = await start(deployment)
   const by = bundles === undefined ? 'in process' : 'bundle'
   const base = `/v1/${project.cluster.name}/${project.hasForeignToken ? 'foreign' : LOCAL_TOKEN}`
-  const answer = noteRepeats(createWebhookClient(apps, base, by), session)
+  const own = noteRepeats(createWebhookClient(apps, base, by), session)
+  const startOlder = async (older: Deployment) => createWebhookClient(await start(older), base, by)
+  const answer = project.isConfigured
+    ? own
+    : await withOlderDefaultsNotes(own, deployment, startOlder, session)
   return { answer: offline ? markOfflineUndecided(answer) : answer, lookups, close: apps.close }
 }
 
@@ -87,14 +94,15 @@ async function outsideFetch({
   return createLayoutFetch(registry, network)
 }
 
-async function compose(
-  deployment: Deployment,
+/** Returns the function that starts a deployment from source. All that it starts share their clients and caches. */
+async function createComposer(
+  { config }: Deployment,
   { isConfigured }: SimulatedProject,
   ports: FunctionPorts,
   { options: { offline = false, registry }, notes }: SimulateSession,
-): Promise<PhaseApps> {
+): Promise<(deployment: Deployment) => Promise<PhaseApps>> {
   const clients = await createProjectClients(
-    { ...ports, config: deployment.config, offline, layouts: registry },
+    { ...ports, config, offline, layouts: registry },
     isConfigured,
   )
   for (const note of clients.notes) notes.add(note)
@@ -105,10 +113,12 @@ async function compose(
     maxBodyBytes: MAX_BODY_BYTES,
     trustingFetch: offline ? async () => ports.fetch : trustingFetch,
   }
-  const app = createApp(deployment, platform, ALL_PHASES, async () => ({
-    openLive: async () => clients.live,
-  }))
-  return { mutate: app, validate: app, close: () => undefined }
+  return async (deployment) => {
+    const app = createApp(deployment, platform, ALL_PHASES, async () => ({
+      openLive: async () => clients.live,
+    }))
+    return { mutate: app, validate: app, close: () => undefined }
+  }
 }
 
 function createWebhookClient(apps: PhaseApps, base: string, by: string): WebhookClient {

@@ -5,7 +5,7 @@ import { describeRepeats } from '#shared/engine/messages/repeats.ts'
 import type { EngineCall } from '#shared/engine/types.ts'
 import { SEAL_TTL_MS } from '#shared/limits/seal.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
-import { ANY_ATTESTATION } from '#shared/policy/default-deny.ts'
+import { ANY_ATTESTATION, LISTED_ATTESTATIONS } from '#shared/policy/default-deny.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { STAND_IN_SETTINGS } from '#shared/policy/document/stand-in.ts'
 import type { CompiledPolicy, PolicyError } from '#shared/policy/types.ts'
@@ -19,6 +19,7 @@ import type { SimulationInput } from '#shared/tools/apiserver/input/options.ts'
 import type { InputError, InputObject } from '#shared/tools/apiserver/source.ts'
 import { ASSUMED_MINOR } from '#shared/tools/apiserver/versions.ts'
 import type { HookCall, HookReply, WebhookClient } from '#shared/tools/apiserver/webhook-client.ts'
+import { listAffectedByDefaults, noteOlderDefaults } from '#shared/tools/older-defaults.ts'
 import { generateWebhooks } from '#shared/tools/webhook/generate.ts'
 import { toScope } from '#shared/tools/webhook/url.ts'
 
@@ -53,7 +54,7 @@ export async function loadKyvernoPolicies(
   const generated = await generateWebhooks(policies, {
     target: { kind: 'url', base: BASE_URL },
     minor,
-    ...ANY_ATTESTATION,
+    ...LISTED_ATTESTATIONS,
   })
   const configurations = generated.configurations.map(
     (configuration): InputObject => ({ object: JSON.parse(JSON.stringify(configuration)) }),
@@ -135,9 +136,18 @@ async function offlineReply(
     now: () => now,
   })
   const request = parseReview(call.review ?? null)
-  const decision = await engine[call.phase](request, getRoute(call, policies))
+  const route = getRoute(call, policies)
+  const decision = await engine[call.phase](request, route)
   if (hasReachedOut) return undefined
-  for (const note of describeRepeats(decision.applied?.() ?? [])) notes.add(note)
+  const results = decision.applied?.() ?? []
+  const ofOlder = await noteOlderDefaults(
+    listAffectedByDefaults(call.phase === 'validate' ? policies : []),
+    request.object ?? {},
+    results,
+    async () =>
+      (await engine.validate(request, { ...route, ...ANY_ATTESTATION })).applied?.() ?? [],
+  )
+  for (const note of [...describeRepeats(results), ...ofOlder]) notes.add(note)
   const body = JSON.stringify(toReview(request.uid, decision, call.phase))
   const headers = { 'content-type': 'application/json' }
   return { by: BY, type: 'response', status: 200, headers, body, ms: 0 }
@@ -159,7 +169,7 @@ function getRoute({ url }: HookCall, all: readonly CompiledPolicy[]): EngineCall
     policies,
     signers,
     forCommand: { triesAgain: true },
-    ...ANY_ATTESTATION,
+    ...LISTED_ATTESTATIONS,
     signal,
   }
 }

@@ -18,6 +18,7 @@ import type { JudgedRequest, KyvernoJudge, PolicyJudgement } from '../ports.ts'
 import type { ScanFinding, ScanPolicy } from '../report.ts'
 import { loadDocuments } from './documents.ts'
 import { findImageFields } from './fields.ts'
+import { createAdmitWithoutConfig } from './no-config.ts'
 import { admitImages, type RequestOutcomes, type ScanDeployment } from './request.ts'
 import type { KyvernoSettings, PolicyCheck } from './types.ts'
 import { getWebhooks } from './webhooks.ts'
@@ -71,7 +72,8 @@ export async function createKyvernoJudge(
   // A scan reports each policy, and which fields of the manifest it has read.
   const select = createPolicySelector(withoutIndex(families.flatMap(({ deployed }) => deployed)))
   const engine = { settings, select }
-  const judgeImages = createJudge(images, engine, admitImages)
+  const admit = settings.cluster ? admitImages : await createAdmitWithoutConfig(images.deployed)
+  const judgeImages = createJudge(images, engine, admit)
   const judgeOthers =
     validating && createJudge(validating, engine, (await import('./validating.ts')).admitValidating)
   return {

@@ -9,7 +9,7 @@ import { AdmissionError } from '../../../errors.ts'
 import { fieldAt, objectAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { SEAL_TTL_MS } from '../../../limits/seal.ts'
-import { ANY_ATTESTATION, getSignerSetting } from '../../../policy/default-deny.ts'
+import { getSignerSetting } from '../../../policy/default-deny.ts'
 import { getTrialSetting } from '../../../policy/trial.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
 import type { ServedResource } from '../../apiserver/catalog.ts'
@@ -27,7 +27,13 @@ import { examineCall, type WebhookCall } from './custom-workloads.ts'
 import { examine } from './examine.ts'
 import { getOutcome } from './match.ts'
 import { pinRequest } from './pinning.ts'
-import type { KyvernoSettings, Outcomes, PolicyOutcome, ScanRun } from './types.ts'
+import {
+  type KyvernoSettings,
+  NO_CONFIG,
+  type Outcomes,
+  type PolicyOutcome,
+  type ScanRun,
+} from './types.ts'
 import { NO_REGISTRY, ScanCallCache } from './unknown.ts'
 import { getReach, type ScanWebhook, toAdmissionRequest } from './webhooks.ts'
 
@@ -136,7 +142,7 @@ export function getEngine(
   asked: JudgedRequest,
   { settings, select }: ScanDeployment,
 ): (route: ScanWebhook['route']) => ScanRun {
-  const { services, now, cluster } = settings
+  const { services, now, cluster = NO_CONFIG } = settings
   const client = { session: () => createLookups(asked.context.cluster) }
   const ports = createInstanceState({
     policies: [],
@@ -150,15 +156,15 @@ export function getEngine(
   })
   const instance = { ...ports, select }
   const signal = services?.deadline() ?? NO_DEADLINE
-  const enabled = cluster?.exceptions && { exceptions: new Set(cluster.exceptions) }
+  const enabled = cluster.exceptions && { exceptions: new Set(cluster.exceptions) }
   const common = {
     cluster: 'scan',
     signal,
-    pin: getPinScope(cluster ?? {}),
-    hasPinPods: cluster?.pin === 'pods',
-    dropsSuppliedDigests: cluster?.dropsSuppliedDigests,
-    ...getTrialSetting(cluster ?? {}),
-    ...(cluster ? getSignerSetting(cluster) : ANY_ATTESTATION),
+    pin: getPinScope(cluster),
+    hasPinPods: cluster.pin === 'pods',
+    dropsSuppliedDigests: cluster.dropsSuppliedDigests,
+    ...getTrialSetting(cluster),
+    ...getSignerSetting(cluster),
   }
   const images = { unresolved: new Map<string, string>(), missing: new Map<string, string>() }
   return (route) => {

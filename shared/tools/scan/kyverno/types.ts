@@ -2,6 +2,7 @@ import type { Faulted } from '../../../cel/fault.ts'
 import type { HttpClient } from '../../../cluster/types.ts'
 import type { Live } from '../../../engine/host-calls/types.ts'
 import type { EngineRun } from '../../../engine/instance.ts'
+import { LISTED_ATTESTATIONS } from '../../../policy/default-deny.ts'
 import type { LoadOptions } from '../../../policy/document/options.ts'
 import type { TrialSetting } from '../../../policy/trial.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
@@ -11,6 +12,7 @@ import type { FailingField, SkippedPolicy } from '../report.ts'
 
 /** The part of a cluster's config that verdicts depend on. */
 export interface JudgedCluster extends TrialSetting {
+  name: string
   mode?: string
   pin?: string
   sharedWebhooks?: boolean
@@ -28,6 +30,9 @@ export interface JudgedCluster extends TrialSetting {
   }
 }
 
+/** The cluster of a scan without a config. It counts signers as a new project does, and has no other setting. */
+export const NO_CONFIG: JudgedCluster = { name: 'none', ...LISTED_ATTESTATIONS }
+
 /** Registries, key services and HTTP services, real or recorded. */
 export interface ScanServices {
   live: Live
@@ -40,6 +45,7 @@ export interface KyvernoSettings {
   load: LoadOptions
   /** Epoch milliseconds. */
   now: number
+  /** Absent without a config. */
   cluster?: JudgedCluster | undefined
   choice?: PolicyChoice | undefined
   /** Without services, no call is made. */

@@ -23,7 +23,7 @@ import { groupPolicySources, mutates } from '../../webhook/sources.ts'
 import type { WebhookOptions } from '../../webhook/types.ts'
 import type { JudgedRequest } from '../ports.ts'
 import { findUndecidedSelector } from './match.ts'
-import type { JudgedCluster, PolicyOutcome } from './types.ts'
+import { type JudgedCluster, NO_CONFIG, type PolicyOutcome } from './types.ts'
 
 /** One generated webhook. Only policies that share one can give each other evidence for `required`. */
 export interface ScanWebhook {
@@ -39,7 +39,7 @@ export interface ScanWebhook {
 /** Groups policies as `countersign webhooks` does. */
 export async function getWebhooks(
   policies: readonly CompiledPolicy[],
-  cluster: JudgedCluster = {},
+  cluster: JudgedCluster = NO_CONFIG,
 ): Promise<ScanWebhook[]> {
   const options: WebhookOptions = {
     ...cluster.webhooks,
@@ -86,7 +86,7 @@ export function toAdmissionRequest(
 export function getReach(
   request: AdmissionRequest,
   { context }: JudgedRequest,
-  { platform, webhooks = {} }: JudgedCluster = {},
+  { platform, webhooks = {} }: JudgedCluster = NO_CONFIG,
 ): PolicyOutcome | 'called' {
   if (request.resource.group === ADMISSION_GROUP)
     return { skipped: 'webhooks are never called for admission configurations' }

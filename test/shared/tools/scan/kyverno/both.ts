@@ -106,7 +106,12 @@ function summarizeDecisions(decisions: Decision[]): string[] {
 export async function playInScan(scene: Scene): Promise<Verdicts> {
   const { documents, existing = [], objects, old, user = DEVELOPER, cluster, live } = scene
   const services = { live, deadline: () => new AbortController().signal }
-  const settings = { load: getLoadOptions(scene), now: START, cluster, services }
+  const settings = {
+    load: getLoadOptions(scene),
+    now: START,
+    cluster: cluster && { name: 'scan', ...cluster },
+    services,
+  }
   const used = new Set(objects.map((each) => stringAt(each, 'metadata', 'namespace') || NAMESPACE))
   const namespaces = [...used]
     .filter((name) => !existing.some((each) => getName(each) === name))

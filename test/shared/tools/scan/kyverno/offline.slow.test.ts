@@ -397,7 +397,11 @@ describe('tags that the cluster leaves as written', () => {
     async (row) => {
       const { cluster, rule, verdict } = row
       const kyverno: ScanPorts['kyverno'] = (documents) =>
-        createKyvernoJudge(documents, { load: STAND_IN_SETTINGS, now: 0, cluster })
+        createKyvernoJudge(documents, {
+          load: STAND_IN_SETTINGS,
+          now: 0,
+          cluster: { name: 'scan', ...cluster },
+        })
       const { objects } = await scanned(
         yamlOf(DEPLOYMENT),
         [pinning, demanding(rule)],
@@ -417,7 +421,11 @@ test.each([
   [{ webhooks: { safeSelectors: false } }, 'kube-system', 'fail'],
 ] as const)('in the cluster %j, a Pod in %s is a %s', async (cluster, namespace, verdict) => {
   const kyverno: ScanPorts['kyverno'] = (documents) =>
-    createKyvernoJudge(documents, { load: STAND_IN_SETTINGS, now: 0, cluster })
+    createKyvernoJudge(documents, {
+      load: STAND_IN_SETTINGS,
+      now: 0,
+      cluster: { name: 'scan', ...cluster },
+    })
   const { objects } = await scanned(
     yamlOf(pod(GOOD)),
     [checking('false')],
