@@ -1,21 +1,20 @@
 import { ruleMismatch } from '#shared/admission/rule.ts'
 import type { AdmissionRequest } from '#shared/admission/types.ts'
+import { POD_KINDS } from '#shared/admission/workloads.ts'
 import { walk } from '#shared/cel/tree.ts'
 import { createEngine } from '#shared/engine/engine.ts'
 import { describeRepeats } from '#shared/engine/messages/repeats.ts'
 import type { AppliedPolicy } from '#shared/engine/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { podSpecPath } from '#shared/image/extract.ts'
 import { isReference } from '#shared/image/reference.ts'
 import { SEAL_TTL_MS } from '#shared/limits/seal.ts'
 import { findFieldReads } from '#shared/policy/analysis/field-reads.ts'
 import { LISTED_ATTESTATIONS } from '#shared/policy/default-deny.ts'
-import { withValue } from '#shared/policy/mutation/stored.ts'
+import { POD_CREATION } from '#shared/policy/match.ts'
 import { everyExpression } from '#shared/policy/prepare.ts'
 import { type CompiledPolicy, POLICY_SCOPES } from '#shared/policy/types.ts'
-import { BUILT_IN_RESOURCES } from '#shared/schema/built-in.ts'
-import { readObject } from '#shared/tools/fleet/audit/objects/stored.ts'
 import { listTestImages } from '#shared/tools/fleet/test-image.ts'
+import { TEST_NAME, TEST_TAG, toTestRequest, toTestSpec } from './test-request.ts'
 
 /** A text that may be the start of an image: it has a registry's host, or ends in a slash. */
 const IMAGE_START = /^([\w-]+([.:][\w-]+)+(\/[\w./-]*)?|[\w/-]+\/)$/
@@ -38,7 +37,7 @@ export async function findPinBreakingMutations(
 
 /** The result for the first image that the policy breaks, if there is one. */
 async function tryImages(written: CompiledPolicy, images: readonly string[]) {
-  const plain = toRequest(written, 'app:1.0')
+  const plain = toRequest(written, `${TEST_NAME}:${TEST_TAG}`)
   if (plain === undefined) return []
   const apply = createApplier(await withoutSelection(written, plain))
   for (const image of images) {
@@ -59,32 +58,22 @@ function listImagesToTry(policy: CompiledPolicy, all: readonly CompiledPolicy[])
   for (const { ast } of everyExpression(policy)) {
     walk(ast, (node) => {
       if (node.k === 'const' && 'string' in node.value && IMAGE_START.test(node.value.string))
-        named.push(`${node.value.string.replace(/\/$/, '')}/app`)
+        named.push(`${node.value.string.replace(/\/$/, '')}/${TEST_NAME}`)
     })
   }
-  const names = [...named, ...listTestImages(all), 'docker.io/library/app', 'app']
-  const tagged = names.map((name) => (/[:@][^/]*$/.test(name) ? name : `${name}:1.0`))
+  const names = [...named, ...listTestImages(all), `docker.io/library/${TEST_NAME}`, TEST_NAME]
+  const tagged = names.map((name) => (/[:@][^/]*$/.test(name) ? name : `${name}:${TEST_TAG}`))
   return [...new Set(tagged)].filter(isReference)
 }
 
 /** Builds a CREATE request for the first kind with containers that the policy matches. */
 function toRequest(policy: CompiledPolicy, image: string): AdmissionRequest | undefined {
-  const metadata = { name: 'app', namespace: policy.namespace ?? 'default' }
-  const spec = { containers: [{ name: 'app', image }], initContainers: [{ name: 'init', image }] }
-  for (const resource of BUILT_IN_RESOURCES) {
-    const target = { ...resource, operation: 'CREATE' }
-    const isMatched = policy.matchConstraints.resourceRules.some(
-      (rule) => !ruleMismatch(rule, target),
-    )
-    if (!isMatched || resource.subresource !== '') continue
-    const { request } = readObject(
-      { metadata },
-      { ...resource, apiVersion: resource.kindApiVersion },
-    )
-    const path = podSpecPath(request)
-    if (path) return { ...request, object: withValue(request.object ?? {}, path, spec) }
-  }
-  return undefined
+  const kind = POD_KINDS.find(({ group, resource }) =>
+    policy.matchConstraints.resourceRules.some(
+      (rule) => !ruleMismatch(rule, { ...POD_CREATION, group, resource }),
+    ),
+  )
+  return kind && toTestRequest(kind, toTestSpec(image), policy.namespace)
 }
 
 /**
