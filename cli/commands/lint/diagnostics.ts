@@ -26,6 +26,7 @@ import type { RegistryCopy } from '#shared/registry/copies.ts'
 import { type ExaminedFolder, selectLinted } from './folders.ts'
 import { findKyvernoNotes } from './kyverno-notes.ts'
 import { findBlockListNotes, findMistakes } from './mistakes/find.ts'
+import { findNameMistakes } from './names/find.ts'
 import { findHiddenReferrers } from './referrers.ts'
 
 export interface LintDiagnostic extends Omit<PolicyError, 'code'> {
@@ -96,7 +97,12 @@ export async function lintFiles(
   }
   const warnsOfNew = hasDefault(config?.read?.config.defaults, 'newLintWarnings')
   const ofDefaultDeny = isSound ? await checkDefaultDeny(subject) : { warnings: [], notes: [] }
+  const ofNames = await findNameMistakes(subject, files)
+  const warnsOfNewest = hasDefault(config?.read?.config.defaults, 'newestLintWarnings')
   const diagnostics = [
+    ...(warnsOfNewest
+      ? ofNames.warnings.map((each) => toDiagnostic(each, 'warning', 'POLICY_NOTE'))
+      : []),
     ...(warnsOfNew ? newFindings.map((each) => toDiagnostic(each, 'warning', 'POLICY_NOTE')) : []),
     ...(config?.diagnostics ?? []),
     ...unread,
@@ -123,6 +129,7 @@ export async function lintFiles(
     ...absent,
     ...kyverno.notes.map(locatePolicyError).map(joinField),
     ...(warnsOfNew ? [] : newFindings.map(joinField)),
+    ...[...(warnsOfNewest ? [] : ofNames.warnings), ...ofNames.notes].map(joinField),
     ...findBlockListNotes(loaded, files, config?.read?.config).map(joinField),
     ...(await lintDigestMap(deployment)),
     ...(await lintBudgets(deployment)),
