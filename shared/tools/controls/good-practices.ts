@@ -60,12 +60,13 @@ const CONTROLS: readonly Control[] = [
     name: 'image-version',
     severity: 'medium',
     rule: 'Images must name a version.',
-    remedy: 'Use a digest, or a tag other than latest.',
+    remedy: 'Use a tag other than latest, or a digest in place of the tag.',
     target: PODS,
     check: {
       // The image of an ephemeral container can never be changed, so it must not block an update.
+      // A digest does not excuse latest, because pinning adds one to every Pod.
       expression:
-        "(variables.lastingContainers.map(c, c.image) + variables.volumeImages).all(i, i.contains('@') || (i.matches(':[^/]+$') && !i.endsWith(':latest')))",
+        "(variables.lastingContainers.map(c, c.image) + variables.volumeImages).all(i, i.matches(':[^/]+$') && !i.split('@')[0].endsWith(':latest'))",
     },
   },
   {

@@ -46,7 +46,7 @@ spec:
   matchImageReferences: [{glob: "*"}]
   attestors: []
   validations:
-    - expression: images.containers.all(image, !image.endsWith(":latest"))
+    - expression: images.containers.all(image, !image.split("@")[0].endsWith(":latest"))
       message: name a version instead of latest
   matchConstraints:
     resourceRules:

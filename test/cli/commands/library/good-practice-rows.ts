@@ -79,7 +79,7 @@ export const GOOD_PRACTICE_ROWS: readonly Row[] = [
   ['latest fails', image('nginx:latest'), FLOATING],
   ['no tag fails', image('nginx'), FLOATING],
   ['a port is no tag', image('localhost:5000/a'), FLOATING],
-  ['a digest pins latest', image(`nginx:latest@${DIGEST}`), {}],
+  ['latest fails with a digest too', image(`nginx:latest@${DIGEST}`), FLOATING],
   ['a digest needs no tag', image(`nginx@${DIGEST}`), {}],
   ['no CPU request fails', pod({ resources: { limits: { memory: '1Gi' } } }), { 'GP-03': `${FIRST}.resources.requests.cpu` }],
   ["a template's limits stand for its requests", deployment({ resources: { limits: { cpu: '1', memory: '1Gi' } } }), {}],
