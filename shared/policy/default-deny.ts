@@ -18,8 +18,12 @@ export interface SignerSetting {
   lacksApiLogin?: boolean | undefined
 }
 
-/** Derives the setting from a cluster's config. */
+/**
+ * Derives the setting from a cluster's config. The name is required so that `{}`, which would give
+ * the older rule, does not compile. A caller without a config takes `LISTED_ATTESTATIONS`.
+ */
 export function getSignerSetting(cluster: {
+  name: string
   needsSignerAnnotation?: boolean | undefined
   api?: unknown
   isApiSimulated?: boolean | undefined

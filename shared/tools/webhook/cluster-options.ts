@@ -49,6 +49,7 @@ export function getGroupingOptions({
   replacements,
   ...cluster
 }: Pick<WebhookOptions, 'trialUntilDeny' | 'sharedWebhooks'> & {
+  name: string
   needsSignerAnnotation?: boolean | undefined
   api?: unknown
   replacements?: { tags?: boolean | undefined; comparesTime?: boolean | undefined } | undefined
