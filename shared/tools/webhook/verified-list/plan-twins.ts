@@ -1,14 +1,13 @@
 import { deniesBareTags } from '../../../policy/bare-tags.ts'
 import { policyId } from '../../../policy/types.ts'
-import { type Entry, groupIntoEntries, type Prepared } from '../entries.ts'
+import { groupIntoEntries, type Prepared } from '../entries.ts'
 import { groupInOrder } from '../mutating.ts'
 import { checksImages, mutates } from '../sources.ts'
 import { getTimeout, type Shortened } from '../timeout.ts'
 import type { WebhookOptions } from '../types.ts'
-import { leavesTags } from './filter/plan.ts'
-import type { FilterTerm } from './filter/types.ts'
 import { findList, type PlannedList } from './lists.ts'
 import { HAS_NO_TWIN, type Obstacle } from './obstacles.ts'
+import { listPinnedTerms } from './pinned-terms.ts'
 import { failsOpen, fitTimeout, maySharePod, shortenTrials } from './twin-time.ts'
 
 interface Plan {
@@ -41,7 +40,7 @@ export async function planTwins(
   const candidates = pinning.flatMap((entry) => {
     const list = findList(plan.lists, entry.sources)
     if (list === undefined) return []
-    const terms = listPinnedTerms(list, entry)
+    const terms = listPinnedTerms(list, entry, policies)
     const mayMap =
       options.replacements?.hasDigestMap === true &&
       entry.sources.every(({ base }) => deniesBareTags(base))
@@ -101,12 +100,4 @@ export async function planTwins(
     obstacles: [...plan.obstacles, ...blocking],
     shortened,
   }
-}
-
-/** The terms that leave a tag out of an entry although this webhook would pin it. */
-function listPinnedTerms({ filter }: PlannedList, { sources }: Entry): FilterTerm[] {
-  const ids = sources.filter(({ base }) => base.mutateDigest).map(({ base }) => policyId(base))
-  return filter.terms
-    .filter((term) => ids.includes(term.policy) && !leavesTags(term))
-    .filter(({ kind, pattern }) => kind !== 'named' || !pattern.includes('@'))
 }

@@ -6,8 +6,8 @@ import { findNotListed, hasExemptTag, NOT_LISTED } from './conditions.ts'
 import type { PlannedList } from './lists.ts'
 
 // A listed Pod skips the webhook that pins, but other policies have to see its exempt tags with
-// their digests. So a twin of that webhook pins them, and fails open. Validate does not depend on
-// it: whatever the twin leaves undone is either exempt, or keeps the Pod from being skipped there.
+// their digests. So a twin of that webhook pins them, and fails open. Its failure admits nothing:
+// whatever the twin leaves undone is either exempt, or keeps the Pod from being skipped in validate.
 //
 // The twin also takes every Pod that the digest map has marked, in place of the webhook itself. If
 // it fails, the map supplies the digests. A tag that stays bare is denied by validate.

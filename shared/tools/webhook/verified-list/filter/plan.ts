@@ -108,7 +108,7 @@ export function listExemptTerms(
   })
 }
 
-/** True if the term's policy does not apply to its images at all, and so pins none of them. */
+/** True if the term's policy does not apply to its images at all, and so pins none for itself. */
 export function leavesTags({ kind, skipsPolicy }: FilterTerm): boolean {
   return kind === 'uncovered' || skipsPolicy === true
 }

@@ -4,6 +4,8 @@ import { auditClusters } from '#functions/fleet/audit.ts'
 import type { JsonObject } from '#shared/json.ts'
 import type { WebhookClient } from '#shared/tools/apiserver/webhook-client.ts'
 import { forecastOutage } from '#shared/tools/fleet/verified-list/forecast/count.ts'
+import { listImages } from '#shared/tools/pod-images.ts'
+import type { PodOptions } from '#test/fakes/running.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
 import { ownedPod } from '#test/fakes/workloads.ts'
 import { createWorld, type KeyName } from '#test/fakes/world.ts'
@@ -12,6 +14,8 @@ import { Random } from '#test/generator/random.ts'
 import { createChain, DOWN, drawCluster } from './invariant-cluster.ts'
 
 // Default deny with the verified list: the real functions and refresh, and the model of the API server.
+
+export type Outage = 'none' | 'functions' | 'mutate' | 'registry'
 
 /** Starts a registry with images, and registers the cleanup for the tests of the calling file. */
 export async function useProject() {
@@ -89,33 +93,50 @@ export async function useProject() {
     return ownedPod(name, [image], { namespace, labels: { ...labels } })
   }
 
+  /** A Pod of a StatefulSet, which mutate treats otherwise than an operator's. */
+  const setPod = (name: string, images: string[], options: PodOptions = {}) =>
+    ownedPod(name, images, { owner: ['apps/v1', 'StatefulSet', name], ...options })
+
   function stopRegistry(): void {
     world.registry.failures.add({ kind: 'status', status: 503, headers: { 'retry-after': '0' } })
   }
 
-  /** A cluster that has these Pods, with the digest map. */
-  function openCluster(pods: readonly JsonObject[], defaults = '0.9') {
+  /** A cluster that has these Pods, usually with the digest map. */
+  function openCluster(pods: readonly JsonObject[], defaults = '0.9', { hasMap = true } = {}) {
     const supply = { world, signed: [web], unsigned: [unsigned] }
     const config = { defaults, trialUntilDeny: true, staleWebhooks: 'evaluate' }
-    const cluster = drawCluster(new Random(1), supply, { hasMap: true, mayAudit: false, config })
+    const cluster = drawCluster(new Random(1), supply, { hasMap, mayAudit: false, config })
     const { namespaces, list, map, platform, signal } = cluster
     cluster.pods.splice(0, Number.POSITIVE_INFINITY, ...pods)
 
     /** Deploys the documents, refreshes, and generates the webhooks. */
     async function deploy(documents: readonly object[]) {
       const { files, target, webhooks, plain, startCold } = await cluster.deploy(documents)
-      const admit = async (
+      /** The images with which each Pod is stored. A refused Pod has none. */
+      const store = async (
         objects: readonly JsonObject[],
         answer: WebhookClient,
         sent: readonly JsonObject[],
       ) => {
         const chain = await createChain([...namespaces, ...objects])
-        const verdicts: boolean[] = []
+        const stored: string[][] = []
         for (const object of sent) {
-          const { verdict } = await cluster.play(chain, { operation: 'CREATE', object }, answer)
-          verdicts.push(verdict === 'admitted')
+          const result = await cluster.play(chain, { operation: 'CREATE', object }, answer)
+          stored.push(result.verdict === 'admitted' ? listImages(result.object!) : [])
         }
-        return verdicts
+        return stored
+      }
+      const admit = async (...inputs: Parameters<typeof store>) =>
+        (await store(...inputs)).map((images) => images.length > 0)
+      /** The images of each Pod behind these webhooks, with today's list and map. */
+      async function send(outage: Outage, sent = pods) {
+        const functions = startCold()
+        const answer: WebhookClient = (call) =>
+          outage === 'functions' || outage === call.phase ? DOWN(call) : functions(call)
+        if (outage === 'registry') stopRegistry()
+        const stored = await store([...webhooks, ...list, ...map], answer, sent)
+        world.registry.failures.clear()
+        return stored
       }
       async function forecast() {
         const { clusters } = await auditClusters(files.deployment, [target], {
@@ -131,6 +152,9 @@ export async function useProject() {
       return {
         webhooks,
         forecast,
+        send,
+        /** The images of each Pod in a cluster without the list. */
+        sendUnlisted: (sent = pods) => store(plain, startCold(), sent),
         /** Whether the functions admit each Pod, without the list. */
         run: (sent = pods) => admit(plain, startCold(), sent),
         /** Whether each Pod gets past these webhooks while the functions are down, with today's list. */
@@ -158,6 +182,7 @@ export async function useProject() {
     pod,
     scan,
     selecting,
+    setPod,
     shop,
     signer,
     stopRegistry,

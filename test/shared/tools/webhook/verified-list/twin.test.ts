@@ -78,6 +78,41 @@ describe('a listed Pod', () => {
   })
 })
 
+describe('under an exception that skips its signer, a listed tag', () => {
+  const inNamespace = (name: string) => withCondition(`request.namespace == '${name}'`)
+  const SKIP = exempting(undefined, inNamespace('default'))
+  const defaultDeny = (spec: object = {}, globs = ['*']) => {
+    const validationConfigurations = { required: true, mutateDigest: false, verifyDigest: false }
+    const own = { validations: [{ expression: 'true' }], validationConfigurations }
+    const apart = { webhookConfiguration: { timeoutSeconds: 5 } }
+    return covering(globs, { ...own, ...apart, ...spec }, 'default-deny')
+  }
+  const policyRefs = [{ kind: 'ImageValidatingPolicy', name: 'default-deny' }]
+  const sparing = (spec: object = {}, images?: string[]) =>
+    exempting(images, { policyRefs, ...spec }, 'spare')
+
+  // biome-ignore format: one row per line
+  test.each<[string, object[], string[]]>([
+    ['goes to the twin, since default deny needs its digest', [POLICY, defaultDeny()], ['twin Ignore']],
+    ['does so if default deny exempts only other images', [POLICY, defaultDeny(), sparing({}, ['own.test/other/*'])], ['twin Ignore']],
+    ['does so if default deny exempts another namespace', [POLICY, defaultDeny(), sparing(inNamespace('other'))], ['twin Ignore']],
+    ['does so if the exception from default deny ends first', [POLICY, defaultDeny(), sparing({ expiresAt: '2026-01-01T00:00:00Z' })], ['twin Ignore']],
+    ['does so if only the functions can tell whether default deny exempts it', [POLICY, defaultDeny(), sparing(withCondition("request.name == 'a'"))], ['twin Ignore']],
+    ['goes to the webhook itself if that fails open', [covering(GLOBS, IGNORE), defaultDeny()], ['mutate Ignore']],
+    ['is not pinned if default deny exempts the namespace too', [POLICY, defaultDeny(), sparing(inNamespace('default'))], []],
+    ['is not pinned if default deny covers other images', [POLICY, defaultDeny({}, ['other.test/*'])], []],
+    ['is not pinned for a default-deny policy that only audits', [POLICY, defaultDeny({ validationActions: ['Audit'] })], []],
+  ])('%s', async (_, documents, expected) => {
+    const called = await findCalled([...documents, SKIP], podOf(TAG))
+    expect(called.filter((each) => !each.startsWith('validate'))).toEqual(expected)
+  })
+
+  test('needs no twin if default deny shares the webhook, where the tag stays in the entry', async () => {
+    const shared = defaultDeny({ webhookConfiguration: undefined })
+    expect((await generate([POLICY, shared, SKIP])).twins).toEqual([])
+  })
+})
+
 test.each<[string, JsonObject, boolean]>([
   ['whose entry has just left the list', podOf(TAG), true],
   ['with a tag that needs a signature', podOf('own.test/web:1'), false],
