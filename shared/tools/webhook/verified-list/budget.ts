@@ -4,6 +4,7 @@ import { estimateCompileMs, MAX_COMPILE_MS } from '../compile-time.ts'
 import { NOT_MARKED_CONDITION } from '../digest-map/conditions.ts'
 import { type Entry, groupIntoEntries, type Prepared } from '../entries.ts'
 import { checksImages, mutates, type PolicySource } from '../sources.ts'
+import { enforcesNothing } from '../timeout.ts'
 import type { WebhookCondition, WebhookOptions, WebhookPhase } from '../types.ts'
 import { buildWebhook } from '../webhook.ts'
 import { notListedCondition } from './conditions.ts'
@@ -34,6 +35,7 @@ interface Load {
 /** The conditions with which one webhook would use the verified list. */
 interface Claim extends Load {
   sources: readonly PolicySource[]
+  isTrial?: boolean
 }
 
 interface Plan {
@@ -89,7 +91,8 @@ async function findOverBudget(
       const asking = [notListedCondition(list, phase), ...(isMapped ? [NOT_MARKED_CONDITION] : [])]
       // A webhook that pins may have a twin, whose conditions are no longer than its own.
       const twin = phase === 'mutate' ? [...asking, ...listOwn(entry, phase)] : []
-      return [{ sources: entry.sources, ...measure([...asking, ...twin]) }]
+      const isTrial = enforcesNothing(entry)
+      return [{ sources: entry.sources, isTrial, ...measure([...asking, ...twin]) }]
     })
     const own = measure(entries.flatMap((entry) => listOwn(entry, phase)))
     return listLeftOut([...ofImages, ...others], own)
@@ -108,9 +111,13 @@ async function findOverBudget(
   return [...findLeft(validate, 'validate', ofPolicies), ...findLeft(mutate, 'mutate', [])]
 }
 
-/** Namespaced policies come last, so that a team's policies never push out the cluster's. */
+/**
+ * Namespaced policies come after the cluster's, so that a team never pushes those out. Trials come
+ * last, because they stop no Pod without their lists.
+ */
 function listLeftOut(claims: readonly Claim[], used: Load): PolicySource[] {
-  const rank = ({ sources }: Claim) => Number(sources[0]?.base.namespace !== undefined)
+  const rank = ({ sources, isTrial }: Claim) =>
+    isTrial ? 2 : Number(sources[0]?.base.namespace !== undefined)
   let { ms, bytes } = used
   return claims
     .toSorted((a, b) => rank(a) - rank(b))

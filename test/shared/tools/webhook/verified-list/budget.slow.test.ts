@@ -73,6 +73,18 @@ testVariants([
   })
 })
 
+test('trials take no budget from a policy that denies', async () => {
+  const spec = {
+    validationActions: ['Audit'],
+    failurePolicy: 'Ignore',
+    webhookConfiguration: { timeoutSeconds: 1 },
+  }
+  const trials = times(40, (at) => imagePolicy(spec, `trial-${at}`))
+  const found = await generate([...[...'abcdefgh'].map(long), ...trials])
+  expect(found).toMatchObject({ blocking: [], errors: [] })
+  expect(found.asking).toBeLessThan(8 + trials.length)
+})
+
 test('policies that are slow together get a webhook each, and keep their common hash', async () => {
   const { passing, asking } = await generate(
     [...'ab'].map((key, at) => rule(compare(1300 + at), NO_AUTOGEN, key)),
