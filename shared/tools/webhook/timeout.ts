@@ -7,12 +7,12 @@ import type { WebhookOptions, WebhookPhase } from './types.ts'
 /** The most seconds that a webhook which enforces nothing gets in each phase. */
 export type TrialLimits = Record<WebhookPhase, number>
 
-/** The limits of the trials that leave time to the twins of the digest map. */
+/** The limits of the trials that leave a Pod on the verified list the time to come back. */
 export interface Shortened {
   limits: TrialLimits
-  /** The policies of the webhooks that a Pod can meet together with such a twin. */
+  /** The policies of the webhooks to which the limits apply. */
   sources: ReadonlySet<PolicySource>
-  /** Those that it can meet together with any twin. They do not get the timeout of a slower signer. */
+  /** The trials that a Pod can meet together with a twin. They do not get the timeout of a slower signer. */
   besideTwins: ReadonlySet<PolicySource>
 }
 
@@ -32,11 +32,11 @@ export function getTimeout(
   const wanted = [entry.timeoutSeconds, ...(isBesideTwin ? [] : (entry.signerTimeouts ?? []))]
   const longest = Math.max(1, ...wanted.map((each) => each ?? usual))
   const seconds = Math.min(MAX_TIMEOUT_SECONDS, longest)
-  if (!options.replacements?.hasDigestMap || !enforcesNothing(entry)) return seconds
+  if (!enforcesNothing(entry)) return seconds
   if (shortened && entry.sources.some((each) => shortened.sources.has(each)))
     return Math.min(seconds, shortened.limits[phase])
-
-  return phase === 'mutate' ? Math.min(seconds, TRIAL_MUTATE_SECONDS) : seconds
+  const isCapped = phase === 'mutate' && options.replacements?.hasDigestMap
+  return isCapped ? Math.min(seconds, TRIAL_MUTATE_SECONDS) : seconds
 }
 
 /**

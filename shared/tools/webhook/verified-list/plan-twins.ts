@@ -3,8 +3,9 @@ import { policyId } from '../../../policy/types.ts'
 import { groupIntoEntries, type Prepared } from '../entries.ts'
 import { groupInOrder } from '../mutating.ts'
 import { checksImages, mutates } from '../sources.ts'
-import { getTimeout, type Shortened } from '../timeout.ts'
+import { enforcesNothing, getTimeout, type Shortened } from '../timeout.ts'
 import type { WebhookOptions } from '../types.ts'
+import { matchesWorkload, PODS } from '../workloads.ts'
 import { findList, type PlannedList } from './lists.ts'
 import { HAS_NO_TWIN, type Obstacle } from './obstacles.ts'
 import { listPinnedTerms } from './pinned-terms.ts'
@@ -24,7 +25,9 @@ interface Plan {
  * it takes those Pods itself, and its policies are obstacles.
  *
  * For the Pods that the digest map has marked, a webhook gets a twin only if validate denies each
- * tag that the twin leaves bare. Trials are shortened to leave time for those twins.
+ * tag that the twin leaves bare.
+ *
+ * Trials are shortened to leave time for the twins, and for the listed Pods that need none.
  *
  * @param inMutate those of `policies` that get a mutating webhook
  */
@@ -34,34 +37,36 @@ export async function planTwins(
   inMutate: readonly Prepared[],
   options: WebhookOptions,
 ): Promise<Plan> {
-  // In audit mode, mutate pins nothing.
-  if (plan.lists.length === 0 || options.replacements?.isAuditMode) return plan
+  if (options.replacements === undefined) return plan
   const pinning = await groupIntoEntries(inMutate.filter(({ source }) => checksImages(source)))
   const candidates = pinning.flatMap((entry) => {
     const list = findList(plan.lists, entry.sources)
-    if (list === undefined) return []
+    // In audit mode, mutate pins nothing.
+    if (list === undefined || options.replacements?.isAuditMode) return []
     const terms = listPinnedTerms(list, entry, policies)
     const mayMap =
       options.replacements?.hasDigestMap === true &&
       entry.sources.every(({ base }) => deniesBareTags(base))
     return terms.length > 0 || mayMap ? [{ entry, list, terms, mayMap }] : []
   })
-  if (candidates.length === 0) return plan
+  const validating = await groupIntoEntries(policies.filter(({ source }) => !mutates(source)))
   const open = {
     mutating: groupInOrder(policies.filter(({ source }) => mutates(source))).filter(failsOpen),
     pinning: pinning.filter(failsOpen),
-    validating: (await groupIntoEntries(policies.filter(({ source }) => !mutates(source)))).filter(
-      failsOpen,
-    ),
+    validating: validating.filter(failsOpen),
   }
   const listClosed = (some: typeof candidates) =>
     some.map(({ entry }) => entry).filter((entry) => !failsOpen(entry))
   const mapped = candidates.filter(({ mayMap }) => mayMap).map(({ entry }) => entry)
-  const shortened = shortenTrials(mapped, listClosed(candidates), { open, options })
+  const enforcing = validating.filter(
+    (entry) => !enforcesNothing(entry) && matchesWorkload(entry.rules, PODS, ['CREATE']),
+  )
+  const twinned = listClosed(candidates)
+  const shortened = shortenTrials({ mapped, twinned, enforcing }, { open, options })
   const waits = { open, options, shortened }
   // The twins of the digest map must not take the time that those of exempt tags need.
   const crowded = listClosed(candidates.filter(({ terms }) => terms.length > 0)).filter(
-    (entry) => fitTimeout(entry, listClosed(candidates), waits) === undefined,
+    (entry) => fitTimeout(entry, twinned, waits) === undefined,
   )
   const wanted = candidates.filter(
     ({ entry, terms }) => terms.length > 0 || !crowded.some((other) => maySharePod(other, entry)),

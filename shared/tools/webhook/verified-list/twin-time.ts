@@ -52,18 +52,22 @@ export function failsOpen({ identity }: Entry): boolean {
   return identity.failure === 'ignore'
 }
 
+/** The webhooks for whose Pods the trials have to leave time. */
+interface Protected {
+  /** Those that need a twin for the digest map. */
+  mapped: readonly Entry[]
+  /** All that fail closed and need a twin. */
+  twinned: readonly Entry[]
+  /** The validating webhooks of new Pods that enforce something. */
+  enforcing: readonly Entry[]
+}
+
 /**
- * Reserves the time of the twins, and gives the rest to the trials that a Pod of the digest map can
- * meet. Each twin gets as long as a trial has in mutate, unless even the shortest trials leave less.
- *
- * @param mapped the webhooks that need a twin for the digest map
- * @param twinned all webhooks that fail closed and need a twin
+ * Reserves the time of the twins, and gives the rest to the trials. Each twin gets as long as a trial
+ * has in mutate, unless even the shortest trials leave less. The trials that a Pod of the digest map
+ * can meet are always limited, and the others only if a twin or a listed Pod would run out of time.
  */
-export function shortenTrials(
-  mapped: readonly Entry[],
-  twinned: readonly Entry[],
-  waits: Waits,
-): Shortened {
+export function shortenTrials({ mapped, twinned, enforcing }: Protected, waits: Waits): Shortened {
   const trials = [...waits.open.pinning, ...waits.open.validating].filter(enforcesNothing)
   const selectBeside = (entries: readonly Entry[]) =>
     new Set(
@@ -71,27 +75,46 @@ export function shortenTrials(
         .filter((trial) => entries.some((entry) => maySharePod(entry, trial)))
         .flatMap((trial) => trial.sources),
     )
-  const [sources, besideTwins] = [selectBeside(mapped), selectBeside(twinned)]
-  const getSeconds = (entry: Entry, limits: TrialLimits) =>
-    fitTimeout(entry, twinned, { ...waits, shortened: { limits, sources, besideTwins } }) ?? 0
-  const isEnough = (limits: TrialLimits) =>
+  const besideTwins = selectBeside(twinned)
+  const all = selectBeside([...mapped, ...twinned, ...enforcing])
+  const shortest = { limits: SHORTEST, sources: all, besideTwins }
+  if (all.size === 0) return shortest
+  const getSeconds = (entry: Entry, shortened: Shortened) =>
+    fitTimeout(entry, twinned, { ...waits, shortened }) ?? 0
+  const isInTime = (entry: Entry, shortened: Shortened) =>
+    getSecondsLeft(entry, { ...waits, shortened }) >= 0
+  const isEnough = (tried: Shortened) =>
     twinned.every((entry) => {
-      const reserved = Math.max(MIN_TWIN_SECONDS, limits.mutate)
-      return getSeconds(entry, limits) >= Math.min(reserved, getSeconds(entry, SHORTEST))
-    })
-  const limits = (sources.size > 0 && TRIAL_LIMITS.find(isEnough)) || SHORTEST
-  return { limits, sources, besideTwins }
+      const reserved = Math.max(MIN_TWIN_SECONDS, tried.limits.mutate)
+      return getSeconds(entry, tried) >= Math.min(reserved, getSeconds(entry, shortest))
+    }) && enforcing.every((entry) => isInTime(entry, tried) || !isInTime(entry, shortest))
+  // Where no trial is limited, a twin does not have to make do with less than the longest limit.
+  const listTried = (sources: Shortened['sources']) =>
+    TRIAL_LIMITS.filter((_, at) => at === 0 || sources.size > 0).map((limits) => ({
+      limits,
+      sources,
+      besideTwins,
+    }))
+  return [selectBeside(mapped), all].flatMap(listTried).find(isEnough) ?? shortest
 }
 
-/**
- * Shares the time that the open webhooks leave among the twins that one Pod can meet. A webhook
- * that fails closed takes none of it, because a Pod that comes back skips that webhook.
- */
+/** Shares the time that the open webhooks leave among the twins that one Pod can meet. */
 export function fitTimeout(
   entry: Entry,
   twinned: readonly Entry[],
-  { open, options, shortened }: Waits,
+  waits: Waits,
 ): number | undefined {
+  const twins = twinned.filter((other) => maySharePod(entry, other))
+  const share = Math.floor(getSecondsLeft(entry, waits) / ROUNDS / Math.max(1, twins.length))
+  const own = getTimeout(entry, 'mutate', waits.options, waits.shortened)
+  return share < Math.min(own, MIN_TWIN_SECONDS) ? undefined : Math.min(own, share)
+}
+
+/**
+ * What the open webhooks leave of the request of a Pod that this webhook selects. A webhook that fails
+ * closed takes none of it, because a Pod that comes back skips that webhook.
+ */
+function getSecondsLeft(entry: Entry, { open, options, shortened }: Waits): number {
   const meet = (others: readonly Entry[]) => others.filter((other) => maySharePod(entry, other))
   const inMutate = (each: Entry) => getTimeout(each, 'mutate', options, shortened)
   const inValidate = (each: Entry) => getTimeout(each, 'validate', options, shortened)
@@ -101,10 +124,7 @@ export function fitTimeout(
     // Validating webhooks are called in parallel.
     Math.max(0, ...meet(open.validating).map(inValidate)),
   ]
-  const left = inTurn.reduce((rest, seconds) => rest - seconds, REQUEST_SECONDS)
-  const share = Math.floor(left / ROUNDS / Math.max(1, meet(twinned).length))
-  const own = inMutate(entry)
-  return share < Math.min(own, MIN_TWIN_SECONDS) ? undefined : Math.min(own, share)
+  return inTurn.reduce((rest, seconds) => rest - seconds, REQUEST_SECONDS)
 }
 
 /** False only if the other webhook gets no new Pod that this one gets. */

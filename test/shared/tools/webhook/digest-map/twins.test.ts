@@ -122,6 +122,10 @@ describe('beside the twins', () => {
     matchConstraints: { resourceRules: [{ ...POD_RULE, resources: ['services'] }] },
   }
 
+  const NO_MAP = { replacements: {} }
+  const EXEMPT = exempting(['p.test/legacy:*'])
+  const lasting = (timeoutSeconds: number) => ({ webhookConfiguration: { timeoutSeconds } })
+
   // The seconds are those of p's twin, and of t in mutate and in validate.
   // biome-ignore format: one row per line
   test.each<[string, object[], (number | undefined)[], object?]>([
@@ -135,7 +139,16 @@ describe('beside the twins', () => {
     ['an image policy that denies and fails open is never shortened', [trial('t', { validationActions: ['Deny'] })], [undefined, 30, 30]],
     ['nor is such a ValidatingPolicy', [rule({ validationActions: ['Deny'] })], [undefined, undefined, 30]],
     ['nor one that audits and fails closed', [trial('t', { failurePolicy: 'Fail' })], [10, 30, 30]],
-    ['nothing is shortened without the map', [trial('t')], [undefined, 30, 30], { replacements: {} }],
+    ['without the map, a trial leaves time for the twin of exempt tags', [trial('t'), EXEMPT], [6, 5, 10], NO_MAP],
+    ['so does one with the usual timeout', [trial('t', lasting(10)), EXEMPT], [6, 5, 10], NO_MAP],
+    ['so does a ValidatingPolicy on trial', [rule({}), EXEMPT], [10, undefined, 10], NO_MAP],
+    ['so does a trial that would leave the twin only three seconds', [rule(lasting(26)), EXEMPT], [10, undefined, 10], NO_MAP],
+    ['one that leaves the twin enough keeps its timeout', [trial('t', lasting(7)), EXEMPT], [5, 7, 7], NO_MAP],
+    ['without any twin, a trial leaves a listed Pod the time to come back', [trial('t')], [undefined, 5, 10], NO_MAP],
+    ['it does so in audit mode too', [trial('t')], [undefined, 5, 10], { ...NO_MAP, mode: 'audit' }],
+    ['one that ends in time keeps its timeout', [trial('t', lasting(10))], [undefined, 10, 10], NO_MAP],
+    ['so does one whose shortening could not help', [trial('t'), trial('u', { validationActions: ['Deny'] })], [undefined, 30, 30], NO_MAP],
+    ['nothing is shortened without the verified list', [trial('t')], [undefined, 30, 30], { replacements: undefined }],
   ])('%s', async (_, others, seconds, cluster) => {
     const { subject } = await generate([policy('p'), ...others], { cluster: cluster ?? {} })
     const all = (await generateObjects(subject, 'token', undefined)).wanted.flatMap(getWebhooks)
@@ -144,6 +157,13 @@ describe('beside the twins', () => {
     const found = [find('p', /^twin-/), find('t', /\.mutate\./), find('t', /\.validate\./)]
     expect(found.map((each) => each?.timeoutSeconds)).toEqual(seconds)
   })
+})
+
+test('a trial leaves time for the twin of a webhook that the map does not serve', async () => {
+  const spec = { failurePolicy: 'Ignore', validationActions: ['Audit'] }
+  const trial = policy('t', { ...spec, webhookConfiguration: { timeoutSeconds: 30 } })
+  const { wanted } = await generate([policy('p', LENIENT), exempting(['p.test/*']), trial])
+  expect(wanted.flatMap(getWebhooks).filter(isTwin).map(getPolicies)).toEqual(['p'])
 })
 
 test("a policy's own conditions leave room for the one about marks", async () => {
