@@ -41,7 +41,7 @@ interface Sample {
 /**
  * Returns the webhook calls for the sample Pod that causes the most. Counting all webhooks would
  * overstate the cost, because those for different namespaces are never called for the same Pod.
- * The webhook of the blocks, and those that the verified list needs beside default deny, are left out,
+ * The webhook of the blocks, and those that the verified list needs beside denying policies, are left out,
  * since no edit saves them.
  */
 export async function listPodCalls(

@@ -27,7 +27,7 @@ export interface Entry {
   timeoutSeconds?: number
   /** Its policy would share a webhook if no other signer could then satisfy its `required`. */
   isApartForEvidence?: boolean
-  /** Its policies have left the webhook of a default-deny policy, so that exempt images come back. */
+  /** Its policies have left the webhook of a denying policy, so that more of that policy's Pods come back. */
   isApartForList?: true
 }
 
@@ -54,8 +54,8 @@ export interface Prepared {
   signers?: readonly PolicySource[]
   /** For a default-deny policy: the timeouts of its signers. Undefined stands for the cluster's. */
   signerTimeouts?: readonly (number | undefined)[]
-  /** It leaves the webhook of this default-deny policy, together with the policies of its kind. */
-  apart?: { from: PolicySource; kind: 'attestations' | 'blocks' } | undefined
+  /** It leaves the webhook of this denying policy, together with the policies of its kind. */
+  apart?: { from: PolicySource; kind: 'attestations' | 'blocks' | 'trials' } | undefined
 }
 
 export function isExact({ matchConstraints }: CompiledPolicy): boolean {

@@ -21,6 +21,7 @@ import { getTraits, listCostingTwin } from './sharing.ts'
 import { checksImages, describePolicy, getForms, mutates, type PolicySource } from './sources.ts'
 import type { WebhookNote, WebhookOptions } from './types.ts'
 import { NOT_LISTED, notTheListCondition } from './verified-list/conditions.ts'
+import { partTrials } from './verified-list/part-trials.ts'
 import { matchesOwnedWorkloads } from './verified-list/passing/requests.ts'
 
 /** Resolves each policy's selectors and match conditions, appending to `notes` and `errors`. */
@@ -31,7 +32,8 @@ export async function preparePolicies(
   diagnostics: { notes: WebhookNote[]; errors: WebhookNote[] },
 ): Promise<Prepared[]> {
   const joined = joinSigners(await prepareEach(sources, environment, options, diagnostics), options)
-  const prepared = addSignerTimeouts(await partFromDefaultDeny(joined, options), options)
+  const parted = await partTrials(await partFromDefaultDeny(joined, options), options)
+  const prepared = addSignerTimeouts(parted, options)
   if (!sources.some(isTrialOfDefaultDeny)) return prepared
   const denying = await groupIntoEntries(await prepareAsDenying(sources, environment, options))
   return addTrialSigners(prepared, denying, options)

@@ -74,7 +74,8 @@ function pinPods({ namespace, workload, pods }: TagOwner, all: Digests, checks: 
     if (digests.size < tags.size) return []
     const candidate = { namespace, workload, pod: pin(digests) }
     const pinning = [...tags.values()].flat()
-    const needs = checks.findEntries(candidate).map(({ list, name }) => ({
+    const entries = checks.findEntries(candidate).filter(({ list }) => !list.isTrial)
+    const needs = entries.map(({ list, name }) => ({
       hash: list.hash,
       name,
       isRequired: list.policies.some((policy) => pinning.includes(policy)),

@@ -21,6 +21,7 @@ interface Check {
   hash: string
   name: string
   until: number | undefined
+  isTrial: boolean
   /** The Pods that need it. */
   pods: Candidate[]
   /** The Pods that get its digests from the stored digest map, and may need it no longer. */
@@ -102,9 +103,10 @@ export class Checks {
   listResults(candidate?: Candidate): EntryResult[] {
     return (candidate ? this.#find(candidate) : this.#listChecks())
       .filter(({ pods, until }) => pods.length > 0 || until !== undefined)
-      .map(({ hash, name, pods, verdict = NOT_REACHED }) => {
+      .map(({ hash, name, pods, isTrial, verdict = NOT_REACHED }) => {
         const workloads = candidate ? [] : [...new Set(pods.map(({ workload }) => workload))]
-        return { hash, name, workloads, verdict, ...(pods.length === 0 && { isUnused: true }) }
+        const marks = { ...(pods.length === 0 && { isUnused: true }), ...(isTrial && { isTrial }) }
+        return { hash, name, workloads, verdict, ...marks }
       })
   }
 
@@ -144,7 +146,8 @@ function getCheck(
   { list, verify, byName }: { list: ImageList; verify: NameVerifier; byName: Map<string, Check> },
   name: string,
 ): Check {
-  const fresh = { hash: list.hash, name, until: undefined, pods: [], former: [], verify }
+  const { hash, isTrial } = list
+  const fresh = { hash, name, isTrial, until: undefined, pods: [], former: [], verify }
   const check = byName.get(name) ?? fresh
   byName.set(name, check)
   return check

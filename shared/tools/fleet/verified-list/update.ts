@@ -35,16 +35,18 @@ export function updateEntries(
   const wanted = new Map([...kept, ...passed].map((entry) => [getEntryKey(entry), entry]))
   const listed = new Set(kept.map(getEntryKey))
   const unused = new Set(listUnused(results).map(getEntryKey))
+  const ofTrials = new Set(results.entries.filter(({ isTrial }) => isTrial).map(getEntryKey))
+  const isSpare = (entry: Entry) => [unused, ofTrials].some((keys) => keys.has(getEntryKey(entry)))
   // Existing entries come first, so that a new workload never pushes another out of a full list.
   const rank = (entry: Entry) => {
-    if (unused.has(getEntryKey(entry))) return 3
+    if (isSpare(entry)) return 3
     if (!hashes.includes(entry.hash)) return 2
     return listed.has(getEntryKey(entry)) ? 0 : 1
   }
   const { entries, leftOut } = fitEntries(
     [...wanted.values()].sort((a, b) => rank(a) - rank(b) || compareEntries(a, b)),
   )
-  return { entries, leftOut: leftOut.filter((entry) => !unused.has(getEntryKey(entry))) }
+  return { entries, leftOut: leftOut.filter((entry) => !isSpare(entry)) }
 }
 
 /** Undefined if the entry rests on an exception that ends within the current hour. */

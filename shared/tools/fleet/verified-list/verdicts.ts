@@ -58,6 +58,8 @@ export interface EntryResult {
   verdict: EntryVerdict
   /** No Pod or template was found that needs this stored entry, so it is not renewed. */
   isUnused?: boolean
+  /** The entry is of a trial's webhook, so it only saves a call. */
+  isTrial?: true
 }
 
 /** How many of a cluster's workloads would come back during an outage. */

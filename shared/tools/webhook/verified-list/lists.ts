@@ -16,6 +16,7 @@ import { neverFails } from '../never-fails.ts'
 import { matchesResource } from '../rules.ts'
 import type { Selectors } from '../selectors.ts'
 import { checksImages, mutates, type PolicySource } from '../sources.ts'
+import { enforcesNothing } from '../timeout.ts'
 import type { WebhookCondition, WebhookOptions } from '../types.ts'
 import { matchesWorkload, PODS } from '../workloads.ts'
 import type { ListTerms } from './conditions.ts'
@@ -58,9 +59,11 @@ export interface ImageList
   formerHash: string
   /** The hash with every term of the filter, also those that do not fit into the condition. */
   widestHash: string
-  /** The lists that its policies had before 0.9, when block lists and scans shared with default deny. */
+  /** The lists that its policies had in earlier releases, before some of them left a shared webhook. */
   formerLists: readonly ImageList[]
   signerSetting: SignerSetting
+  /** Its webhook fails open and denies nothing, so no Pod needs its entries to come back. */
+  isTrial: boolean
   /** The cluster has a default-deny policy, in this webhook or another. */
   hasDefaultDeny: boolean
   /** The cluster's blocks, in this webhook or another. No entry may have one of their digests. */
@@ -81,7 +84,7 @@ export interface MappedWebhook {
 /** A list, and what the condition of its webhooks needs to know. */
 export interface PlannedList extends ImageList, ListTerms {
   sources: readonly PolicySource[]
-  /** The policies that have left its webhook and the blocks outside it, which its hash covers too. */
+  /** The policies other than trials that have left its webhook, and the blocks outside it, which its hash covers too. */
   parted: readonly CompiledPolicy[]
   formerLists: readonly PlannedList[]
 }
@@ -189,7 +192,7 @@ async function createLists(
       time: replacements,
     })
     const parted = policies
-      .filter(({ apart }) => apart && sources.includes(apart.from))
+      .filter(({ apart }) => apart && apart.kind !== 'trials' && sources.includes(apart.from))
       .map(({ source }) => source.base)
       // Until the sync, the older webhooks would let a blocked digest in as an exempt image.
       .concat(blocks.filter((each) => !all.includes(each)))
@@ -203,6 +206,7 @@ async function createLists(
       policies: forPods,
       ...found,
       signerSetting: setting,
+      isTrial: enforcesNothing(entry),
       hasDefaultDeny,
       blocks,
       parted,

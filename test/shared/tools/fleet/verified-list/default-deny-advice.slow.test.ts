@@ -8,7 +8,6 @@ const {
   acme,
   blocked,
   blockedDigest,
-  byName,
   defaultDeny,
   exempting,
   exporter,
@@ -146,8 +145,15 @@ const without = (resource: string) =>
       resources: rule.resources.filter((each) => each !== resource),
     })),
   })
+/** Its `required` can rely on the signer, so it stays in that webhook. */
 const readsLabels = (spec: object) =>
-  byName('has(object.metadata.labels)', { ...OPEN, ...AUDIT, ...spec })
+  signer('trial', 'release', {
+    ...matching(`${host}/*`),
+    ...forEvery(`has(object.metadata.labels) || ${SIGNED}`),
+    ...OPEN,
+    ...AUDIT,
+    ...spec,
+  })
 
 test.each<[string, JsonObject, object[], string, object[]]>([
   [

@@ -19,6 +19,14 @@ const BLOCK_LIST = {
   validations: [{ expression: `images.containers.all(i, !i.endsWith('${'a'.repeat(64)}'))` }],
 }
 
+const OPEN = { failurePolicy: 'Ignore', matchConditions: [] }
+
+/** Release 0.9.0 has given these two policies one webhook. */
+export const TRIAL_BESIDE_OPEN = [
+  read('signed-images', OPEN),
+  read('acme', { ...OPEN, validationActions: ['Audit'] }),
+]
+
 export const RELEASED_PROJECTS = {
   'one signer': COMMON,
   "a vendor's repository": [...COMMON, read('acme')],

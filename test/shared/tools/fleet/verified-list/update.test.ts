@@ -1,5 +1,10 @@
 import { describe, expect, test } from 'vitest'
-import { formatRules, getValidity, parseRole } from '#shared/tools/fleet/verified-list/role.ts'
+import {
+  type Entry,
+  formatRules,
+  getValidity,
+  parseRole,
+} from '#shared/tools/fleet/verified-list/role.ts'
 import { MAX_LIST_BYTES, updateEntries } from '#shared/tools/fleet/verified-list/update.ts'
 import type { EntryVerdict } from '#shared/tools/fleet/verified-list/verdicts.ts'
 
@@ -44,6 +49,20 @@ describe('past the size of the list', () => {
     expect(bytes).toBeLessThanOrEqual(MAX_LIST_BYTES)
     expect(bytes).toBeGreaterThan(MAX_LIST_BYTES - 1010)
     expect(getNames([...entries, ...leftOut])).toEqual(names)
+  })
+
+  test("a trial's entries give way to a new one, and are not reported", () => {
+    const { results } = verify(names)
+    const ofTrial = results.entries.map((each) => ({ ...each, hash: 't', isTrial: true as const }))
+    const refresh = (stored: Entry[], others: typeof results.entries) =>
+      updateEntries(stored, {
+        results: { ...results, entries: [...ofTrial, ...others] },
+        hashes: ['a', 't'],
+        validity,
+      })
+    const { entries, leftOut } = refresh(refresh([], []).entries, results.entries.slice(-50))
+    expect(getNames(entries.filter(({ hash }) => hash === 'a'))).toEqual(names.slice(-50))
+    expect(leftOut).toEqual([])
   })
 
   test("a new entry takes no listed one's place", () => {
