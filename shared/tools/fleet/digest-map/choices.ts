@@ -1,10 +1,14 @@
 import type { AdmissionError } from '../../../errors.ts'
+import { isPinned } from '../../../image/pin.ts'
 import { objectAt } from '../../../json/fields.ts'
+import type { CompiledPolicy } from '../../../policy/types.ts'
 import { grouped, groupsOf } from '../../grouped.ts'
 import type { MappedTag } from '../../webhook/digest-map/format.ts'
+import type { ImageList } from '../../webhook/verified-list/lists.ts'
 import { toEntryName } from '../../webhook/verified-list/names.ts'
 import type { EvaluationPorts } from '../audit/evaluate-pod.ts'
 import type { Candidate, Checks } from '../verified-list/checks.ts'
+import { listEntryReferences } from '../verified-list/entry-pod.ts'
 import { NOT_REACHED } from '../verified-list/late.ts'
 import { isUnverified } from '../verified-list/result.ts'
 import type { Task } from '../verified-list/turns.ts'
@@ -75,13 +79,30 @@ function pinPods({ namespace, workload, pods }: TagOwner, all: Digests, checks: 
     const candidate = { namespace, workload, pod: pin(digests) }
     const pinning = [...tags.values()].flat()
     const entries = checks.findEntries(candidate).filter(({ list }) => !list.isTrial)
-    const needs = entries.map(({ list, name }) => ({
-      hash: list.hash,
-      name,
-      isRequired: list.policies.some((policy) => pinning.includes(policy)),
+    const pins = (list: ImageList) => list.policies.some((policy) => pinning.includes(policy))
+    if (!entries.some(({ list }) => pins(list))) return []
+    // While the functions are down, tags get past the policies that fail open. A digest can end an
+    // exception for its tag, and must not be what keeps such a Pod out.
+    const isStoppedByDigests = ({ list, name }: (typeof entries)[number]) =>
+      allFailOpen(pinning, list) &&
+      !allFailOpen(list.policies, list) &&
+      checks
+        .findEntries({ ...candidate, pod: pin(new Map()) })
+        .some(
+          (own) =>
+            own.list === list && own.name !== name && listEntryReferences(own.name).every(isPinned),
+        )
+    const needs = entries.map((entry) => ({
+      hash: entry.list.hash,
+      name: entry.name,
+      isRequired: pins(entry.list) || isStoppedByDigests(entry),
     }))
-    return needs.some(({ isRequired }) => isRequired) ? { digests, needs, candidate } : []
+    return { digests, needs, candidate }
   })
+}
+
+function allFailOpen(policies: readonly CompiledPolicy[], { denying }: ImageList): boolean {
+  return denying.every(({ policy, failsOpen }) => failsOpen || !policies.includes(policy))
 }
 
 interface SearchPorts {

@@ -92,10 +92,12 @@ export class MapRefresh {
     // Outdated files must not empty the map, unless the webhooks are now theirs.
     const isOutdated = functions.hasOtherFiles && !this.#options.isSynced
     if (!isOutdated && !files.lists.some(({ digestMap }) => digestMap)) return EMPTY_MAP
+    const isConfirmed = functions.refusal === undefined
     return updateMap(stored, {
       results: hasChanged ? { ...results, isComplete: false } : results,
       entries,
-      hashes: functions.refusal === undefined ? listHashes(files) : undefined,
+      hashes: isConfirmed ? listHashes(files) : undefined,
+      findCondition: isConfirmed || this.#options.isSynced ? round.findCondition : undefined,
     })
   }
 

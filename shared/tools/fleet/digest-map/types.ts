@@ -7,7 +7,7 @@ export type Digests = ReadonlyMap<string, string>
 /** One of an owner's next Pods, with a digest for each of its tags. */
 export interface PinnedPod {
   digests: Digests
-  /** The entries that it looks up, apart from those of trials. Those of the policies that pin its tags are required. */
+  /** The entries that it looks up, apart from those of trials. It is mapped only with those that are required. */
   needs: readonly (Pick<Entry, 'hash' | 'name'> & { isRequired: boolean })[]
 }
 

@@ -20,6 +20,7 @@ import { enforcesNothing } from '../timeout.ts'
 import type { WebhookCondition, WebhookOptions } from '../types.ts'
 import { matchesWorkload, PODS } from '../workloads.ts'
 import type { ListTerms } from './conditions.ts'
+import { findDeletionCause } from './deletion-cause.ts'
 import { mayWriteImages } from './filter/image-writes.ts'
 import { describeTerm, type FilterOptions, planFilter } from './filter/plan.ts'
 import { hashFormerList, hashList } from './list-hash.ts'
@@ -27,13 +28,11 @@ import {
   type Advised,
   type Cause,
   describeCondition,
-  describeDeletion,
   describeMutating,
   describeNeed,
   MATCHES_BINDING,
   type Obstacle,
 } from './obstacles.ts'
-import { evaluateForDeletion } from './passing/deletions.ts'
 import { findListSigners, type ListSigners } from './signers.ts'
 
 /**
@@ -68,10 +67,19 @@ export interface ImageList
   hasDefaultDeny: boolean
   /** The cluster's blocks, in this webhook or another. No entry may have one of their digests. */
   blocks: readonly CompiledPolicy[]
+  /** The cluster's image policies that can deny a new Pod, in this webhook or another. */
+  denying: readonly DenyingPolicy[]
   /** The MutatingPolicies of new Pods, in the order in which they run. `rewriting` is among them. */
   mutating: readonly CompiledPolicy[]
   /** Present if the digest map may supply the digests of listed Pods. */
   digestMap?: MappedWebhook
+}
+
+export interface DenyingPolicy {
+  policy: CompiledPolicy
+  /** Its webhook's selectors, merged with the cluster's. */
+  selectors: Selectors
+  failsOpen: boolean
 }
 
 /** A webhook that pins, and leaves the Pods that the digest map has marked to its twin. */
@@ -170,6 +178,13 @@ async function createLists(
   const entries = await group(policies)
   const setting = { needsSignerAnnotation, lacksApiLogin }
   const blocks = policies.map(({ source }) => source.base).filter(({ isBlock }) => isBlock)
+  const denying = ofPods
+    .filter(({ source }) => checksImages(source) && denies(source.base))
+    .map(({ source, selectors, failure }) => ({
+      policy: source.base,
+      selectors,
+      failsOpen: failure === 'ignore',
+    }))
   const lists: PlannedList[] = []
   for (const entry of [...entries, ...(await group(pinning))]) {
     const { sources, selectors, identity } = entry
@@ -209,6 +224,7 @@ async function createLists(
       isTrial: enforcesNothing(entry),
       hasDefaultDeny,
       blocks,
+      denying,
       parted,
       filter,
       mutating,
@@ -268,25 +284,4 @@ function matchesPods({ base }: PolicySource, operation: string): boolean {
 function matchesBinding({ base }: PolicySource): boolean {
   const binding = { ...PODS, subresource: 'binding', isNamespaced: true }
   return matchesResource(base.matchConstraints.resourceRules, binding, ['CREATE'])
-}
-
-/**
- * Says why a Pod cannot be deleted under this policy while the functions are down.
- *
- * @param uncopied why the API server cannot evaluate the policy by itself, if it is a ValidatingPolicy
- */
-function findDeletionCause(policy: Prepared, uncopied: Cause | undefined): Cause | undefined {
-  const { source, failure } = policy
-  if (failure !== 'fail' || mutates(source) || !isCalledForDeletion(policy)) return undefined
-  return checksImages(source) || uncopied ? describeDeletion(uncopied) : undefined
-}
-
-function isCalledForDeletion({ source, conditions }: Prepared): boolean {
-  const { matchConstraints, matchConditions } = source.base
-  const skipsDeletions = matchConditions.some(({ expression }, index) => {
-    const [forPods] = autogenForms(source, index)
-    const isInWebhook = conditions.some((each) => each.expression === forPods?.expression)
-    return isInWebhook && evaluateForDeletion(expression.ast).value === false
-  })
-  return !skipsDeletions && matchesWorkload(matchConstraints.resourceRules, PODS, ['DELETE'])
 }

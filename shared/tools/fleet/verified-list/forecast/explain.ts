@@ -8,6 +8,7 @@ import { DIGEST_MAP_MINOR } from '../../../webhook/digest-map/format.ts'
 import type { Obstacle } from '../../../webhook/verified-list/obstacles.ts'
 import { parseMinor } from '../../../webhook/version.ts'
 import { type Listing, type ListingPorts, toRunPorts } from '../../audit/listing.ts'
+import { createConditionFinder } from '../../digest-map/conditions.ts'
 import type { DeployedCluster } from '../../inspect/wanted.ts'
 import type { ExpectedPod } from '../expected-pod.ts'
 import { getValidity, type ListClock } from '../role.ts'
@@ -50,6 +51,7 @@ export async function createExplainer(
     lists: predictor.lists,
     defaultDeny: predictor.policies.find((each) => isDefaultDeny(each) && denies(each)),
     findPresence: createPresenceFinder(predictor.applied),
+    findCondition: await createConditionFinder(predictor.lists, clock.now),
     mayAddMap: isNewEnough && !cluster.replacements?.tags,
     now: clock.now,
     until: getValidity(clock).until,
@@ -96,6 +98,7 @@ const UNLISTABLE: readonly Block['reason'][] = [
   'exception',
   'rewritten',
   'unavailable',
+  'map-policy',
 ]
 
 /** Advises a refresh only if it would help, and only once. */

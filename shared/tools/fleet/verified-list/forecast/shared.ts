@@ -10,6 +10,7 @@ import { isExemptTag } from '../../../webhook/verified-list/filter/apply.ts'
 import type { ImageList, VerifiedList } from '../../../webhook/verified-list/lists.ts'
 import { findAskedHash } from '../../../webhook/verified-list/read.ts'
 import { JOBS, PODS, readObject } from '../../audit/objects/stored.ts'
+import type { ConditionFinder } from '../../digest-map/conditions.ts'
 import { listVerifiedListConditions } from '../conditions.ts'
 import type { ExpectedPod } from '../expected-pod.ts'
 import { isHashCompatible } from '../hashes.ts'
@@ -27,6 +28,7 @@ export interface ExplainRun {
   /** The cluster's default-deny policy, if it has one that denies. */
   defaultDeny: CompiledPolicy | undefined
   findPresence: ReturnType<typeof createPresenceFinder>
+  findCondition: ConditionFinder
   /** The cluster has no digest map, and is new enough for one. */
   mayAddMap: boolean
   /** Epoch milliseconds. */
