@@ -37,6 +37,10 @@ export function readEntryPod(name: string): EntryPod | undefined {
   return pod && { ...pod, images: lists.flat() }
 }
 
+export function listContainerImages({ containers }: EntryPod): string[] {
+  return containers.map(({ image }) => image)
+}
+
 function splitImages(name: string): string[][] {
   const [, ...parts] = name.split(' ')
   return parts.map((part) => part.replace(/^\d+=/, '').split(',').filter(Boolean))

@@ -4,6 +4,7 @@ import { type AdmissionError, type ErrorCode, isOutage } from '../../../errors.t
 import { replaceDigest } from '../../../image/pin.ts'
 import { parseReference } from '../../../image/reference.ts'
 import type { ImageReference } from '../../../image/types.ts'
+import { isDefaultDeny } from '../../../policy/default-deny.ts'
 import { type CompiledPolicy, policyKey } from '../../../policy/types.ts'
 
 // A policy that ends in an error gives no verdict on the image. These functions find out whether an
@@ -24,6 +25,29 @@ function isOutageOrMissingLogin(error: AdmissionError): boolean {
 export function failsRegardlessOfOutage({ status, causes = [] }: AppliedPolicy): boolean {
   if (status === 'pass') return false
   return !(status === 'error' && causes.length > 0 && causes.every(isOutageOrMissingLogin))
+}
+
+/** True if an outage or missing credentials may be all that keeps the policy from passing. */
+export function isUndecided(result: AppliedPolicy): boolean {
+  return result.status !== 'pass' && !failsRegardlessOfOutage(result)
+}
+
+/**
+ * True if the policy may fail only because signatures are assumed to verify, as a block list always
+ * does. Default deny then fails together with a signer's policy that also blocks somebody.
+ *
+ * @param others the policies that were evaluated together with it, which gave `results`
+ */
+export function mayFailByAssuming(
+  policy: CompiledPolicy | undefined,
+  others: readonly CompiledPolicy[],
+  results: readonly AppliedPolicy[],
+): boolean {
+  if (!policy?.moreNeverHurts) return true
+  const undecided = results.filter(isUndecided).map((each) => each.policy)
+  const isBlocking = (each: CompiledPolicy) =>
+    !each.moreNeverHurts && undecided.includes(policyKey(each))
+  return isDefaultDeny(policy) && others.some(isBlocking)
 }
 
 /**

@@ -1,16 +1,15 @@
 import pLimit from 'p-limit'
-import type { AppliedPolicy } from '../../../engine/types.ts'
-import { AdmissionError, isOutage, toAdmissionError } from '../../../errors.ts'
+import { isOutage, toAdmissionError } from '../../../errors.ts'
 import { isPinned, pinnedDigest } from '../../../image/pin.ts'
 import { isReference } from '../../../image/reference.ts'
 import type { JsonObject } from '../../../json.ts'
 import { listsImageVolumes } from '../../../policy/analysis/image-volumes.ts'
 import { listBlockedDigests } from '../../../policy/block.ts'
-import { isDefaultDeny, type SignerSetting } from '../../../policy/default-deny.ts'
+import { isDefaultDeny } from '../../../policy/default-deny.ts'
 import { getImages } from '../../../policy/images.ts'
 import { loadRuntime, type PreparedPolicy, preparePolicy } from '../../../policy/prepare.ts'
 import { createView } from '../../../policy/request-view.ts'
-import { type CompiledPolicy, POLICY_SCOPES, policyKey } from '../../../policy/types.ts'
+import { type CompiledPolicy, policyKey } from '../../../policy/types.ts'
 import { withOwnListeners } from '../../../timeout.ts'
 import { groupsOf } from '../../grouped.ts'
 import { mayCoverAny } from '../../webhook/verified-list/filter/overlap.ts'
@@ -20,38 +19,25 @@ import { CONCURRENT_PODS, POD_TIMEOUT_MS } from '../audit/evaluate-pod.ts'
 import type { ListingPorts } from '../audit/listing.ts'
 import { withWorkTimeout } from '../audit/pauses.ts'
 import { toCreateRequest } from '../audit/pod.ts'
-import type { AuditPlan } from '../audit/policies.ts'
 import { createPodKey } from '../audit/reads.ts'
-import { Replay } from '../audit/replay.ts'
-import { applyByName, applyToEveryPod, type EntryPod, readEntryPod } from './entry-pod.ts'
-import { assumeVerified, failsRegardlessOfOutage, lacksAccess, lacksLogin } from './outage.ts'
+import {
+  applyByName,
+  applyToEveryPod,
+  type EntryPod,
+  listContainerImages,
+  readEntryPod,
+} from './entry-pod.ts'
 import { formatEnd } from './role.ts'
 import { createRewriteCheck } from './skipped-rewrites.ts'
-import { createWatchedValidate, type TimeChange, type WatchedValidate } from './time-watch.ts'
+import type { TimeChange } from './time-watch.ts'
 import type { EntryVerdict } from './verdicts.ts'
-
-type EntryPorts = Omit<ListingPorts, 'context'> & { until: number }
+import { createGroup, type Members, verifyGroup } from './verify-group.ts'
 
 /**
  * Verifies the images in an entry's name. `examples` are Pods that need this entry. The promise
  * never rejects.
  */
 export type NameVerifier = (name: string, examples?: readonly JsonObject[]) => Promise<EntryVerdict>
-
-/** Policies that are evaluated in one request, and so can satisfy each other's `required`. */
-interface Members {
-  policies: readonly CompiledPolicy[]
-  /** Further signers' policies in the webhook of a default-deny policy. Their results do not count. */
-  sharing: readonly CompiledPolicy[]
-  /** The signers' policies of other webhooks, which the engine evaluates if it needs them. */
-  outside: readonly CompiledPolicy[]
-  setting: SignerSetting
-}
-
-interface Group extends Members {
-  plan: AuditPlan
-  validate: WatchedValidate
-}
 
 /**
  * Returns the verifier for the entries of one webhook's policies. Entries that those policies
@@ -172,27 +158,6 @@ function selectSigners(
   }
 }
 
-function createGroup(members: Members, ports: EntryPorts): Group {
-  const { policies, sharing, outside, setting } = members
-  const called = [...policies, ...sharing]
-  const routes = policies.slice(0, 1).map(({ kind, namespace }) => ({
-    scope: POLICY_SCOPES[kind],
-    namespace,
-    policies: called.map(({ name }) => name),
-  }))
-  return {
-    ...members,
-    plan: { policies: new Map(), routes, exceptions: undefined, signerSetting: setting },
-    // There is no cluster or HTTP client, so a policy that tries to use one fails and gets no
-    // entry.
-    validate: createWatchedValidate(
-      [...called, ...outside],
-      { ...ports, context: {} },
-      ports.until,
-    ),
-  }
-}
-
 /**
  * Rejects an entry with an invalid reference or a tag without a digest, without calling a registry.
  * A node resolves a tag by itself, so verifying the tag would prove nothing.
@@ -223,65 +188,6 @@ function isCovered(pod: EntryPod, policies: readonly PreparedPolicy[]): boolean 
   return policies
     .map((prepared) => getImages(prepared, view))
     .some((covered) => covered.status === 'error' || covered.all.length > 0)
-}
-
-/** Returns a verdict for each policy of the group, and adds to `changes`. */
-async function verifyGroup(
-  pod: EntryPod,
-  group: Group,
-  ports: EntryPorts,
-  changes: TimeChange[],
-): Promise<EntryVerdict[]> {
-  const { results, all } = await evaluate(pod, group, ports.signal, changes)
-  const { policies, sharing } = group
-  const live = results.every(({ status }) => status === 'pass')
-    ? undefined
-    : assumeVerified(ports.live, all, [...policies, ...sharing])
-  const assumed = live
-    ? (await evaluate(pod, createGroup(group, { ...ports, live }), ports.signal)).results
-    : results
-  return results.map((result, at): EntryVerdict => {
-    const { status, policy, message } = result
-    if (status === 'pass') return { status }
-    const best = assumed[at] ?? result
-    // A block list always fails when signatures are assumed to verify. So for such a policy, the
-    // real result must be a failure too.
-    const isRejected =
-      failsRegardlessOfOutage(best) &&
-      (policies[at]?.moreNeverHurts || failsRegardlessOfOutage(result))
-    if (isRejected) {
-      const access = lacksAccess(best) && ({ lacksAccess: true } as const)
-      return { status: 'rejected', policy, message: best.message, ...access }
-    }
-    const unseen = [result, best].find(lacksLogin)
-    return unseen
-      ? { status: 'rejected', policy, message: unseen.message, lacksAccess: true, lacksLogin: true }
-      : { status: 'unavailable', policy, message }
-  })
-}
-
-/**
- * `results` are in the order of the policies. Throws if one has none, because a skipped policy has
- * not passed.
- */
-async function evaluate(
-  pod: EntryPod,
-  { policies, plan, validate }: Group,
-  signal: AbortSignal,
-  changes: TimeChange[] = [],
-): Promise<Record<'results' | 'all', AppliedPolicy[]>> {
-  const watched = validate((change) => changes.push(change))
-  const found = await new Replay(pod, plan, watched, signal).run(listContainerImages(pod))
-  const results = policies.map(policyKey).map((key) => {
-    const result = found.get(key)
-    if (result) return result
-    throw new AdmissionError('INTERNAL', `policy ${key} is not about namespace ${pod.namespace}`)
-  })
-  return { results, all: [...found.values()] }
-}
-
-function listContainerImages({ containers }: EntryPod): string[] {
-  return containers.map(({ image }) => image)
 }
 
 function findWorst(verdicts: readonly EntryVerdict[]): EntryVerdict {

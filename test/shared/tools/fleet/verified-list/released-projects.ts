@@ -27,6 +27,20 @@ export const TRIAL_BESIDE_OPEN = [
   read('acme', { ...OPEN, validationActions: ['Audit'] }),
 ]
 
+/** The signer's policy has a webhook of its own, and fails every image that it has verified. */
+export const FAILING_SIGNER = [
+  read('default-deny'),
+  read('acme', {
+    ...OPEN,
+    validations: [
+      {
+        expression:
+          'images.containers.all(i, verifyImageSignatures(i, [attestors.publisher]) == 2)',
+      },
+    ],
+  }),
+]
+
 export const RELEASED_PROJECTS = {
   'one signer': COMMON,
   "a vendor's repository": [...COMMON, read('acme')],
