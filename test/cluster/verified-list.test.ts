@@ -5,6 +5,7 @@ import { whileAsking } from './parts/load.ts'
 import { describeCluster, stage } from './parts/suite.ts'
 import { testChanges } from './parts/verified-list/changes.ts'
 import { testConditions } from './parts/verified-list/conditions.ts'
+import { testExceptedSigner } from './parts/verified-list/exceptions.ts'
 import { noticeOtherGrant } from './parts/verified-list/grant.ts'
 import { follow } from './parts/verified-list/guide.ts'
 import { testKeyless } from './parts/verified-list/keyless.ts'
@@ -122,6 +123,8 @@ describeCluster("replacement Pods, under init's policy and all built-in librarie
     'a recent scan comes back in an outage, and one that is almost too old does not',
     listRecentScan,
   )
+
+  describe("under default deny and an exception to the signer's policy", testExceptedSigner)
 
   test('turning it off, with requests flowing, denies no good Pod and restarts nothing', async () => {
     await shop.ns.atRest()
