@@ -9,6 +9,7 @@ import type { CallCache } from './host-calls/call-cache.ts'
 import { type Lookups, withLookups } from './host-calls/lookups.ts'
 import { learnNamespace } from './host-calls/namespace.ts'
 import type { EngineRun } from './instance.ts'
+import type { CommandModes } from './types.ts'
 
 /** The policies left to evaluate, and the findings of those that need no evaluation. */
 export interface Applied {
@@ -39,6 +40,7 @@ export async function applyPolicies(
       now: instance.options.now,
       enabled: call.exceptions,
       lookups,
+      adjustMatch: call.forCommand?.adjustMatch,
     }),
   )
   await learnNamespace(applied.policies, view, resolver, 'evaluation')
@@ -53,7 +55,7 @@ export function mergeApplied(all: readonly Applied[]): Applied {
   }
 }
 
-interface ConditionOptions {
+interface ConditionOptions extends Pick<CommandModes, 'adjustMatch'> {
   /** Epoch milliseconds. */
   now: () => number
   /** The names of the cluster's exceptions; all when absent. */
@@ -67,14 +69,16 @@ interface ConditionOptions {
  */
 export function applyConditions(
   policies: readonly PreparedPolicy[],
-  view: RequestView,
-  { now, enabled, lookups }: ConditionOptions,
+  sent: RequestView,
+  { now, enabled: all, lookups, adjustMatch }: ConditionOptions,
 ): Applied {
   const applied: PreparedPolicy[] = []
   const exemptions = new Map<PreparedPolicy, PartialExemption>()
   const findings: Finding[] = []
   for (const prepared of policies) {
     const { exceptions, policy } = prepared
+    const match = { prepared, view: sent, enabled: all }
+    const { prepared: matched, view, enabled } = adjustMatch?.(match) ?? match
     // The exceptions of a ValidatingPolicy come before its match conditions.
     const isEarly = exceptions && !isImagePolicy(policy) && !selectsNamespace(prepared, view)
     const early = isEarly ? exceptions.about(view, now(), enabled) : undefined
@@ -84,7 +88,7 @@ export function applyConditions(
       continue
     }
     const values = early?.status === 'partial' ? early : undefined
-    const result = matchConditions(prepared, view, lookups(policy), values)
+    const result = matchConditions(matched, view, lookups(policy), values)
     if (result.status === 'matched') {
       const exemption = early ?? exceptions?.about(view, now(), enabled)
       const found = exemption && exemptFinding(prepared, exemption)

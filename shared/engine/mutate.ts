@@ -5,6 +5,7 @@ import type { AdmissionRequest, Decision, JsonPatchOperation } from '../admissio
 import { isOutage, toAdmissionError } from '../errors.ts'
 import { lazy, startEarly } from '../lazy.ts'
 import { decide, denies } from '../policy/decide.ts'
+import type { PreparedPolicy } from '../policy/prepare.ts'
 import { createView, type RequestView } from '../policy/request-view.ts'
 import { isMutatingScope } from '../policy/types.ts'
 import { dropIfAging, type IncomingSeal, openIncomingSeal } from '../seal/incoming.ts'
@@ -141,7 +142,7 @@ async function pinAndSeal({ written, view }: Forms, run: EngineRun): Promise<Mut
     return mustStayAsSent(view.request, run)
       ? admitted()
       : withAnswer(keepAnnotations(view.request), view.request)
-  const matched = await matchPolicies(view, run)
+  const matched = await matchForMutate(await selectMatching(view, run), view, run)
   if (matched === undefined) return withAnswer(admitted(), view.request)
   const incoming = await openEarlierSeal(view.request, run)
   const key = startFetchingKey(matched, view, incoming, run)
@@ -181,8 +182,11 @@ function withAnswer(
  * Selects the policies whose results are sealed. If the selection is empty, mutate only removes any
  * seal and outcomes that came with the object. Undefined means that the object must not be changed.
  */
-async function matchPolicies(view: RequestView, run: EngineRun): Promise<Applied | undefined> {
-  const matching = await selectMatching(view, run)
+export async function matchForMutate(
+  matching: readonly PreparedPolicy[],
+  view: RequestView,
+  run: EngineRun,
+): Promise<Applied | undefined> {
   const selected = await policiesToPin(matching, view, run)
   if (selected.length === 0 && matching.length > 0) return undefined
   const applied = await applyPolicies(selected, view, run)

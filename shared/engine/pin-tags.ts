@@ -12,15 +12,18 @@ export interface Pinned extends Pinning, Resolved {
   view: RequestView
 }
 
+export type ResolvePins = typeof resolvePins
+
 /** Plans and resolves the pins of one call of mutate. */
 export async function pinTags(
   matched: Applied,
   view: RequestView,
   { facts }: IncomingSeal,
   run: CachedRun,
+  resolve: ResolvePins = resolvePins,
 ): Promise<Pinned> {
   const { pins } = await planPins(matched, view, run)
-  const resolved = await resolvePins(pins, run.resolver)
+  const resolved = await resolve(pins, run.resolver)
   const mirrored = { applied: matched, view, pins, ...run }
   const pinning = { ...resolved, digests: await checkMirroredTags(resolved.digests, mirrored) }
   const patches = pinPatches(pins, withSealedDigests(pins, pinning, facts))

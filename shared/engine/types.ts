@@ -3,6 +3,8 @@ import type { AdmissionRequest, AdmissionStatus, Decision } from '../admission/t
 import type { AdmissionError } from '../errors.ts'
 import type { SignerSetting } from '../policy/default-deny.ts'
 import type { PinScope } from '../policy/pin-scope.ts'
+import type { PreparedPolicy } from '../policy/prepare.ts'
+import type { RequestView } from '../policy/request-view.ts'
 import type { TrialSetting } from '../policy/trial.ts'
 import type {
   AutogenConfig,
@@ -82,6 +84,16 @@ export interface CommandModes {
   triesAgain?: boolean
   /** Validate also finds out which images each policy has verified as their signer's. This only sets `signed`. */
   listsSigned?: boolean
+  /** Changes what decides whether a policy applies, to make up for a mutate phase that has not run. */
+  adjustMatch?: ((match: PolicyMatch) => PolicyMatch) | undefined
+}
+
+/** What decides whether a policy applies to a request. */
+export interface PolicyMatch {
+  prepared: PreparedPolicy
+  view: RequestView
+  /** The names of the cluster's exceptions; all when absent. */
+  enabled: ReadonlySet<string> | undefined
 }
 
 /** What a webhook that was generated from other policies still proves under `webhookSelects`. */

@@ -72,11 +72,18 @@ export async function findDigestEffects(forms: BothForms, run: CachedRun): Promi
   return effects.filter(({ prepared }) => !elsewhere.some(({ anywhere }) => anywhere === prepared))
 }
 
-/** The denying image policies of all webhooks whose rules match. */
-export async function selectDenying(view: RequestView, run: EngineRun): Promise<PreparedPolicy[]> {
+/** The image policies of all webhooks whose rules match. */
+export async function selectOfAllWebhooks(
+  view: RequestView,
+  run: EngineRun,
+): Promise<PreparedPolicy[]> {
   const select = (scope: 'ivpol' | 'nivpol') =>
     selectMatching(view, { ...run, call: { ...run.call, scope, policies: [], stale: undefined } })
-  const all = [...(await select('ivpol')), ...(await select('nivpol'))]
+  return [...(await select('ivpol')), ...(await select('nivpol'))]
+}
+
+export async function selectDenying(view: RequestView, run: EngineRun): Promise<PreparedPolicy[]> {
+  const all = await selectOfAllWebhooks(view, run)
   return all.filter(({ policy, standsFor }) => denies(policy) && standsFor === undefined)
 }
 

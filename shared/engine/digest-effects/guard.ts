@@ -7,8 +7,9 @@ import { type Applied, applyPolicies, type CachedRun, mergeApplied } from '../ap
 import { type Evaluation, evaluateForSeal } from '../evaluate-for-seal.ts'
 import { listFailureCauses } from '../failures/causes.ts'
 import type { Finding } from '../finding.ts'
-import { type Pinned, pinTags } from '../pin-tags.ts'
+import { type Pinned, pinTags, type ResolvePins } from '../pin-tags.ts'
 import { patchView, writePins } from '../pinning.ts'
+import type { PolicyMatch } from '../types.ts'
 import { keepExemptTags } from './exempt-tags.ts'
 import { type BothForms, type DigestEffect, findDigestEffects, takesImagesOut } from './find.ts'
 
@@ -23,6 +24,8 @@ export interface Unguarded {
   view: RequestView
   matched: Applied
   incoming: IncomingSeal
+  /** A command that may not ask a registry has its own way to find digests. */
+  resolve?: ResolvePins | undefined
 }
 
 export interface Guarded {
@@ -59,14 +62,14 @@ export async function pinAndGuard(unguarded: Unguarded, run: CachedRun): Promise
  * Also pins the tags of the policies that the digests take images out of, whose own webhook may not be
  * called any more. Those digests can take images out of further policies.
  */
-async function pinForAll(
+export async function pinForAll(
   unguarded: Unguarded,
   known: readonly DigestEffect[],
   run: CachedRun,
 ): Promise<{ pinned: Pinned; forms: BothForms; effects: DigestEffect[] }> {
-  const { written, view, matched, incoming } = unguarded
+  const { written, view, matched, incoming, resolve } = unguarded
   const others = await applyPolicies(known.map(withoutConditions), view, run)
-  const resolved = await pinTags(mergeApplied([matched, others]), view, incoming, run)
+  const resolved = await pinTags(mergeApplied([matched, others]), view, incoming, run, resolve)
   const pins = await keepExemptTags({ ...resolved, written, view }, run)
   const forms = { written, pinned: patchView(view, writePins(pins, resolved.digests)) }
   const effects = (await findDigestEffects(forms, run)).filter(takesImagesOut)
@@ -80,8 +83,18 @@ function isSamePolicy(a: Pick<Finding, 'prepared'>, b: Pick<Finding, 'prepared'>
   return policyKey(a.prepared.policy) === policyKey(b.prepared.policy)
 }
 
-function withoutConditions({ prepared }: DigestEffect): PreparedPolicy {
+function withoutConditions({ prepared }: Pick<DigestEffect, 'prepared'>): PreparedPolicy {
   return { ...prepared, matchConditions: [] }
+}
+
+/** Undoes what the digests have done to a policy's conditions and exceptions. */
+export function matchDespiteDigests(
+  match: PolicyMatch,
+  { begun }: DigestEffect,
+): PolicyMatch & { enabled: ReadonlySet<string> } {
+  const all = match.enabled ?? match.prepared.policy.exceptions.map(({ name }) => name)
+  const enabled = new Set([...all].filter((name) => !begun.includes(name)))
+  return { ...match, prepared: withoutConditions(match), enabled }
 }
 
 /** Applies the policies as if the digests had changed none of their conditions, and begun no exception. */
@@ -92,10 +105,10 @@ export async function applyDespiteDigests(
 ): Promise<Applied> {
   const all: Applied[] = []
   for (const effect of effects) {
-    const enabled = run.call.exceptions ?? effect.prepared.policy.exceptions.map(({ name }) => name)
-    const exceptions = new Set([...enabled].filter((name) => !effect.begun.includes(name)))
+    const match = { prepared: effect.prepared, view, enabled: run.call.exceptions }
+    const { prepared: matched, enabled: exceptions } = matchDespiteDigests(match, effect)
     // An extractor finds the lost images only as tags, which resolve to the same digests again.
-    const prepared = { ...withoutConditions(effect), acceptsTags: effect.losesImage }
+    const prepared = { ...matched, acceptsTags: effect.losesImage }
     all.push(await applyPolicies([prepared], view, { ...run, call: { ...run.call, exceptions } }))
   }
   return mergeApplied(all)
