@@ -33,6 +33,8 @@ export interface JudgedRequest {
   isOldKnown?: boolean
   /** Wraps the request so that reading a placeholder or a guessed field calls `markUnknown`. */
   watch?(request: RequestAttributes, markUnknown: (text: string) => void): RequestAttributes
+  /** The images whose digests admission has added. It is set once the request has been evaluated. */
+  addedImages?: readonly string[] | undefined
   /** Returns false for a policy that is not evaluated this time. */
   asks(policy: string): boolean
 }
@@ -45,6 +47,14 @@ export interface ScanMutation {
   unknownReason?: string | undefined
 }
 
+/** An object after the mutate phase. */
+export interface PinnedForms {
+  /** It has the digests that mutate adds, as far as they are known. It is absent if there is none. */
+  pinned?: JsonObject | undefined
+  /** It also has placeholders for the digests that are not known. It is absent if there is none. */
+  guessed?: JsonObject | undefined
+}
+
 /** Countersign's own webhooks. */
 export interface KyvernoJudge {
   policies: readonly ScanPolicy[]
@@ -52,8 +62,14 @@ export interface KyvernoJudge {
   notices: readonly ScanNotice[]
   /** Absent without MutatingPolicies. Throws `StatusError` if the API server refuses a patch. */
   mutate?: ((asked: JudgedRequest, reinvocation: Reinvocation) => Promise<ScanMutation>) | undefined
-  /** `pinned` is the object with the digests that mutate adds, if it adds any. Calls may overlap. */
-  judge(asked: JudgedRequest): Promise<{ judgements: PolicyJudgement[]; pinned?: JsonObject }>
+  /** Evaluates the image policies, and the ValidatingPolicies on `pinned`. Calls may overlap. */
+  judge(asked: JudgedRequest): Promise<{ judgements: PolicyJudgement[] } & PinnedForms>
+  /** Evaluates only the ValidatingPolicies, and pins nothing. */
+  validate(asked: JudgedRequest): Promise<PolicyJudgement[]>
+  /** The expressions and exceptions of each ValidatingPolicy, by its name in the report. */
+  sources: ReadonlyMap<string, string>
+  /** False if no tag is looked up. */
+  hasRegistry: boolean
 }
 
 /** What the rest of the scan means for its ValidatingPolicies and MutatingPolicies. */

@@ -22,6 +22,7 @@ export interface BoundPolicy {
   name: string
   place: InputPlace | undefined
   places: FieldPlaces
+  spec: JsonObject
   criteria: MatchCriteria
   /** `failurePolicy: Ignore`. */
   ignoresErrors: boolean
@@ -59,6 +60,7 @@ function readPolicy({ object, locate }: InputObject, cluster: ClusterState): Bou
     name: getName(object),
     place: locate?.('metadata.name'),
     places: createPlaceLookup(locate),
+    spec,
     criteria: readCriteria(objectAt(spec, 'matchConstraints'), 'resourceRules'),
     ignoresErrors: spec.failurePolicy === 'Ignore',
     reinvocationPolicy: stringAt(spec, 'reinvocationPolicy'),

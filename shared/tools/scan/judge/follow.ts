@@ -146,7 +146,7 @@ export class PodFollower {
 
   async #follow(
     owner: JsonObject,
-    { written, placeholders }: ServedRequest,
+    { written, placeholders, addedImages }: ServedRequest,
     { workload, rollout, requests }: PodPlan,
     asks: Asks,
     hear: Hear,
@@ -169,7 +169,7 @@ export class PodFollower {
         isOldKnown: true,
         ...open,
       }
-      const served = await this.#server.serve(request)
+      const served = { ...(await this.#server.serve(request)), addedImages }
       const asked = await this.#ask(served, asks, this.#withUnknownImages(served, passOn))
       await this.#server.ledger.chargeReplicas(sent, rollout, async (replica) => {
         if (replica === undefined) return getAdmitted(served)

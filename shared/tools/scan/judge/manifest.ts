@@ -1,12 +1,21 @@
+import { type JsonObject, stringifyJson } from '../../../json.ts'
 import { RESOURCE_QUOTA } from '../../apiserver/kinds/plugins/resource-quota.ts'
+import type { PolicyInvocation } from '../../apiserver/policies/select.ts'
 import { StatusError } from '../../apiserver/status.ts'
 import type { ChainRequest } from '../../apiserver/types.ts'
+import { grouped } from '../../grouped.ts'
 import { toWrittenFields } from '../attribution/written.ts'
 import type { ScanCluster } from '../cluster/load.ts'
 import type { ClusterView } from '../cluster/views.ts'
-import type { JudgedRequest } from '../ports.ts'
+import type { JudgedRequest, PolicyJudgement } from '../ports.ts'
 import { combineVerdicts } from './assumed.ts'
-import { createFinding, createTrackingContext, SERVER_LABEL } from './context.ts'
+import {
+  createFinding,
+  createTrackingContext,
+  SERVER_LABEL,
+  type TrackingContext,
+} from './context.ts'
+import { listAddedImages, reviseForDigests } from './digests.ts'
 import { describeStop, type Followed, type Hear, PodFollower, withFields } from './follow.ts'
 import { UNKNOWN_REMOVAL, withWatches } from './guesses.ts'
 import { watchParams } from './placeholders.ts'
@@ -21,6 +30,8 @@ export interface JudgedManifest extends Followed {
 }
 
 type JudgedCluster = ClusterView & Pick<ScanCluster, 'kyverno' | 'policies' | 'flux'>
+
+type TrackedRequest = JudgedRequest & { context: TrackingContext }
 
 export interface JudgeSettings {
   now: number
@@ -85,7 +96,12 @@ export class ManifestJudge {
     }
     const asks = this.#selectForPods(verdicts)
     // Follow a refused workload too: its finding may be suppressed, and must not hide its Pod's.
-    const followed = await this.#follower.rollOut(asked.request.object, served, asks, hear)
+    const followed = await this.#follower.rollOut(
+      asked.request.object,
+      { ...served, addedImages: asked.addedImages },
+      asks,
+      hear,
+    )
     if (served.afresh) await this.#askAfresh(served, served.afresh, verdicts)
     return { verdicts, asked, ...followed }
   }
@@ -127,45 +143,87 @@ export class ManifestJudge {
     asks: JudgedRequest['asks'],
     hear: Hear,
   ): Promise<JudgedRequest | undefined> {
-    const { seen, written, isUserKnown, isOldKnown, placeholders } = served
+    const { seen, isUserKnown, isOldKnown } = served
     for (const finding of served.findings) hear(finding)
     for (const each of served.mutations) if (asks(each.policy)) hear(each)
     if (seen === undefined) return undefined
-    const { chain, kyverno, flux } = this.#cluster
-    const context = createTrackingContext(
-      withCatalog(chain.cluster, served.assumed),
-      this.#settings.now,
-    )
+    const { chain, kyverno } = this.#cluster
     const watch: JudgedRequest['watch'] = (request, markUnknown) =>
       withWatches(request, served, { cluster: chain.cluster, markUnknown })
-    const { judgements = [], pinned } =
-      (kyverno &&
-        (await kyverno.judge({ request: seen, context, isUserKnown, isOldKnown, asks, watch }))) ??
-      {}
-    const request = pinned ? { ...seen, object: pinned } : seen
+    const start = (object: JsonObject | null, asks: JudgedRequest['asks']): TrackedRequest => {
+      const context = createTrackingContext(
+        withCatalog(chain.cluster, served.assumed),
+        this.#settings.now,
+      )
+      return {
+        request: object === seen.object ? seen : { ...seen, object },
+        context,
+        isUserKnown,
+        isOldKnown,
+        asks,
+        watch,
+      }
+    }
+    const first = start(seen.object, asks)
+    const { judgements: own = [], pinned, guessed } = (await kyverno?.judge(first)) ?? {}
+    const asked = pinned ? { ...first, request: { ...seen, object: pinned } } : first
+    const { judgements, due } = this.#validate(asked, served, own)
+    const added = [...(served.addedImages ?? []), ...listAddedImages(seen.object, pinned)]
+    const { object } = asked.request
+    const revised =
+      kyverno && object && (guessed || added.length > 0)
+        ? await reviseForDigests(judgements, {
+            ...{ object, added, guessed, hasRegistry: kyverno.hasRegistry },
+            sources: new Map([...kyverno.sources, ...listSources(due)]),
+            evaluate: async (other, isWanted) => {
+              const again = start(other, (policy) => asks(policy) && isWanted(policy))
+              return this.#validate(again, served, await kyverno.validate(again)).judgements
+            },
+          })
+        : judgements
+    for (const each of revised) hear(each)
+    return { ...asked, addedImages: added }
+  }
+
+  /** Evaluates the ValidatingAdmissionPolicies, and adds the results of the project's `own` policies. */
+  #validate(
+    { request, context, asks }: TrackedRequest,
+    served: ServedRequest,
+    own: readonly PolicyJudgement[],
+  ): { judgements: PolicyJudgement[]; due: PolicyInvocation[] } {
+    const { seen, written, placeholders } = served
     const guarded = withWatches(request, served, context)
     const { invocations, settled } = this.#selector.select(guarded, served, context)
     const due = invocations.filter(({ policy }) => asks(policy.name))
-    const matched = settled.filter(({ policy }) => asks(policy))
     const judge = new PolicyJudge(guarded, written, context)
+    const judgements: PolicyJudgement[] = []
     try {
       for (const invocation of due) {
         const params =
-          invocation.params && watchParams(invocation.params, flux, context.markUnknown)
+          invocation.params &&
+          watchParams(invocation.params, this.#cluster.flux, context.markUnknown)
         const watched = params === invocation.params ? invocation : { ...invocation, params }
-        for (const each of judge.judge(watched)) hear(each)
+        judgements.push(...judge.judge(watched))
       }
     } catch (thrown) {
       if (!(thrown instanceof StatusError)) throw thrown
-      hear(createFinding(SERVER_LABEL, 'unknown', 'policies', thrown.message))
+      judgements.push(createFinding(SERVER_LABEL, 'unknown', 'policies', thrown.message))
     }
-    for (const each of matched) hear(each)
-    for (const each of judgements) {
+    judgements.push(...settled.filter(({ policy }) => asks(policy)))
+    for (const each of own) {
       const placed = withFields(each, (fields) =>
-        toWrittenFields(fields, seen.object ?? {}, written),
+        toWrittenFields(fields, seen?.object ?? {}, written),
       )
-      hear(placeholders?.revisePolicy(placed) ?? placed)
+      judgements.push(placeholders?.revisePolicy(placed) ?? placed)
     }
-    return { request, context, isUserKnown, asks, watch }
+    return { judgements, due }
   }
+}
+
+/** The spec of each policy, with the parameters of all its bindings. */
+function listSources(due: readonly PolicyInvocation[]): [string, string][] {
+  return [...grouped(due, ({ policy }) => policy.name)].map(([name, same]) => [
+    name,
+    stringifyJson([same[0].policy.spec, ...same.map(({ params }) => params)]),
+  ])
 }

@@ -67,6 +67,8 @@ export interface ServedRequest extends ScanRequest {
   /** Undefined if the request never reaches the policies. */
   seen: RequestAttributes | undefined
   findings: UnplacedFinding[]
+  /** The images whose digests admission has added to the workload that this object is made from. */
+  addedImages?: readonly string[] | undefined
   /** The results of the MutatingPolicies. */
   mutations: PolicyJudgement[]
   /** The request did not reach the policies because it is not known what mutation makes of it. */

@@ -3,6 +3,7 @@ import { denies } from '../../../policy/decide.ts'
 import { withoutStandIns } from '../../../policy/digest-reads.ts'
 import { isPolicyKind } from '../../../policy/document/kinds.ts'
 import { withoutIndex } from '../../../policy/policy-index.ts'
+import { everyExpression } from '../../../policy/prepare.ts'
 import {
   type CompiledPolicy,
   isImagePolicy,
@@ -76,7 +77,16 @@ export async function createKyvernoJudge(
   const judgeImages = createJudge(images, engine, admit)
   const judgeOthers =
     validating && createJudge(validating, engine, (await import('./validating.ts')).admitValidating)
+  const validate = async (asked: JudgedRequest) => (await judgeOthers?.(asked))?.judgements ?? []
   return {
+    validate,
+    sources: new Map(
+      validating?.deployed.map((each) => [
+        validating.getName(policyKey(each)),
+        describeRules(each),
+      ]),
+    ),
+    hasRegistry: settings.services !== undefined,
     policies: families.flatMap(({ policies }) => policies),
     errors: families.flatMap(({ errors }) => errors),
     notices: families.flatMap(({ notices }) => notices),
@@ -86,10 +96,20 @@ export async function createKyvernoJudge(
       if (judgeOthers === undefined) return first
       // Validating webhooks get the object with the digests that mutate adds.
       const request = first.pinned ? { ...asked.request, object: first.pinned } : asked.request
-      const { judgements } = await judgeOthers({ ...asked, request })
-      return { ...first, judgements: [...first.judgements, ...judgements] }
+      return {
+        ...first,
+        judgements: [...first.judgements, ...(await validate({ ...asked, request }))],
+      }
     },
   }
+}
+
+function describeRules(policy: CompiledPolicy): string {
+  const values = policy.exceptions.flatMap(({ images = [], allowedValues = [] }) => [
+    ...images,
+    ...allowedValues,
+  ])
+  return [...everyExpression(policy).map(({ source }) => source), ...values].join('\n')
 }
 
 async function loadFamily(

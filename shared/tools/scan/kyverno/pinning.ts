@@ -1,21 +1,12 @@
 import { isPatchable } from '../../../admission/patchable.ts'
 import type { AdmissionRequest } from '../../../admission/types.ts'
-import { type Applied, applyPolicies } from '../../../engine/apply-policies.ts'
-import {
-  keepDigests,
-  ofAllWebhooks,
-  renewTags,
-  restoreDigests,
-} from '../../../engine/existing/unchanged.ts'
+import type { Applied } from '../../../engine/apply-policies.ts'
+import { type ForetoldPins, foretellPins } from '../../../engine/digest-effects/foretell.ts'
 import { planKeptTags } from '../../../engine/kept-tags.ts'
 import { describeUnpinned } from '../../../engine/messages/outage.ts'
-import { checkMirroredTags } from '../../../engine/mirrored-tags.ts'
 import {
   groupByTag,
   type Pin,
-  patchView,
-  planPins,
-  policiesToPin,
   resolvePins,
   withPatches,
   writePins,
@@ -25,35 +16,41 @@ import { withDigest } from '../../../image/reference.ts'
 import { STAND_IN_DIGEST } from '../../../policy/digest-reads.ts'
 import { hasDigest } from '../../../policy/images.ts'
 import { createView, type RequestView } from '../../../policy/request-view.ts'
-import { findTags } from '../../../policy/tags.ts'
 import type { Examination } from './checks.ts'
 import type { ScanRun } from './types.ts'
 import { NO_REGISTRY, ScanCallCache } from './unknown.ts'
 
-/**
- * The request as the mutating webhooks leave it, apart from their annotations: `known` with the
- * digests that are known, and `judged` with placeholders for the others.
- */
-export async function pinRequest(
-  sent: AdmissionRequest,
-  run: ScanRun,
-): Promise<{ known: AdmissionRequest; judged: AdmissionRequest }> {
-  if (!isPatchable(sent)) return { known: sent, judged: sent }
-  const asSent = createView(sent)
-  const restored = patchView(asSent, restoreDigests(await keepDigests(asSent, run)))
-  const view = await renewTags(restored, run)
-  const pinning = (await ofAllWebhooks(view.request, run)).filter(
-    (each) => each.policy.mutateDigest && findTags(each, view).length > 0,
+/** A request as the mutating webhooks leave it, apart from their annotations. */
+export interface PinnedRequest extends Pick<ForetoldPins, 'takenOut'> {
+  /** It has the digests that are known. */
+  known: AdmissionRequest
+  /** It also has placeholders for the other digests. */
+  judged: AdmissionRequest
+}
+
+export function leaveUnpinned(sent: AdmissionRequest): PinnedRequest {
+  return { known: sent, judged: sent, takenOut: [] }
+}
+
+export async function pinRequest(sent: AdmissionRequest, run: ScanRun): Promise<PinnedRequest> {
+  if (!isPatchable(sent)) return leaveUnpinned(sent)
+  const written = createView(sent)
+  const { view, pins, digests, takenOut } = await foretellPins(
+    written,
+    { ...run, callCache: new ScanCallCache(run) },
+    async (planned) => ({
+      digests: await resolveTags(planned, written, run),
+      failures: [],
+      errors: [],
+    }),
   )
-  const applied = await applyPolicies(await policiesToPin(pinning, view, run), view, run)
-  const { pins } = await planPins(applied, view, run)
-  const { resolved, standIns } = await resolveTags(pins, view, run)
-  const callCache = new ScanCallCache(run)
-  const digests = await checkMirroredTags(resolved, { ...run, applied, view, pins, callCache })
-  return {
-    known: withPatches(view.request, writePins(pins, digests)),
-    judged: withPatches(view.request, writePins(pins, new Map([...digests, ...standIns]))),
-  }
+  const real = new Map([...digests].filter(([, digest]) => digest !== STAND_IN_DIGEST))
+  const known = withPatches(view.request, writePins(pins, real))
+  const isGuessed = pins.some(
+    ({ image, isWritten }) => isWritten && digests.get(image) === STAND_IN_DIGEST,
+  )
+  const judged = isGuessed ? withPatches(view.request, writePins(pins, digests)) : known
+  return { known, judged, takenOut }
 }
 
 /**
@@ -63,8 +60,7 @@ export async function pinRequest(
 export async function pinKeptTags(applied: Applied, exam: Examination) {
   const { view, callCache } = exam
   const { pins, open, demanding } = await planKeptTags(applied, view, exam)
-  const { resolved, standIns } = await resolveTags(open, view, exam)
-  const patches = pinPatches(pins, new Map([...resolved, ...standIns]))
+  const patches = pinPatches(pins, await resolveTags(open, view, exam))
   return { view: callCache.viewOf(withPatches(view.request, patches), view), demanding }
 }
 
@@ -78,7 +74,7 @@ async function resolveTags(pins: readonly Pin[], view: RequestView, run: ScanRun
   }
   if (run.settings.services === undefined) {
     for (const image of groupByTag(tags).keys()) standIn(image, NO_REGISTRY)
-    return { resolved: new Map<string, string>(), standIns }
+    return standIns
   }
   const { digests, errors } = await resolvePins(tags, run.resolver)
   for (const { image, error } of errors) {
@@ -86,5 +82,5 @@ async function resolveTags(pins: readonly Pin[], view: RequestView, run: ScanRun
       run.missing.set(image, describeUnpinned([{ image, error }]))
     else standIn(image, `could not resolve ${image}: ${error.message}`)
   }
-  return { resolved: digests, standIns }
+  return new Map([...digests, ...standIns])
 }

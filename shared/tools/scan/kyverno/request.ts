@@ -2,12 +2,12 @@ import { isControllerOwned } from '../../../admission/owner.ts'
 import type { AdmissionRequest } from '../../../admission/types.ts'
 import { toListItem } from '../../../cluster/list.ts'
 import type { ClusterSession, Collection } from '../../../cluster/types.ts'
+import { matchTakenOut, needsWrittenTags } from '../../../engine/digest-effects/foretell.ts'
 import { createInstanceState, type InstanceState } from '../../../engine/instance.ts'
 import { selectImagePolicies } from '../../../engine/policies-to-evaluate.ts'
-import { getPinScope } from '../../../engine/types.ts'
+import { type EngineCall, getPinScope } from '../../../engine/types.ts'
 import { AdmissionError } from '../../../errors.ts'
 import { fieldAt, objectAt } from '../../../json/fields.ts'
-import type { JsonObject } from '../../../json.ts'
 import { SEAL_TTL_MS } from '../../../limits/seal.ts'
 import { getSignerSetting } from '../../../policy/default-deny.ts'
 import { getTrialSetting } from '../../../policy/trial.ts'
@@ -20,13 +20,13 @@ import { convertRequest } from '../../apiserver/review.ts'
 import { givenNamespace } from '../../apiserver/server/cluster.ts'
 import { resourceText } from '../../apiserver/status.ts'
 import { COMPLETE_COST } from '../advice.ts'
-import type { JudgedRequest } from '../ports.ts'
+import type { JudgedRequest, PinnedForms } from '../ports.ts'
 import { checkImages, type Examination } from './checks.ts'
 import { withCoverage } from './coverage.ts'
 import { examineCall, type WebhookCall } from './custom-workloads.ts'
 import { examine } from './examine.ts'
 import { getOutcome } from './match.ts'
-import { pinRequest } from './pinning.ts'
+import { leaveUnpinned, pinRequest } from './pinning.ts'
 import {
   type KyvernoSettings,
   NO_CONFIG,
@@ -44,9 +44,8 @@ export interface ScanDeployment {
   select: InstanceState['select']
 }
 
-export interface RequestOutcomes {
+export interface RequestOutcomes extends PinnedForms {
   outcomes: { policy: CompiledPolicy; outcome: PolicyOutcome; request: AdmissionRequest }[]
-  pinned?: JsonObject
 }
 
 /** Runs a request through mutate and validate. Policies that do not match give no outcome. */
@@ -60,17 +59,28 @@ export async function admitImages(
   const attributes = getAttributes(asked)
   const sent = toAdmissionRequest(attributes.resource, attributes)
   const start = getEngine(asked, deployment)
-  const { known, judged } =
+  const pins =
     getReach(sent, asked, deployment.settings.cluster) === 'called'
       ? await pinRequest(sent, start({ scope: 'ivpol', policies: [] }))
-      : { known: sent, judged: sent }
+      : leaveUnpinned(sent)
+  const { known, judged } = pins
+  // Validate evaluates the tags with their digests if nothing is pinned.
+  const [object, call]: [AdmissionRequest['object'], Partial<EngineCall>] = needsWrittenTags(pins)
+    ? [sent.object, { pin: 'nothing' }]
+    : [judged.object, { forCommand: { adjustMatch: (match) => matchTakenOut(match, pins) } }]
   const outcomes: RequestOutcomes['outcomes'] = []
   for (const { route, resource } of called) {
     const run = start(route)
-    const found = await examineCall(startCall(run, resource, judged.object), examineImages)
-    for (const [policy, outcome] of found) outcomes.push({ policy, outcome, request: judged })
+    const started = startCall({ ...run, call: { ...run.call, ...call } }, resource, object)
+    const found = await examineCall(started, examineImages)
+    for (const [policy, outcome] of found)
+      outcomes.push({ policy, outcome, request: { ...judged, object } })
   }
-  return { outcomes, ...(known !== sent && known.object !== null && { pinned: known.object }) }
+  return {
+    outcomes,
+    ...(known !== sent && known.object !== null && { pinned: known.object }),
+    ...(judged !== known && judged.object !== null && { guessed: judged.object }),
+  }
 }
 
 async function examineImages(exam: Examination): Promise<Outcomes> {
