@@ -14,9 +14,11 @@ import {
   listTarget,
 } from '#shared/tools/fleet/audit/fleet.ts'
 import { createNewPodLister } from '#shared/tools/fleet/audit/new-pods.ts'
+import type { PinningInForce } from '#shared/tools/fleet/audit/pinning/forms.ts'
 import { createPlanner } from '#shared/tools/fleet/audit/plans.ts'
 import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
 import { waitOutPauses } from '#shared/tools/fleet/audit/wait-out.ts'
+import { checkPinning } from '#shared/tools/fleet/native/pinning-check.ts'
 import { createEntryVerifier } from '#shared/tools/fleet/verified-list/entries.ts'
 import { countRefreshed } from '#shared/tools/fleet/verified-list/forecast/refreshed.ts'
 import type { EntryVerifier } from '#shared/tools/fleet/verified-list/verdicts.ts'
@@ -39,12 +41,17 @@ export async function auditClusters(
   return auditFleet([...policies, ...background], targets, await openPorts(config, options))
 }
 
-/** `createNewPodLister` with the adapters of the config. Throws as `auditClusters` does. */
+/** `createNewPodLister` and `checkPinning` with the adapters of the config. Throws as `auditClusters` does. */
 export async function openWhatIf(
   { config, policies }: Pick<Deployment, 'config' | 'policies'>,
   options: Options,
-): Promise<ReturnType<typeof createNewPodLister>> {
-  return createNewPodLister(policies, await openPorts(config, options))
+) {
+  const ports = await openPorts(config, options)
+  return {
+    listNewPods: createNewPodLister(policies, ports),
+    checkPinning: (target: AuditTarget, inForce: PinningInForce) =>
+      checkPinning(policies, target, { ...ports, inForce }),
+  }
 }
 
 /**

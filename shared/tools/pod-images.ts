@@ -66,6 +66,17 @@ export function withContainerImages(
   return { ...pod, spec }
 }
 
+/** Drops the containers of a template whose blank image is filled in later, as by OpenShift's triggers. */
+export function withoutBlankImages(pod: JsonObject): JsonObject {
+  const isBlank = (container: JsonObject) => /^\s+$/.test(stringAt(container, 'image'))
+  const spec = { ...objectAt(pod, 'spec') }
+  for (const list of CONTAINERS) {
+    const containers = objectsAt(spec, list)
+    if (containers.some(isBlank)) spec[list] = containers.filter((each) => !isBlank(each))
+  }
+  return { ...pod, spec }
+}
+
 export function getRepository(image: string): string {
   if (!isReference(image)) return image
   const { registry, repository } = parseReference(image)

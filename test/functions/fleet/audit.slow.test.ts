@@ -165,13 +165,16 @@ test("a deployment's what-if gets the image that a MutatingAdmissionPolicy write
   )
   const { deployment } = await readDeployment(file)
   const platform = { env: {}, fetch, log: () => undefined, hash: nodeHash, maxBodyBytes: 0 }
-  const list = await openWhatIf(deployment, { platform, signal: new AbortController().signal })
+  const { listNewPods } = await openWhatIf(deployment, {
+    platform,
+    signal: new AbortController().signal,
+  })
   const objects = [
     storedNamespace('shop'),
     storedWorkload('CronJob', 'a', [signed]),
     ...replacing(signed, unsigned),
   ]
-  const { pods } = await list({ cluster: deployment.config.clusters[0]!, objects })
+  const { pods } = await listNewPods({ cluster: deployment.config.clusters[0]!, objects })
   expect(pods).toMatchObject([
     { object: { spec: { containers: [{ image: unsigned }] } }, findings: [{ type: 'fail' }] },
   ])

@@ -17,7 +17,7 @@ import {
 } from '#shared/tools/fleet/audit/resources.ts'
 import { shareSource } from '#shared/tools/fleet/audit/shared-source.ts'
 import { getTemplate } from '#shared/tools/fleet/audit/templates/list.ts'
-import { getImage } from '#shared/tools/pod-images.ts'
+import { getImage, withoutBlankImages } from '#shared/tools/pod-images.ts'
 import type { Gap, UseState } from './report.ts'
 
 /** A container or image volume of a Pod or a template. */
@@ -139,11 +139,13 @@ function readWorkload(workload: JsonObject): Use[] {
     fieldAt(workload, 'spec', 'replicas') === 0 &&
     findController(workload) !== undefined
   const state = isOld ? 'rollback' : 'would-start'
-  return listItems(getTemplate(workload)).map((item) => toUse(workload, item, state))
+  return listItems(withoutBlankImages(getTemplate(workload))).map((item) =>
+    toUse(workload, item, state),
+  )
 }
 
 function readRevision(revision: JsonObject): Use[] {
-  return listItems(getTemplate(objectAt(revision, 'data'))).map((item) =>
+  return listItems(withoutBlankImages(getTemplate(objectAt(revision, 'data')))).map((item) =>
     toUse({ ...revision, kind: REVISIONS.kind }, item, 'rollback'),
   )
 }

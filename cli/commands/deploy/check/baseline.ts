@@ -17,9 +17,11 @@ import { checkBlocks, listChangesBesideBlocks, listNewlyBlocked } from './blocks
 import { compareCallers } from './callers.ts'
 import { type ReadCluster, readClusters } from './clusters.ts'
 import type { Fault } from './faults.ts'
+import { describePinningCheck, findServingPinning } from './pinning.ts'
 import { askServing, getAdmission, type Serving } from './serving.ts'
 import { checkAppliedWebhooks } from './stale-webhooks.ts'
 import { hasStaticWebhooks } from './static-callers.ts'
+import { createWhatIf, type WhatIf } from './what-if.ts'
 import { Workloads } from './workloads.ts'
 
 /** What is known before anything is changed. */
@@ -30,6 +32,7 @@ export interface Baseline {
   clusters: readonly ReadCluster[]
   /** Absent before the first deployment. */
   serving: Serving | undefined
+  whatIf: WhatIf
   workloads: Workloads
 }
 
@@ -41,12 +44,19 @@ export async function readBaseline(job: Job, rollout: Rollout): Promise<Baseline
   const read = await readClusters(job, deployment)
   const asked = version && (await askServing(job, rollout, version, read))
   const { serving, clusters = read } = asked ?? {}
-  const workloads = new Workloads(job, deployment, serving)
+  const files = describeDeployment(
+    deployment,
+    { version: packageVersion(), build: BUILD },
+    nodeHash,
+  )
+  const whatIf = createWhatIf(job, deployment, (each) => findServingPinning(each, serving, files))
+  const workloads = new Workloads(job, deployment, serving, whatIf)
   return {
     deployment,
-    files: describeDeployment(deployment, { version: packageVersion(), build: BUILD }, nodeHash),
+    files,
     clusters: await Promise.all(clusters.map((each) => distrustWrongContext(job, each, serving))),
     serving,
+    whatIf,
     workloads,
   }
 }
@@ -90,17 +100,27 @@ async function distrustWrongContext(
  * the deployment before it changes anything on the platform.
  */
 export async function checkFiles(job: Job, baseline: Baseline): Promise<Fault[]> {
-  const { deployment, files, clusters, serving, workloads } = baseline
+  const { deployment, files, clusters, serving, whatIf, workloads } = baseline
   const answered = clusters.filter((read) => getAdmission(serving, read) !== 'none')
   const callers = serving ? await compareCallers(job, deployment, clusters, serving) : []
   const stale = answered.flatMap((read) => checkAppliedWebhooks(read, serving?.description, files))
-  const { faults, open } = await workloads.compare(listChanges(baseline))
+  const changes = listChanges(baseline)
+  const { faults, open } = await workloads.compare(changes)
+  const checkPinning = async (read: ReadCluster) => {
+    const { couldDenyMore = false, besideBlocks } = changes.get(read) ?? {}
+    const about = {
+      cluster: read.subject.cluster.name,
+      couldDenyMore: couldDenyMore && besideBlocks?.length !== 0,
+    }
+    return describePinningCheck(await whatIf.checkPinning(read), about, job)
+  }
   const unblocked = checkBlocks(deployment, serving?.description, files)
   const all = [
     ...callers,
     ...unblocked,
     ...stale,
     ...faults,
+    ...(await Promise.all(answered.map(checkPinning))).flat(),
     ...(await noteBlockedMaps(deployment)),
   ]
   if (open === 0 || all.every(({ kind }) => kind === 'note' || kind === 'earlier')) return all

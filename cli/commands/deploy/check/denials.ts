@@ -107,7 +107,7 @@ function describeFaults(all: readonly Outcome[], job: Job): Fault[] {
  * Joins the names, and shortens a long list. With `--force` the list is complete, so that the user
  * sees every workload whose denial is accepted.
  */
-function listNames(names: readonly string[], { config, isForced }: Job): string {
+export function listNames(names: readonly string[], { config, isForced }: Job): string {
   if (isForced || names.length <= MAX_NAMED) return names.join(', ')
   return `${shortenNames(names)} (\`countersign audit --policies ${config.policies}\` lists them)`
 }

@@ -1,11 +1,13 @@
+import { packageVersion } from '#cli/common/package.ts'
 import type { CheckResult } from '#shared/admission/dry-run/checks.ts'
 import { type Changes, findCluster, listPolicies } from '#shared/deployment/changes.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { withoutDigest } from '#shared/image/pin.ts'
 import type { JsonObject } from '#shared/json.ts'
+import { STAND_IN_DIGEST, withoutStandIns } from '#shared/policy/digest-reads.ts'
 import { policyId } from '#shared/policy/types.ts'
 import type { NewPod } from '#shared/tools/fleet/audit/new-pods.ts'
-import { listImages } from '#shared/tools/pod-images.ts'
+import { listImages, mapImages } from '#shared/tools/pod-images.ts'
 import { askAboutPod, askWithRetry, type PodReply } from './ask-pod.ts'
 import type { Outcome } from './denials.ts'
 import type { Denial, PodToCompare } from './pods-to-compare.ts'
@@ -45,7 +47,11 @@ export class ServingVerdicts {
       this.#replies.set(object, asking)
       const reply = await asking
       if (reply.failure !== undefined) return 'unasked'
-      const excuses = reply.denying.filter(({ name }) => this.#excuses(name, denial))
+      // An image policy denies a digest that was made up, which says nothing about the real one.
+      const isMadeUp = listImages(object).some((image) => image.endsWith(STAND_IN_DIGEST))
+      const excuses = reply.denying.filter(({ name }) =>
+        isMadeUp ? name === denial.policy : this.#excuses(name, denial),
+      )
       if (excuses.length === 0) return 'admitted'
       denying.push(...excuses)
     }
@@ -81,15 +87,38 @@ function listCandidates(
 ) {
   const { written, running } = pod.alternatives
   const old = findCluster(description, cluster)
+  const pinned = listPinnedForms(pod, denial, description)
   if (!changes.hasOtherMutations) {
-    // The serving version may pin other images, which a ValidatingPolicy can see.
+    // A running Pod has what other webhooks add, which a ValidatingPolicy can see.
     const getTags = (object: JsonObject) => listImages(object).map(withoutDigest).join()
     const isAlike =
       running && denial.policy.startsWith('vpol:') && getTags(running) === getTags(pod.object)
-    return { objects: isAlike ? [running, pod.object] : [pod.object], isExact: true }
+    if (!isAlike) return { objects: pinned, isExact: true }
+    const withImagesOf = (form: JsonObject) => {
+      const images = new Map(listImages(form).map((image) => [withoutDigest(image), image]))
+      return mapImages(running, (image) => images.get(withoutDigest(image)) ?? image)
+    }
+    return {
+      objects: [...(pod.inForce ? pinned.map(withImagesOf) : [running]), ...pinned],
+      isExact: true,
+    }
   }
   const mutates =
     description && old && listPolicies(description, old).some(({ effect }) => effect === 'mutate')
-  const objects = [...new Set([running, pod.object, written].filter((each) => each !== undefined))]
+  const objects = [...new Set([running, ...pinned, written].filter((each) => each !== undefined))]
   return { objects, isExact: !pod.isTemplate || running !== undefined || !mutates }
+}
+
+/** Lists this Pod with the digests that the serving version may add. A check adds none across webhooks. */
+function listPinnedForms(
+  { object, inForce, isTakenOut }: NewPod,
+  { policy }: Denial,
+  description: Serving['description'],
+): readonly JsonObject[] {
+  if (inForce === undefined) return [object]
+  if (policy.startsWith('vpol:')) return inForce
+  const forms = inForce.map((each) => mapImages(each, withoutStandIns))
+  if (!isTakenOut) return forms
+  // In an earlier release, a digest could take an image out of the policy.
+  return description?.version === packageVersion() ? [object] : [object, ...forms]
 }

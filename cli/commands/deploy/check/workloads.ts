@@ -24,7 +24,7 @@ import {
 } from './pods-to-compare.ts'
 import type { Serving } from './serving.ts'
 import { ServingVerdicts } from './serving-verdicts.ts'
-import { createWhatIf } from './what-if.ts'
+import type { WhatIf } from './what-if.ts'
 
 interface Next {
   version: NewVersion
@@ -43,15 +43,15 @@ export interface Comparison {
 export class Workloads {
   readonly #job: Job
   readonly #serving: Serving | undefined
-  readonly #whatIf: ReturnType<typeof createWhatIf>
+  readonly #whatIf: WhatIf
   readonly #verdicts: ServingVerdicts
   readonly #complete = new Set<string>()
   readonly #announced = new Set<string>()
 
-  constructor(job: Job, deployment: Deployment, serving: Serving | undefined) {
+  constructor(job: Job, deployment: Deployment, serving: Serving | undefined, whatIf: WhatIf) {
     this.#job = job
     this.#serving = serving
-    this.#whatIf = createWhatIf(job, deployment)
+    this.#whatIf = whatIf
     this.#verdicts = new ServingVerdicts(serving, deployment)
   }
 
@@ -92,7 +92,7 @@ export class Workloads {
     showProgress()
     const lists = await Promise.all(
       [...changed].map(async ([read, changes]) => {
-        const listed = await this.#whatIf(read)
+        const listed = await this.#whatIf.listNewPods(read)
         done++
         showProgress()
         return { read, changes, ...listed }

@@ -1,6 +1,6 @@
 import { type CompiledPolicy, policyKey } from '../../../policy/types.ts'
 import type { KeyVersion } from '../../../signature/types.ts'
-import type { Evidence } from './evaluate-pod.ts'
+import type { Evidence } from './evidence.ts'
 import type { AttestorUse } from './report.ts'
 
 /** The attestors that verify a digest's signature, or one of its attestations. */

@@ -4,14 +4,15 @@ import { createInstanceState, type InstanceState } from '../../../engine/instanc
 import type { Engine } from '../../../engine/types.ts'
 import { createValidate } from '../../../engine/validate.ts'
 import { AdmissionError, toAdmissionError } from '../../../errors.ts'
-import { pinnedDigest } from '../../../image/pin.ts'
 import { SEAL_TTL_MS } from '../../../limits/seal.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
-import type { KeyVersion } from '../../../signature/types.ts'
+import { type Evidence, listEvidence } from './evidence.ts'
 import { listSkips, markEnded } from './exceptions.ts'
 import { type ExemptImage, findExempt, listExempt } from './exempt-images.ts'
 import { type ImageResult, listImageResults, type PolicyResult } from './image-results.ts'
 import { type Pauses, withWorkTimeout } from './pauses.ts'
+import { foretellAdmission, type NextAdmission } from './pinning/image-policies.ts'
+import { createPinner, listAdmitting, type Pinner } from './pinning/pinner.ts'
 import {
   dropDebugContainers,
   getRunningReference,
@@ -21,7 +22,7 @@ import {
 } from './pod.ts'
 import { type AuditPlan, coversDebugContainers, whySkipped } from './policies.ts'
 import { type PolicyUse, toPolicyUse } from './policy-use.ts'
-import { isEvaluatedAs, Replay, type Results, selectContainers, toRunningImages } from './replay.ts'
+import { Replay, type Results, toRunningImages } from './replay.ts'
 import type { AuditWarning, PodFinding } from './report.ts'
 import {
   explainRestart,
@@ -31,7 +32,7 @@ import {
   type Replacement,
 } from './restart.ts'
 import { toFindings } from './running.ts'
-import { type PodRun, type RunningResult, retryWithTags } from './same-content.ts'
+import { type PodRun, retryWithTags } from './same-content.ts'
 import { TagLookup } from './tags.ts'
 import { toTemplateFindings, withResolvedDigests } from './templates/findings.ts'
 import { markUserDependent } from './user-dependent.ts'
@@ -61,15 +62,6 @@ export interface PodVerdict {
   imageResults?: readonly ImageResult[]
 }
 
-/** A signature or attestation of a running digest that an attestor verified. */
-export interface Evidence {
-  policy: string
-  attestor: string
-  attestation: string | undefined
-  keyVersion: KeyVersion | undefined
-  digest: string
-}
-
 export interface EvaluationPorts {
   live: Live
   context: ContextPorts
@@ -94,6 +86,11 @@ export function createPlanValidate(plan: AuditPlan, ports: EvaluationPorts): Eng
   return createAuditValidate(policies, ports)
 }
 
+/** Plans that differ only in their enabled exceptions can share this too. */
+export function createPlanPinner(plan: AuditPlan, ports: EvaluationPorts): Pinner {
+  return createPinner(plan, createAuditInstance(listAdmitting(plan), ports))
+}
+
 /** Creates the engine state for evaluating these image policies. It has no seal key. */
 export function createAuditInstance(
   policies: readonly CompiledPolicy[],
@@ -108,28 +105,41 @@ export function createAuditInstance(
   })
 }
 
+interface EvaluatorOptions {
+  countsImages?: boolean
+  validate?: Engine['validate']
+  /** Without it, validate stands in for mutate. */
+  pin?: Pinner | undefined
+}
+
 /**
  * Returns the function that evaluates a Pod. It never rejects: an error is an `unknown` finding.
  */
 export function createPodEvaluator(
   plan: AuditPlan,
   ports: EvaluationPorts,
-  { countsImages = false, validate = createPlanValidate(plan, ports) } = {},
+  { countsImages = false, validate = createPlanValidate(plan, ports), pin }: EvaluatorOptions = {},
 ) {
   const { live } = ports
   return async (pod: RunningPod, replacement: Replacement): Promise<PodVerdict> => {
     const evaluate = async (own: AbortSignal) => {
       const tags = new TagLookup(live, own)
       const listsSigned = countsImages && !pod.isTemplate
-      const toRun = (each: RunningPod) => ({
+      const toRun = (each: RunningPod, next?: NextAdmission) => ({
         pod: each,
-        replay: new Replay(each, plan, validate, own, { listsSigned }),
+        replay: new Replay(each, plan, validate, own, { listsSigned, next }),
         tags,
       })
-      const verdict = await evaluatePod(plan, toRun(dropDebugContainers(pod)), replacement)
+      const created = dropDebugContainers(pod)
+      const images = listRestartImages(created, replacement)
+      const next = pin && (await foretellAdmission(created, images, { plan, pin, signal: own }))
+      const verdict = await evaluatePod(plan, toRun(created, next), replacement)
       return hasDebugContainers(pod) ? addDebugContainers(verdict, plan, toRun(pod)) : verdict
     }
     try {
+      // A template has containers, but their images may all be blank.
+      if (pod.containers.length === 0 && pod.isTemplate)
+        return { passed: [], findings: [], evidence: [] }
       if (pod.containers.length === 0)
         throw new AdmissionError('IMAGE_LIST_INVALID', 'the Pod has no containers')
       return await withWorkTimeout(ports, POD_TIMEOUT_MS, 'verifying the images', evaluate)
@@ -275,24 +285,4 @@ export async function toTemplateVerdict(
     if (own.length > 0) exempt.push(...listExempt(result, pod.containers))
   }
   return { passed, findings, evidence, uses, ...(exempt.length > 0 && { exempt }) }
-}
-
-function listEvidence({ result, containers }: RunningResult, pod: RunningPod): Evidence[] {
-  return result.checks.flatMap(
-    ({ status, image, attestor, attestation, keyVersion, platformDigest }) => {
-      const at = containers.findIndex((each) => each.digest && isEvaluatedAs(each, image))
-      const isTagOnly = at < 0 && selectContainers(pod.containers, [image]).length > 0
-      const digest = pinnedDigest(image)
-      if (status !== 'verified' || digest === undefined || isTagOnly) return []
-      return [
-        {
-          policy: result.policy,
-          attestor,
-          attestation,
-          keyVersion,
-          digest: platformDigest ?? digest,
-        },
-      ]
-    },
-  )
 }

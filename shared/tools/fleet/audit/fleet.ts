@@ -17,6 +17,7 @@ import { auditCluster } from './cluster.ts'
 import { listExceptions } from './exceptions.ts'
 import { getExitCode } from './exit-code.ts'
 import { type Listing, type ListingOptions, type ListingPorts, listCluster } from './listing.ts'
+import type { PinningInForce } from './pinning/forms.ts'
 import { createPlanner } from './plans.ts'
 import { type AuditedCluster, describePolicy, whySkipped } from './policies.ts'
 import type { AuditReport, ClusterAudit } from './report.ts'
@@ -26,6 +27,9 @@ import { hasUnknownEffect, ignoreBackground, UNFORESEEN } from './what-if.ts'
 
 /** Clusters that are audited at once. Each holds a page of Pods in memory. */
 export const CONCURRENT_CLUSTERS = 3
+
+/** The policies in force may pin more or less than the edited files do. */
+const UNKNOWN_PINNING: PinningInForce = { unchanged: new Set(), mayAlsoPin: 'matched' }
 
 /** A cluster, and either the way to its API server or the objects of a dump. */
 export type AuditTarget = { cluster: ClusterConfig } & (
@@ -77,6 +81,7 @@ export async function auditFleet(
   const evaluated = proposed?.map(ignoreBackground) ?? own
   const options = {
     ...ports,
+    ...(isUndeployed && { inForce: UNKNOWN_PINNING }),
     getPlan: createPlanner(evaluated, proposed && own.map(ignoreBackground)),
     tally: new AttestorTally(),
   }

@@ -12,8 +12,12 @@ import { MUTATING_KIND } from '../native/read.ts'
 import { AttestorTally } from './attestors.ts'
 import { type AuditTarget, getAddedTerms, openSource } from './fleet.ts'
 import { type Listing, type ListingPorts, listCluster } from './listing.ts'
+import { PODS, readObject } from './objects/stored.ts'
 import { getOwnerKey } from './owners.ts'
-import { createPodPinner } from './pinned-pods.ts'
+import { hasSameImages, type PinningInForce } from './pinning/forms.ts'
+import { matchesByImageName } from './pinning/image-policies.ts'
+import { type AskedForms, createCheckPinner } from './pinning/new-pods.ts'
+import { validateNextPod, validatesImageNames } from './pinning/validating.ts'
 import { createPlanner } from './plans.ts'
 import { dropDebugContainers, getRunningReference, readPod, toCreateRequest } from './pod.ts'
 import type { ListedPod } from './pod-groups.ts'
@@ -27,11 +31,11 @@ import { evaluatePods, evaluateTemplates } from './verdicts.ts'
 import { ignoreBackground } from './what-if.ts'
 
 /** A Pod that a cluster may be asked to admit, and what the what-if has found about it. */
-export interface NewPod {
+export interface NewPod extends AskedForms {
   /** The top owner, or the Pod itself. */
   owner: Owner
   namespace: { name: string; labels: Labels }
-  /** The Pod after the MutatingPolicies have run. */
+  /** The Pod after the MutatingPolicies have run, and with its digests if a policy may read them. */
   object: JsonObject
   /** It is made from a template, and is not the copy of a running Pod. */
   isTemplate: boolean
@@ -77,12 +81,12 @@ type NewPodOptions = Omit<ClusterOptions, 'getPlan' | 'tally'>
 export function createNewPodLister(
   policies: readonly CompiledPolicy[],
   ports: NewPodOptions,
-): (target: AuditTarget, findNotes?: FindNotes) => Promise<NewPods> {
+): (target: AuditTarget, findNotes?: FindNotes, inForce?: PinningInForce) => Promise<NewPods> {
   // The list of current policies is empty, because only the running functions know which are
   // deployed.
   const getPlan = createPlanner(policies.map(ignoreBackground), [])
   const options = { ...ports, getPlan, tally: new AttestorTally() }
-  return async (target, findNotes) => {
+  return async (target, findNotes, inForce) => {
     const { cluster } = target
     const { source, findStored } = recordListedPods(await openSource(target))
     const reviewed = cluster.imageReview && toImageReviewCluster(cluster)
@@ -90,7 +94,7 @@ export function createNewPodLister(
     // The functions get a Pod only after the cluster's own policies have changed it.
     const native = await openNativePolicies(source, [MUTATING_KIND], cluster.kubernetes)
     const listing = await listCluster({ ...cluster, reviewed, addedTerms }, source, options, native)
-    const run = await startRun(listing, options)
+    const run = await startRun(listing, { ...options, inForce })
     const templates = await listTemplates(listing, run, findStored)
     const running = await listRunning(listing, run, findStored, templates)
     const resources = WORKLOAD_RESOURCES.map((each) => formatResource(each.group, each.resource))
@@ -148,7 +152,9 @@ async function listRunning(
 ) {
   const { contents, shared } = listing
   const mutate = createPodMutator(shared.mutations, shared, run.ports)
-  const pin = createPodPinner(run)
+  const pin = createCheckPinner(run)
+  const readsNames = validatesImageNames(shared)
+  const matchesByName = matchesByImageName(shared.plan)
   const inTemplates = grouped(templates, ({ namespace, owner }) =>
     getOwnerKey(namespace.name, owner),
   )
@@ -158,7 +164,9 @@ async function listRunning(
     const stored = findStored(each)
     if (stored === undefined || getName(stored) !== each.name) return []
     const { owner, group, verdict, validated } = each
-    const findings = [...verdict.findings, ...(validated?.findings ?? [])]
+    // A finding that is not new is about a digest that only the running Pod has or lacks.
+    const ofValidating = validated?.findings.filter(({ isNew }) => isNew !== false) ?? []
+    const findings = [...verdict.findings, ...ofValidating]
     const common = {
       ...{ owner, namespace: getNamespace(listing, each.namespace), isTemplate: false },
       ...{ alternatives: {}, jobFindings: [], passed: verdict.passed, verdict },
@@ -167,22 +175,31 @@ async function listRunning(
     const [running, restarted] = [toCreated(stored), toCreated(stored, group)]
     const alternatives = { running }
     const known = inTemplates.get(getOwnerKey(each.namespace, owner)) ?? []
-    const pods: NewPod[] = [{ ...common, object: running, findings }]
-    if (!isJsonEqual(running, restarted)) {
-      pods[0] = {
-        ...common,
-        object: running,
-        findings: findings.filter(({ type }) => type !== 'cannot-restart'),
+    const pods: NewPod[] = []
+    if (isJsonEqual(running, restarted)) pods.push({ ...common, object: running, findings })
+    else {
+      const ofImages = verdict.findings.filter(({ type }) => type !== 'cannot-restart')
+      // The running digests would change the answer of a rule about names, and nobody sends them.
+      const ofRunning = readsNames ? ofImages : [...ofImages, ...ofValidating]
+      if (!matchesByName) pods.push({ ...common, object: running, findings: ofRunning })
+      const written = known.map(({ alternatives }) => alternatives.written ?? {})
+      const isKnown = [...known.map(({ object }) => object), ...written].some((pod) =>
+        hasSameImages(pod, restarted),
+      )
+      if (!isKnown) {
+        const origin = { running: stored, own: written.flatMap(listImages) }
+        const next =
+          readsNames && validated
+            ? (await validateNextPod(readObject(restarted, PODS), origin, run)).findings
+            : ofValidating
+        const found = [...verdict.findings.map(markImageFailureUnknown), ...next]
+        pods.push({
+          ...common,
+          alternatives,
+          findings: found,
+          ...(await pin(restarted, found, origin)),
+        })
       }
-      const images = listImages(restarted).join()
-      const next = {
-        ...common,
-        object: restarted,
-        alternatives,
-        findings: findings.map(markImageFailureUnknown),
-      }
-      if (!known.some((template) => listImages(template.object).join() === images))
-        pods.push(await pin(next))
     }
     // No template has an operator's Pod or an injected sidecar, so in these cases the
     // MutatingPolicies are applied to a copy of the running Pod.
@@ -222,11 +239,11 @@ const NOT_EVALUATED: PodFinding = {
  * point to another digest now.
  */
 function markImageFailureUnknown(finding: PodFinding): PodFinding {
-  return finding.type === 'fail' && !finding.policyKind ? { ...finding, type: 'unknown' } : finding
+  return finding.type === 'fail' ? { ...finding, type: 'unknown' } : finding
 }
 
 async function listTemplates(listing: Listing, run: AuditRun, findStored: FindStored) {
-  const pin = createPodPinner(run)
+  const pin = createCheckPinner(run)
   const evaluated = await evaluateTemplates(listing.contents.templates, run)
   const pods = evaluated.flatMap(({ template, verdict, validated, next }) => {
     // `next` is absent if a running Pod has the template's images and has passed. `listRunning`
@@ -247,7 +264,8 @@ async function listTemplates(listing: Listing, run: AuditRun, findStored: FindSt
       passed: verdict.passed,
       verdict,
     }
-    return pin(pod, next.validated)
+    const origin = { running: stored, own: listImages(next.pod) }
+    return pin(next.pod, pod.findings, origin).then((asked) => ({ ...pod, ...asked }))
   })
   return Promise.all(pods)
 }

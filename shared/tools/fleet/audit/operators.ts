@@ -6,9 +6,9 @@ import type { AppliedPolicy } from '../../../engine/types.ts'
 import { createValidate } from '../../../engine/validate.ts'
 import { toAdmissionError } from '../../../errors.ts'
 import { isPinned, pinnedDigest } from '../../../image/pin.ts'
+import { objectAt } from '../../../json/fields.ts'
 import { denies } from '../../../policy/decide.ts'
 import { createView } from '../../../policy/request-view.ts'
-import { getTrialSetting } from '../../../policy/trial.ts'
 import { policyKey } from '../../../policy/types.ts'
 import { grouped, groupsOf } from '../../grouped.ts'
 import {
@@ -20,6 +20,7 @@ import {
 import type { Listing } from './listing.ts'
 import { getOwnerKey } from './owners.ts'
 import { withWorkTimeout } from './pauses.ts'
+import { createPinner, listAdmitting } from './pinning/pinner.ts'
 import { dropDebugContainers, type RunningPod, toCreateRequest } from './pod.ts'
 import type { PodGroup } from './pod-groups.ts'
 import { listCalls } from './policies.ts'
@@ -28,7 +29,7 @@ import type { AuditWarning } from './report.ts'
 import type { OwnedWarning } from './warnings.ts'
 
 interface OperatorAudit
-  extends Pick<Listing, 'cluster' | 'shared'>,
+  extends Pick<Listing, 'shared'>,
     Pick<EvaluationPorts, 'signal' | 'pauses'> {
   instance: InstanceState
 }
@@ -41,12 +42,9 @@ export async function warnOfOperators(
   { cluster, shared, contents }: Listing,
   ports: EvaluationPorts,
 ): Promise<OwnedWarning[]> {
-  // A policy that runs only in background scans pins nothing.
-  const policies = [...shared.plan.policies.values()].flatMap(({ policy }) =>
-    policy.admission === false ? [] : policy,
-  )
+  const policies = listAdmitting(shared.plan)
   const { signal, pauses } = ports
-  const run = { cluster, shared, signal, pauses, instance: createAuditInstance(policies, ports) }
+  const run = { shared, signal, pauses, instance: createAuditInstance(policies, ports) }
   const limit = pLimit(CONCURRENT_PODS)
   const known = new Map<PodGroup, Promise<AuditWarning[]>>()
   const examine = (group: PodGroup) => {
@@ -112,29 +110,27 @@ async function examinePod(pod: RunningPod, run: OperatorAudit): Promise<AuditWar
 }
 
 /**
- * Runs the steps of the mutate phase to find the tags to which it would add a digest. `exempt` has
+ * Finds the tags to which the mutate phase would add a digest. `exempt` has
  * the tags whose digest an exception covers only while the tag points to it. That includes the
  * exceptions of policies that pin nothing, such as default deny.
  */
 async function listPins(
   pod: RunningPod,
   images: readonly string[],
-  { cluster, shared: { plan }, instance, signal }: OperatorAudit,
+  { shared: { plan }, instance, signal }: OperatorAudit,
 ): Promise<{ pins: Pin[]; exempt: Pin[] }> {
   const request = toCreateRequest(pod, images)
   const view = createView(request)
-  const pins: Pin[] = []
+  const { pins } = await createPinner(plan, instance)(objectAt(request.object), signal)
   const exempt: Pin[] = []
   for (const planned of listCalls(plan, request.namespace, signal)) {
-    const call = { ...planned, ...getTrialSetting(cluster) }
+    const call = { ...planned, ...plan.pinning }
     const run = { call, instance, resolver: instance.createResolver(call, request) }
     const applied = await applyPolicies(await instance.select(request, call), view, run)
-    const { pins: found } = await planPins(applied, view, run)
-    pins.push(...found.filter(({ isWritten }) => isWritten))
     const { pins: all } = await planPins(applied, view, run, applied.policies)
     exempt.push(...all.filter(({ isExemptByTag }) => isExemptByTag))
   }
-  return { pins, exempt }
+  return { pins: pins.filter(({ isWritten }) => isWritten), exempt }
 }
 
 function toWarning(

@@ -4,7 +4,13 @@ import type { CompiledPolicy } from '../../../policy/types.ts'
 import type { PodVerdict } from './evaluate-pod.ts'
 import { type ObjectPlan, planObjectAudit, type VariantPlan } from './objects/plan.ts'
 import type { RunningPod } from './pod.ts'
-import { type AuditedCluster, type AuditPlan, getPlanOptions, planAudit } from './policies.ts'
+import {
+  type AuditedCluster,
+  type AuditPlan,
+  getPinning,
+  getPlanOptions,
+  planAudit,
+} from './policies.ts'
 import { createPodKey } from './reads.ts'
 import { planMutations } from './templates/mutations.ts'
 import { planOwned } from './templates/owned-plan.ts'
@@ -40,7 +46,10 @@ export function createPlanner(
 ): (cluster: AuditedCluster) => Promise<SharedPlan> {
   const known = new Map<string, Promise<SharedPlan>>()
   const create = async (cluster: AuditedCluster): Promise<SharedPlan> => {
-    const plan = await planAudit(policies, cluster)
+    const audited = await planAudit(policies, cluster)
+    // A what-if asks what happens once the cluster enforces the policies.
+    const enforcing = current && { pinning: getPinning({ ...cluster, mode: 'enforce' }) }
+    const plan = { ...audited, ...enforcing }
     const before = current && inMode(await planAudit(current, cluster), cluster)
     return {
       ...(await sharePlan(plan, before)),
@@ -69,6 +78,7 @@ export function createPlanner(
       getPlanOptions(cluster),
       cluster.reportsOwnImages,
       current && cluster.mode,
+      getPinning(cluster),
     ])
     const shared = known.get(key) ?? create(cluster)
     known.set(key, shared)

@@ -2,7 +2,7 @@ import { ruleMismatch } from '../../../admission/rule.ts'
 import { loadRegex } from '../../../cel/regex/load.ts'
 import type { CheckedExpression } from '../../../cel/types.ts'
 import type { ClusterConfig } from '../../../deployment/config.ts'
-import type { EngineCall } from '../../../engine/types.ts'
+import { type EngineCall, getPinScope } from '../../../engine/types.ts'
 import { AdmissionError } from '../../../errors.ts'
 import {
   getSignerSetting,
@@ -11,6 +11,7 @@ import {
 } from '../../../policy/default-deny.ts'
 import { matchesPodCreation, POD_CREATION } from '../../../policy/match.ts'
 import { everyExpression } from '../../../policy/prepare.ts'
+import { getTrialSetting, type TrialSetting } from '../../../policy/trial.ts'
 import {
   type CompiledPolicy,
   isImagePolicy,
@@ -85,6 +86,8 @@ export interface AuditPlan {
   signerSetting: SignerSetting
   /** A policy that matches none of a Pod's images, and does not fail, has no result. */
   reportsOwnImages?: boolean | undefined
+  /** What decides which tags get digests. Only a plan of image policies has it. */
+  pinning?: Pick<EngineCall, 'pin'> & TrialSetting
   /** The cluster is in audit mode, so none of these policies denies. */
   isAuditOnly?: boolean
 }
@@ -122,7 +125,12 @@ export async function planAudit(
     exceptions,
     signerSetting: getSignerSetting(cluster),
     reportsOwnImages: cluster.reportsOwnImages,
+    pinning: getPinning(cluster),
   }
+}
+
+export function getPinning(cluster: AuditedCluster): NonNullable<AuditPlan['pinning']> {
+  return { pin: getPinScope(cluster), ...getTrialSetting(cluster) }
 }
 
 /** A default-deny policy that runs only in the background keeps the signers of its entry. */
@@ -149,11 +157,18 @@ export function listCalls(
   signal: AbortSignal,
   routes = plan.routes,
 ): EngineCall[] {
-  const { exceptions, signerSetting, reportsOwnImages } = plan
-  const common = { cluster: AUDIT_SCOPE, policies: [], signal, reportsOwnImages, ...signerSetting }
+  const common = getCommonCall(plan, signal)
   return routes.flatMap(({ namespace: only = namespace, ...route }) =>
-    only === namespace ? { ...common, ...(exceptions && { exceptions }), ...route } : [],
+    only === namespace ? { ...common, ...route } : [],
   )
+}
+
+export function getCommonCall(
+  { exceptions, signerSetting, reportsOwnImages }: AuditPlan,
+  signal: AbortSignal,
+): Omit<EngineCall, 'scope'> {
+  const call = { cluster: AUDIT_SCOPE, policies: [], signal, reportsOwnImages, ...signerSetting }
+  return { ...call, ...(exceptions && { exceptions }) }
 }
 
 export function planPolicy(loaded: CompiledPolicy, enabled?: ReadonlySet<string>): PlannedPolicy {

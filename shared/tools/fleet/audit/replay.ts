@@ -1,8 +1,10 @@
-import type { AppliedPolicy, Engine } from '../../../engine/types.ts'
+import type { AppliedPolicy, Engine, EngineCall } from '../../../engine/types.ts'
 import { AdmissionError } from '../../../errors.ts'
 import { pinnedDigest } from '../../../image/pin.ts'
 import { objectAt, objectsAt } from '../../../json/fields.ts'
 import type { SignerSetting } from '../../../policy/default-deny.ts'
+import { policyKey } from '../../../policy/types.ts'
+import type { NextAdmission } from './pinning/image-policies.ts'
 import {
   type Container,
   getRunningReference,
@@ -27,6 +29,7 @@ export class Replay {
   readonly #plan: AuditPlan
   readonly #validate: Engine['validate']
   readonly #signal: AbortSignal
+  readonly #next: NextAdmission | undefined
   /** The results say which images each policy has verified, which costs further evaluations. */
   readonly listsSigned: boolean
 
@@ -35,12 +38,13 @@ export class Replay {
     plan: AuditPlan,
     validate: Engine['validate'],
     signal: AbortSignal,
-    { listsSigned = false } = {},
+    { listsSigned = false, next }: { listsSigned?: boolean; next?: NextAdmission | undefined } = {},
   ) {
     this.#pod = pod
     this.#plan = plan
     this.#validate = validate
     this.#signal = signal
+    this.#next = next
     this.listsSigned = listsSigned
   }
 
@@ -88,7 +92,9 @@ export class Replay {
   ): Promise<Results> {
     const known = this.#results.get(key)
     if (known !== undefined) return known
-    const creation = toCreateRequest(pod, images)
+    const next = this.#next
+    const isNext = pod === this.#pod && next?.images.join() === images.join()
+    const creation = { ...toCreateRequest(pod, images), ...(isNext && { object: next.object }) }
     const [request, routes] = hasDebugContainers(pod)
       ? [toDebugRequest(creation), plan.debugRoutes ?? []]
       : [creation, plan.routes]
@@ -96,10 +102,15 @@ export class Replay {
     for (const call of listCalls(plan, request.namespace, this.#signal, routes)) {
       const { applied, status } = await this.#validate(request, {
         ...call,
-        // No mutate phase runs, so validate evaluates a tag with the digest that it would be pinned
-        // to.
-        pin: 'nothing',
-        forCommand: { standsInForMutate: true, listsSigned: this.listsSigned },
+        // If the Pod is not pinned yet, validate evaluates a tag with the digest that it would get.
+        ...(isNext && isAtAdmission(call, plan, request.namespace)
+          ? plan.pinning
+          : { pin: 'nothing' }),
+        forCommand: {
+          standsInForMutate: true,
+          listsSigned: this.listsSigned,
+          adjustMatch: next?.adjustMatch,
+        },
       })
       if (applied === undefined) throw new AdmissionError('INTERNAL', status?.message ?? '')
       for (const result of applied()) results.set(result.policy, result)
@@ -107,6 +118,16 @@ export class Replay {
     this.#results.set(key, results)
     return results
   }
+}
+
+/** False for a call of policies that run only in background scans, and so get no digest from mutate. */
+function isAtAdmission(
+  { scope, policies: [name = ''] }: EngineCall,
+  plan: AuditPlan,
+  namespace = '',
+) {
+  const key = policyKey({ name, ...(scope === 'nivpol' && { namespace }) })
+  return plan.policies.get(key)?.policy.admission !== false
 }
 
 /** True if this reference is the container's image, to which the engine may have added a digest. */

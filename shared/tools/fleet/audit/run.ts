@@ -6,6 +6,7 @@ import type { Exclusion } from './coverage.ts'
 import type { DigestPorts } from './digests/check.ts'
 import {
   CONCURRENT_PODS,
+  createPlanPinner,
   createPlanValidate,
   createPodEvaluator,
   type PodVerdict,
@@ -21,13 +22,16 @@ import {
 import { dropNeedlessSkips } from './needless-skips.ts'
 import { createObjectEvaluator } from './objects/evaluate.ts'
 import type { StoredObject } from './objects/stored.ts'
+import { createFormFinder, type FormFinder, type FormPorts } from './pinning/forms.ts'
+import { dependsOnPins } from './pinning/image-policies.ts'
+import type { Pinner } from './pinning/pinner.ts'
 import type { SharedPlan } from './plans.ts'
 import type { PodGroup } from './pod-groups.ts'
-import type { AuditedCluster } from './policies.ts'
+import type { AuditedCluster, AuditPlan } from './policies.ts'
 import type { OwnedWarning } from './warnings.ts'
 import { markNew } from './what-if.ts'
 
-export interface ClusterOptions extends DigestPorts, ListingOptions {
+export interface ClusterOptions extends DigestPorts, FormPorts, ListingOptions {
   tally: AttestorTally
   /** A stored workload has to pass its creation too, which excuses no earlier failure. */
   recreatesWorkloads?: boolean
@@ -52,6 +56,7 @@ export interface AuditRun {
   evaluateReviewed: AuditRun['evaluateGroup'] | undefined
   evaluateObject: (object: StoredObject) => Promise<PodVerdict>
   evaluateByImages: AuditRun['evaluateObject']
+  findForms: FormFinder
 }
 
 export async function startRun(listing: Listing, options: ClusterOptions): Promise<AuditRun> {
@@ -77,21 +82,32 @@ export async function startRun(listing: Listing, options: ClusterOptions): Promi
     native: getNativeMutations(listing),
     isWhatIf: shared.current !== undefined,
     findExclusion,
-    evaluateGroup: createGroupEvaluator(shared, ports),
+    evaluateGroup: createGroupEvaluator(shared, ports, (plan) =>
+      dependsOnPins(plan) ? createPlanPinner(plan, ports) : undefined,
+    ),
     evaluateReviewed: await createReviewEvaluator(cluster, ports),
     evaluateObject: createEvaluator(shared.objects),
     evaluateByImages: createEvaluator(shared.owned),
+    findForms: createFormFinder(shared, ports),
   }
 }
 
 /** Returns a function that evaluates each group once. */
-function createGroupEvaluator({ plan, current, share }: SharedPlan, options: ClusterOptions) {
+function createGroupEvaluator(
+  { plan, current, share }: SharedPlan,
+  options: ClusterOptions,
+  getPinner?: (plan: AuditPlan) => Pinner | undefined,
+) {
   const validate = createPlanValidate(plan, options)
+  const pin = getPinner?.(plan)
   // The evaluations without exceptions, and by the current policies, are only compared with this one.
   const evaluate = dropNeedlessSkips(plan, options.now, (each) =>
-    createPodEvaluator(each, options, { countsImages: each === plan, validate }),
+    createPodEvaluator(each, options, { countsImages: each === plan, validate, pin }),
   )
-  const before = current && { plan: current, evaluate: createPodEvaluator(current, options) }
+  const before = current && {
+    plan: current,
+    evaluate: createPodEvaluator(current, options, { pin: getPinner?.(current) }),
+  }
   const limit = pLimit(CONCURRENT_PODS)
   const verdicts = new Map<PodGroup, Promise<PodVerdict>>()
   const evaluateOnce = async (group: PodGroup) => {

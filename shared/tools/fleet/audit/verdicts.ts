@@ -1,12 +1,15 @@
 import pLimit from 'p-limit'
-import type { JsonObject } from '../../../json.ts'
+import { objectAt } from '../../../json/fields.ts'
 import { labelsIn, matchesLabels } from '../../../policy/selector.ts'
+import { listImages } from '../../pod-images.ts'
 import type { Contents } from './contents.ts'
 import { EXCLUDED_BY_LABELS, type Exclusion, OBJECT_EXCLUDED_BY_LABELS } from './coverage.ts'
 import type { NextImages } from './digests/needed.ts'
 import { CONCURRENT_PODS, type PodVerdict } from './evaluate-pod.ts'
 import type { StoredObject } from './objects/stored.ts'
 import type { EvaluatedObject } from './objects/workloads.ts'
+import { getOwnerKey } from './owners.ts'
+import { validateNextPod, validateReplacedPod, validatesImageNames } from './pinning/validating.ts'
 import type { ListedPod, PodGroup } from './pod-groups.ts'
 import type { AuditRun } from './run.ts'
 import { separateInjected } from './templates/finished.ts'
@@ -20,13 +23,11 @@ import type { EvaluatedPod } from './workloads.ts'
 /** How many templates are processed at once: enough to keep the evaluation of their Pods busy. */
 const CONCURRENT_TEMPLATES = 8 * CONCURRENT_PODS
 
-/** A template's Pod. `validated` is the version that the ValidatingPolicies evaluated. */
-type NextObjects = NextPod['objects'] & { validated: JsonObject | undefined }
-
 /** `verdict` is that of the image policies, and `validated` that of the ValidatingPolicies. */
 async function evaluatePod(
   pod: Pick<ListedPod, 'namespace' | 'group' | 'isSelected' | 'stored'>,
   { isWhatIf, findExclusion, evaluateGroup, evaluateReviewed, evaluateObject }: AuditRun,
+  validate = evaluateObject,
 ): Promise<{ verdict: PodVerdict; validated: PodVerdict | undefined }> {
   const { namespace, group, isSelected, stored } = pod
   const exclusion = isSelected ? findExclusion(namespace) : EXCLUDED_BY_LABELS
@@ -37,7 +38,7 @@ async function evaluatePod(
   const verdict = await evaluateGroup(group)
   return {
     verdict: exclusion ? exclude(group, exclusion, isWhatIf, verdict) : verdict,
-    validated: stored && (await evaluateObject(stored)),
+    validated: stored && (await validate(stored)),
   }
 }
 
@@ -47,17 +48,27 @@ export function isEvaluatedAnyway({ isBreakGlass }: Exclusion, isWhatIf: boolean
 }
 
 export function evaluatePods(
-  { pods, findTopOwner }: Contents,
+  { pods, templates, findTopOwner }: Contents,
   run: AuditRun,
 ): Promise<
   (EvaluatedPod & Pick<ListedPod, 'group' | 'blocked'> & { validated: PodVerdict | undefined })[]
 > {
+  const readsNames = validatesImageNames(run.shared)
+  const withTemplates = new Set(
+    templates.map(({ namespace, owner }) => getOwnerKey(namespace, owner)),
+  )
   return Promise.all(
     pods.map(async (pod) => {
       const { name, namespace, group, blocked } = pod
-      const verdicts = await evaluatePod(pod, run)
-      await run.ports.onProgress?.('evaluated', 1)
       const owner = findTopOwner(pod)
+      const validate = (stored: StoredObject) => {
+        if (group.first.isTemplate) return validateNextPod(stored, {}, run)
+        if (!pod.isReplaced) return run.evaluateObject(stored)
+        const hasTemplate = withTemplates.has(getOwnerKey(namespace, owner))
+        return validateReplacedPod(stored, { group, hasTemplate }, run)
+      }
+      const verdicts = await evaluatePod(pod, run, readsNames ? validate : undefined)
+      await run.ports.onProgress?.('evaluated', 1)
       return { name, namespace, owner, group, blocked, images: group.images, ...verdicts }
     }),
   )
@@ -70,13 +81,14 @@ export function evaluatePods(
 export async function evaluateTemplates(
   templates: readonly Template[],
   run: AuditRun,
-): Promise<(EvaluatedTemplate & NextImages & { isShown?: true; next?: NextObjects })[]> {
+): Promise<(EvaluatedTemplate & NextImages & { isShown?: true; next?: NextPod['objects'] })[]> {
   const mutate = createPodMutator(run.shared.mutations, run.shared, {
     ...run.ports,
     native: run.native,
   })
   const makePod = createPodMaker(run.shared)
   const selector = run.cluster.webhooks?.objectSelector ?? {}
+  const readsNames = validatesImageNames(run.shared)
   const isSampleEnough =
     !mayTellPodsApart(run.shared.owned.plan) && run.shared.objects.plan.routes.length === 0
   return pLimit(CONCURRENT_TEMPLATES).map(templates, async (template) => {
@@ -94,14 +106,22 @@ export async function evaluateTemplates(
       isCovered ? mutate : undefined,
     )
     const isSelected = sample?.isSelected ?? matchesLabels(selector, labels)
-    const pod = await evaluatePod({ namespace, group, isSelected, stored }, run)
+    const validate = (next: StoredObject) => {
+      const running = objectAt(sample?.stored?.request.object)
+      return validateNextPod(next, { running, own: listImages(objects.pod) }, run)
+    }
+    const pod = await evaluatePod(
+      { namespace, group, isSelected, stored },
+      run,
+      readsNames ? validate : undefined,
+    )
     const validated = pod.validated ? [{ kind: 'Pod', verdict: pod.validated }] : []
     if (mutated && isSelected) validated.unshift({ kind: 'Pod', verdict: mutated })
     if (owned && !isSampleEnough) validated.push(...(await evaluateOwned(owned, run)))
     return {
       template,
       validated,
-      next: { ...objects, validated: stored?.request.object ?? undefined },
+      next: objects,
       ...separateInjected(group.images, pod.verdict, template.finished),
     }
   })

@@ -13,6 +13,7 @@ import { bareNamespace, createClusterState } from '../../apiserver/server/cluste
 import { pastContext, toCreateRequest } from '../../apiserver/server/stored.ts'
 import { StatusError } from '../../apiserver/status.ts'
 import { ASSUMED_MINOR } from '../../apiserver/versions.ts'
+import { mayReadImageNames } from '../../name-rules.ts'
 import type { ApiResource } from '../audit/discovery.ts'
 import { type Fault, FaultCollector, getPolicyId, type KnownPolicy } from './faults.ts'
 import type { Params } from './params.ts'
@@ -42,6 +43,8 @@ export interface Mutated {
 /** The API server's two stages of admission policies, for the creation of a Pod or Job. */
 export interface NativeModel {
   hasMutations: boolean
+  /** False if every policy treats a Pod alike with and without digests. */
+  readsImageNames: boolean
   /**
    * Runs the MutatingAdmissionPolicies, and returns the object that the mutating webhooks get.
    * `finish` takes what the webhooks leave, and runs the policies that are reinvoked. Call it once.
@@ -76,6 +79,9 @@ export async function loadModel(
   const start = (creation: Creation) => startRequest(cluster, known, creation)
   return {
     hasMutations: policies.some(({ kind }) => kind === MUTATING_KIND),
+    readsImageNames: policies.some(({ object }) =>
+      mayReadImageNames(JSON.stringify(object.spec ?? {})),
+    ),
     mutate(sent, creation) {
       const { collector, run } = start(creation)
       const reinvocation = new Reinvocation()

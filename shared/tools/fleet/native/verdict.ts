@@ -1,31 +1,23 @@
-import { isPinned, withoutDigest } from '../../../image/pin.ts'
 import { objectAt, stringAt } from '../../../json/fields.ts'
 import { isJsonEqual, type JsonObject } from '../../../json.ts'
-import {
-  listImages,
-  mapImages,
-  readContainerImages,
-  withContainerImages,
-} from '../../pod-images.ts'
+import { listImages, readContainerImages, withContainerImages } from '../../pod-images.ts'
 import type { ExpectedPod } from '../verified-list/expected-pod.ts'
 import type { NativeAdmission } from './admission.ts'
 import type { Fault } from './faults.ts'
 
-/** Stands in for a digest that the audit has not looked up. */
-const ANY_DIGEST = `sha256:${'0'.repeat(64)}`
-
 export interface VerdictOptions {
-  /** The functions answer, and may add digests to the Pod's tags. */
-  mayPin: boolean
   /** True for a refusal that a running Pod must not excuse, because a what-if has brought it. */
   isNew?: (fault: Fault) => boolean
 }
 
-/** Says why the cluster's admission policies may not admit a Pod, or the Job that comes before it. */
+/**
+ * Says why the cluster's admission policies may not admit a Pod, or the Job that comes before it. The
+ * Pod's object has to have the digests that it would get.
+ */
 export function findFaults(
   native: NativeAdmission,
   pod: ExpectedPod,
-  options: VerdictOptions,
+  options: VerdictOptions = {},
 ): Fault[] {
   const { origin, sender, object } = pod
   if (origin === undefined) return checkOperatorPod(native, pod)
@@ -50,7 +42,7 @@ function validateTemplatePod(
   native: NativeAdmission,
   pod: ExpectedPod,
   sent: JsonObject,
-  { mayPin, isNew }: VerdictOptions,
+  { isNew }: VerdictOptions,
 ): Fault[] {
   const { object, sample, sender, mutated, injected = [] } = pod
   const faults = native.validate(object, sender)
@@ -62,17 +54,14 @@ function validateTemplatePod(
   }
   const ofSent = validateOnce(() => sent)
   if (sample === undefined) {
-    const ofPinned = validateOnce(() => mapImages(object, addDigest))
     return faults.map((fault) => {
       if (!fault.isRefusal || isNew?.(fault)) return fault
-      if (mayPin && !isRefusedBy(ofPinned, fault))
-        return toDoubt(fault, 'the Pod passes it only if admission adds digests to its tags')
       return injected.length > 0 && !isRefusedBy(ofSent, fault)
         ? toDoubt(fault, 'it refuses a container that is known only from an older Pod')
         : fault
     })
   }
-  const ofSample = validateRunning(native, asNextPod(sample, object, mayPin), sender)
+  const ofSample = validateRunning(native, asNextPod(sample, object), sender)
   // The running Pod may pass because of a MutatingPolicy, which `mutated` says is skipped.
   const isRepaired = (fault: Fault) =>
     fault.isRefusal &&
@@ -90,7 +79,7 @@ function validateTemplatePod(
 
 /** Without a template, only a running Pod is known, which the policies may have changed already. */
 function checkOperatorPod(native: NativeAdmission, { object, sender }: ExpectedPod): Fault[] {
-  const pod = asNextPod(object, {}, true)
+  const pod = asNextPod(object, {})
   const again = native.mutate(pod, sender).finish()
   const message =
     'a MutatingAdmissionPolicy would change the images of the running Pod, and the Pod that its operator sends is not known'
@@ -110,25 +99,15 @@ function validateRunning(native: NativeAdmission, pod: JsonObject, sender: strin
   return native.validate(native.mutate(pod, sender).finish().object, sender)
 }
 
-/**
- * Returns a running Pod as it would be created again: unscheduled, and with the images of `next`.
- * With `keepsPins`, it keeps the digests that admission has added to those images.
- */
-export function asNextPod(running: JsonObject, next: JsonObject, keepsPins: boolean): JsonObject {
+/** Returns a running Pod as it would be created again: unscheduled, and with the images of `next`. */
+export function asNextPod(running: JsonObject, next: JsonObject): JsonObject {
   const { nodeName: _, ephemeralContainers: __, ...spec } = objectAt(running, 'spec')
   const nodeName = stringAt(next, 'spec', 'nodeName')
   const images = readContainerImages(next)
   return withContainerImages(
     { ...running, spec: { ...spec, ...(nodeName && { nodeName }) } },
-    (own, name) => {
-      const image = images.get(name) ?? own
-      return keepsPins && withoutDigest(own) === image ? own : image
-    },
+    (own, name) => images.get(name) ?? own,
   )
-}
-
-function addDigest(image: string): string {
-  return isPinned(image) ? image : `${image}@${ANY_DIGEST}`
 }
 
 function toDoubt({ policy }: Fault, message: string): Fault {

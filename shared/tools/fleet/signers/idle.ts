@@ -2,6 +2,7 @@ import { findController } from '../../../admission/owner.ts'
 import { isForbidden } from '../../../cluster/kube-client.ts'
 import { fieldAt, objectAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
+import { withoutBlankImages } from '../../pod-images.ts'
 import { reportsPods } from '../audit/manifests.ts'
 import { hasJobEnded } from '../audit/objects/stored.ts'
 import { formatResource, type ObjectSource, WORKLOAD_RESOURCES } from '../audit/resources.ts'
@@ -42,5 +43,8 @@ function isIdle(workload: JsonObject): boolean {
 
 function toPod(workload: JsonObject): JsonObject {
   const namespace = stringAt(workload, 'metadata', 'namespace')
-  return { metadata: { namespace }, spec: objectAt(getTemplate(workload), 'spec') }
+  return withoutBlankImages({
+    metadata: { namespace },
+    spec: objectAt(getTemplate(workload), 'spec'),
+  })
 }

@@ -70,6 +70,7 @@ async function audit(objects: readonly JsonObject[], setup: Setup = {}): Promise
   return `${[exitCode, ...found].join(' ')}${outage}`
 }
 
+const NO_LIST = { cluster: { replacements: undefined } }
 const PASSES = '0; 1 of 1'
 const REFUSED = '1 cannot-restart; 0 of 1, native-refusal native'
 const UNDECIDED = '0 undecided; 0 of 1, native-unknown native'
@@ -92,7 +93,11 @@ test.each<[string, JsonObject[], string, Setup?]>([
   ['a label that is not added in an outage', [WEB, ...requiring(HAS_TEAM)], '0; 0 of 1, native-refusal native', { policies: [policy(), ADDS_TEAM] }],
   ['a digest that is not added in an outage', [...deployed(OTHER, [`${OTHER}@${signed.digest}`]), ...PINNED_ONLY], '0; 0 of 1, native-refusal native'],
   ["an exempt sidecar's digest that is not added in an outage", [...deployed(signed.pinned, [signed.pinned, `${unsigned.tagged}@${unsigned.digest}`], PINNED), ...PINNED_ONLY], '0 skip; 0 of 1, native-refusal native', { policies: [policy(), exception({ images: [`${unsigned.reference}*`] })] }],
-  ['a digest that admission may add', [web(OTHER), ...PINNED_ONLY], '0 undecided; 0 of 1, native-refusal native'],
+  ['a digest that no policy adds', [web(OTHER), ...PINNED_ONLY], REFUSED],
+  ['a digest that admission adds', [web(signed.tagged), ...PINNED_ONLY], '0', NO_LIST],
+  ['a digest that another webhook adds', [...deployed(OTHER, [`${OTHER}@${signed.digest}`], PINNED), ...PINNED_ONLY], '0', NO_LIST],
+  ['a digest that an operator writes during a trial', [ownedPod('db', [signed.pinned], PINNED), ...PINNED_ONLY], '0', { ...NO_LIST, config: { defaults: '0.10' }, policies: [policy({ validationActions: ['Audit'] })] }],
+  ['no digest where the webhooks are left out', [storedNamespace('kube-system'), web(signed.tagged, { namespace: 'kube-system' }), ...PINNED_ONLY], '1 not-covered cannot-restart', NO_LIST],
   ['a rewrite to a signed image', [web(unsigned.pinned), ...replacing(unsigned.pinned, signed.pinned)], PASSES],
   ['a rewrite to an unsigned image', [NIGHTLY, ...replacing(signed.pinned, unsigned.pinned)], '1 fail; 0 of 1, rejected signed'],
   ["a rewrite of an operator's running Pod", [ownedPod('db', [signed.pinned]), ...replacing(signed.pinned, OTHER)], '0 undecided; 0 of 1, native-unknown'],

@@ -7,6 +7,7 @@ import {
   getRepository,
   readContainerImages,
   withContainerImages,
+  withoutBlankImages,
 } from '../../../pod-images.ts'
 import { needsPods, type ResourceNeed } from '../../needs.ts'
 import type { PodVerdict } from '../evaluate-pod.ts'
@@ -120,7 +121,7 @@ function readOwned(owned: JsonObject): StoredObject {
 }
 
 function readNewPod(pod: JsonObject, shown: readonly ShownImage[] | undefined): RunningPod {
-  const read = readPod(shown ? withReplacedImages(pod, shown) : pod)
+  const read = readPod(withoutBlankImages(shown ? withReplacedImages(pod, shown) : pod))
   if (read === undefined) throw new TypeError('a new Pod cannot have finished')
   return { ...read, isTemplate: true }
 }

@@ -110,7 +110,7 @@ function validate({ object, sample, mutated, sender }: ExpectedPod, server: Serv
     outcome === 'called' && policies.some(({ kind }) => isValidatingKind(kind))
   // The running Pod may pass because of a MutatingPolicy, which `mutated` says is skipped.
   if (sample === undefined || mutated !== undefined || !calls.some(mayBeRepaired)) return calls
-  const ofSample = server.send('validate', { object: asNextPod(sample, object, false), user })
+  const ofSample = server.send('validate', { object: asNextPod(sample, object), user })
   const listed = ofSample.filter(({ outcome }) => outcome === 'listed')
   return calls.map(
     (call) => (mayBeRepaired(call) && listed.find(({ hook }) => hook === call.hook)) || call,

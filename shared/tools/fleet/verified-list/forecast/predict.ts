@@ -97,7 +97,7 @@ export async function createPredictor(
     )
     const faults = [
       ...attempts.flatMap((each) => each.faults),
-      ...whole.flatMap(({ pod }) => (native ? findFaults(native, pod, { mayPin: false }) : [])),
+      ...whole.flatMap(({ pod }) => (native ? findFaults(native, pod) : [])),
     ]
     const isRefused =
       // ImagePolicyWebhook is a flag of the API server, and asks the functions about every Pod.

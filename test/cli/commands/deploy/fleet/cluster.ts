@@ -4,6 +4,7 @@ import { json } from 'node:stream/consumers'
 import { createChain } from '#cli/emulators/apiserver/server.ts'
 import { toChainRequest } from '#cli/http/submission.ts'
 import type { App } from '#functions/middleware/http.ts'
+import { withoutDigest } from '#shared/image/pin.ts'
 import { objectAt, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { OUTCOMES_ANNOTATION } from '#shared/seal/annotation.ts'
@@ -27,6 +28,8 @@ export interface Workload {
   /** More fields for the spec of its template, and unless `isRollingOut` for that of its Pod. */
   spec?: JsonObject
   isRollingOut?: boolean
+  /** Its Pod names the tag, because nothing has pinned it. */
+  isUnpinned?: boolean
 }
 
 export interface Cluster {
@@ -34,6 +37,8 @@ export interface Cluster {
   webhooks: JsonObject[]
   /** The folder that the images of its running Pods have, as admission has left them. */
   folder: string
+  /** Its ValidatingAdmissionPolicies and their bindings. */
+  native?: JsonObject[]
   isStatic?: boolean
   hasImagePolicyWebhook?: boolean
   /** The status with which it refuses a request for this path. */
@@ -49,7 +54,7 @@ export const listImages = (workload: Workload): Workload[] => [
   ...(workload.sidecar ? [{ name: 'sidecar', image: workload.sidecar }] : []),
 ]
 
-function listObjects({ workloads, folder }: Cluster): JsonObject[] {
+export function listObjects({ workloads, folder }: Cluster): JsonObject[] {
   const addSpec = (object: JsonObject, { spec, isRollingOut }: Workload) => {
     const copy = structuredClone(object)
     if (object.kind !== 'Pod') Object.assign(objectAt(copy, 'spec', 'template', 'spec'), spec)
@@ -66,7 +71,7 @@ function listObjects({ workloads, folder }: Cluster): JsonObject[] {
       withMetadata(
         runningPod(
           `${name}-x`,
-          running.map((image) => [image, image]),
+          running.map((image) => [workload.isUnpinned ? withoutDigest(image) : image, image]),
           { ...options, owner },
         ),
         {
@@ -96,11 +101,31 @@ const NAMESPACES = [
   storedNamespace(`${name}`, { 'kubernetes.io/metadata.name': name, ...Object(labels) }),
 )
 
+const ADMISSION_API = 'admissionregistration.k8s.io/v1'
+const toResource = (kind: string) => `${kind.replace(/y$/, 'ie')}s`.toLowerCase()
+
+/** What a cluster with admission policies answers to discovery. */
+const DISCOVERY: Record<string, object> = {
+  version: { gitVersion: 'v1.34.0' },
+  apis: { groups: [{ versions: [{ groupVersion: ADMISSION_API }] }] },
+  [`apis/${ADMISSION_API}`]: {
+    resources: ['ValidatingAdmissionPolicy', 'ValidatingAdmissionPolicyBinding'].map((kind) => ({
+      kind,
+      name: toResource(kind),
+    })),
+  },
+}
+
 const chains = new WeakMap<object, ReturnType<typeof createChain>>()
 
 /** Creates a Pod through the cluster's webhooks. `isRefused` says that a function has refused a call. */
-export async function admit({ webhooks }: Cluster, app: App, object: JsonObject, dryRun = false) {
-  chains.set(webhooks, chains.get(webhooks) ?? createChain([...NAMESPACES, ...webhooks]))
+export async function admit(
+  { webhooks, native = [] }: Cluster,
+  app: App,
+  object: JsonObject,
+  dryRun = false,
+) {
+  chains.set(webhooks, chains.get(webhooks) ?? createChain([...NAMESPACES, ...native, ...webhooks]))
   const chain = await chains.get(webhooks)!
   let isRefused = false
   const answer: WebhookClient = async (call) => {
@@ -131,6 +156,8 @@ export function serveClusters(clusters: Record<string, Cluster>, createApp: () =
     }
     const refusal = cluster.refuse?.(`${request.method} /${rest.join('/')}`)
     if (refusal !== undefined) return fail(refusal, 'refused')
+    const discovered = cluster.native && DISCOVERY[rest.join('/')]
+    if (discovered) return send(200, discovered)
     if (resource === 'metrics') {
       const plugin = cluster.hasImagePolicyWebhook ? 'ImagePolicyWebhook' : 'LimitRanger'
       return void response.end(`apiserver_admission_controller_count{name="${plugin}"} 1\n`)
@@ -145,11 +172,12 @@ export function serveClusters(clusters: Record<string, Cluster>, createApp: () =
     const all = [
       ...NAMESPACES,
       ...listObjects(cluster),
+      ...(cluster.native ?? []),
       ...(cluster.isStatic ? [] : cluster.webhooks),
     ]
     send(200, {
       metadata: {},
-      items: all.filter(({ kind }) => `${kind}s`.toLowerCase() === resource),
+      items: all.filter(({ kind }) => toResource(`${kind}`) === resource),
     })
   }
 

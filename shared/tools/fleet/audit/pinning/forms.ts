@@ -1,0 +1,154 @@
+import pLimit from 'p-limit'
+import { isPinned, withoutDigest } from '../../../../image/pin.ts'
+import type { JsonObject } from '../../../../json.ts'
+import { once } from '../../../../lazy.ts'
+import { STAND_IN_DIGEST } from '../../../../policy/digest-reads.ts'
+import { groupsOf } from '../../../grouped.ts'
+import { blameAddedDigests, blameMissingDigests, listPinnedTags } from '../../../name-rules.ts'
+import { listImages, mapImages } from '../../../pod-images.ts'
+import { mayHaveAddedDigests } from '../added-digests.ts'
+import {
+  CONCURRENT_PODS,
+  createPlanPinner,
+  type EvaluationPorts,
+  POD_TIMEOUT_MS,
+} from '../evaluate-pod.ts'
+import { withWorkTimeout } from '../pauses.ts'
+import type { SharedPlan } from '../plans.ts'
+import type { Pinner } from './pinner.ts'
+
+/** What is known of the image policies in force, if their files are not at hand. */
+export interface PinningInForce {
+  /** The keys of the proposed policies that are in force already, and pin as they would. */
+  unchanged: ReadonlySet<string>
+  /** Which other tags may get digests: those that a proposed policy matches, or any. */
+  mayAlsoPin?: 'matched' | 'any' | undefined
+}
+
+export interface FormPorts extends EvaluationPorts {
+  inForce?: PinningInForce | undefined
+}
+
+/** What else is known of a workload's next Pod. */
+export interface PodOrigin {
+  /** A running Pod of the workload. */
+  running?: JsonObject | undefined
+  /** The images of its template. An operator or injector may write digests itself into the others. */
+  own?: readonly string[]
+  /** The webhooks leave the Pod out, so nothing of ours pins it. */
+  isExcluded?: boolean
+}
+
+/** A workload's next Pod, with the digests that it gets or might get. */
+export interface PodForms {
+  /** The Pod before our mutate phase. */
+  written: JsonObject
+  /** The Pod that validating admission gets. */
+  pinned: JsonObject
+  /** A denying image policy applies to `written`, and not in full to `pinned`. */
+  isTakenOut: boolean
+  /** Lists the forms that the policies in force may give it. Outside a what-if, that is `pinned`. */
+  listInForce(): Promise<JsonObject[]>
+  /** Says what to do if a digest, or the lack of one, is why a rule fails `pinned`. */
+  explain(passes: (pod: JsonObject) => Promise<boolean> | boolean): Promise<string | undefined>
+}
+
+export type FormFinder = (pod: JsonObject, origin?: PodOrigin) => Promise<PodForms>
+
+/** Under these settings, every policy with `mutateDigest` pins all that it matches. */
+const PIN_ALL = { pin: undefined, trialUntilDeny: false, exceptions: new Set<string>() }
+
+export function hasSameImages(a: JsonObject, b: JsonObject): boolean {
+  return listImages(a).join() === listImages(b).join()
+}
+
+/** Returns the function that finds a next Pod's forms. The Pod may be the copy of a running one. */
+export function createFormFinder({ plan, current }: SharedPlan, ports: FormPorts): FormFinder {
+  const { inForce } = ports
+  const proposed = createPlanPinner(plan, ports)
+  const known = inForce === undefined && current ? createPlanPinner(current, ports) : undefined
+  const limit = pLimit(CONCURRENT_PODS)
+  return async (pod, { running = {}, own = [], isExcluded = false } = {}) => {
+    const ran = new Map(
+      listImages(running)
+        .filter((image) => /:[^/]*@/.test(image) && !own.includes(image))
+        .map((image) => [withoutDigest(image), image]),
+    )
+    const guess = (tag: string) => ran.get(tag) ?? `${tag}@${STAND_IN_DIGEST}`
+    const pin = async (object: JsonObject, pinner: Pinner, other?: Parameters<Pinner>[2]) =>
+      isExcluded
+        ? { object, isTakenOut: false }
+        : limit(() => pinOrGuess(object, (...call) => pinner(...call, other), guess, ports))
+    const bare = mapImages(pod, (image) =>
+      ran.get(withoutDigest(image)) === image ? withoutDigest(image) : image,
+    )
+    const pinAll = once(async () => (await pin(bare, proposed, PIN_ALL)).object)
+
+    // A running Pod does not record who has added a digest, so it counts as ours if we could have.
+    const isOurs = async (tag: string) => {
+      if (isExcluded || !mayHaveAddedDigests(running)) return false
+      const isPinnedIn = (object: JsonObject) => !listImages(object).includes(tag)
+      if (known && isPinnedIn((await pin(bare, known)).object)) return true
+      const mayBeLost = inForce?.mayAlsoPin === 'any'
+      return own.includes(tag)
+        ? mayBeLost || isPinnedIn(await pinAll())
+        : mayBeLost && isPinnedIn(await pinAll())
+    }
+    const foreign = new Map(ran)
+    for (const tag of ran.keys()) if (await isOurs(tag)) foreign.delete(tag)
+    const withForeign = (object: JsonObject) =>
+      mapImages(object, (image) => foreign.get(withoutDigest(image)) ?? image)
+    const written = mapImages(bare, (image) => foreign.get(image) ?? image)
+    const { object: pinned, isTakenOut } = await pin(written, proposed)
+
+    async function listInForce(): Promise<JsonObject[]> {
+      if (inForce === undefined) return [known ? (await pin(written, known)).object : pinned]
+      const { unchanged: granted, mayAlsoPin } = inForce
+      const forms = [(await pin(written, proposed, { granted })).object]
+      if (mayAlsoPin) forms.push(withForeign(await pinAll()))
+      // If the workload has a Pod, that shows which other tags get digests.
+      const pinOther = (tag: string) =>
+        isPinned(tag) || (listImages(running).includes(tag) && !ran.has(tag)) ? tag : guess(tag)
+      if (mayAlsoPin === 'any' && !isExcluded)
+        forms.push(mapImages(withForeign(await pinAll()), pinOther))
+      return groupsOf(forms, (each) => listImages(each).join()).map(([first]) => first)
+    }
+
+    const explain: PodForms['explain'] = async (passes) => {
+      const added = listPinnedTags(listImages(written), listImages(pinned))
+      if (added.length > 0 && (await passes(written))) return blameAddedDigests(added)
+      const tags = [...new Set(listImages(pinned))].filter((image) => !isPinned(image))
+      const whole = mapImages(pinned, (image) => (isPinned(image) ? image : guess(image)))
+      if (tags.length === 0 || !(await passes(whole))) return undefined
+      const remark = tags.some((tag) => ran.has(tag))
+        ? ', unless an operator or another webhook has added the digest of the running Pod'
+        : ''
+      return blameMissingDigests(tags) + remark
+    }
+    return { written, pinned, isTakenOut, listInForce: once(listInForce), explain }
+  }
+}
+
+/**
+ * Pins a Pod, and guesses the digests that this login cannot look up. Admission needs them too, so a
+ * Pod that gets in has them. That does not hold for an exempt tag, which gets in without.
+ */
+async function pinOrGuess(
+  pod: JsonObject,
+  pin: (pod: JsonObject, signal: AbortSignal) => ReturnType<Pinner>,
+  guess: (tag: string) => string,
+  ports: EvaluationPorts,
+): Promise<{ object: JsonObject; isTakenOut: boolean }> {
+  const { object, pins, takenOut } = await withWorkTimeout(
+    ports,
+    POD_TIMEOUT_MS,
+    'pinning a Pod',
+    (signal) => pin(pod, signal),
+  )
+  const needed = pins.filter(({ isWritten, isExempt }) => isWritten && !isExempt)
+  const isNeeded = (tag: string) => needed.some(({ image }) => image === tag)
+  return {
+    object: mapImages(object, (image) => (isNeeded(image) ? guess(image) : image)),
+    isTakenOut: takenOut.length > 0,
+  }
+}

@@ -1,0 +1,72 @@
+import { matchTakenOut, needsWrittenTags } from '../../../../engine/digest-effects/foretell.ts'
+import type { PolicyMatch } from '../../../../engine/types.ts'
+import { isPinned, withoutDigest } from '../../../../image/pin.ts'
+import { objectAt } from '../../../../json/fields.ts'
+import type { JsonObject } from '../../../../json.ts'
+import { denies } from '../../../../policy/decide.ts'
+import { withoutDigestsOf } from '../../../../policy/tags.ts'
+import { isOnTrial } from '../../../../policy/trial.ts'
+import { mayReadImageNames } from '../../../name-rules.ts'
+import { listImages } from '../../../pod-images.ts'
+import { type RunningPod, toCreateRequest } from '../pod.ts'
+import type { AuditPlan } from '../policies.ts'
+import { listAdmitting, type Pinner } from './pinner.ts'
+
+// Validate can stand in for mutate: it matches the policies on a Pod's tags, and evaluates them with
+// the tags' digests. That is faster, and gives admission's verdict unless it matters who pins what.
+
+/** True if a match condition of an image policy, or of its exceptions, may read an image's name. */
+export function matchesByImageName(plan: AuditPlan): boolean {
+  return listAdmitting(plan)
+    .flatMap((policy) => [policy, ...policy.exceptions])
+    .flatMap(({ matchConditions }) => matchConditions)
+    .some(({ expression }) => mayReadImageNames(expression.source))
+}
+
+/** False if validate can stand in for mutate. */
+export function dependsOnPins(plan: AuditPlan): boolean {
+  const { pinning = {} } = plan
+  const policies = listAdmitting(plan)
+  const mayMatchDigest = policies
+    .flatMap(({ matchImageReferences }) => matchImageReferences)
+    .some((each) => !('glob' in each) || /@|sha256/.test(each.glob))
+  const mayMissDigest =
+    policies.some((each) => each.mutateDigest && isOnTrial(each, pinning)) &&
+    policies.some((each) => !each.mutateDigest && denies(each))
+  return mayMatchDigest || mayMissDigest || matchesByImageName(plan)
+}
+
+/** How admission would treat the Pod that is created next. */
+export interface NextAdmission {
+  /** The images that its creator sends, one for each container. */
+  images: readonly string[]
+  /** The Pod that validate would get. */
+  object: JsonObject
+  /** Matches the policies as they would match that Pod, also if the images have their running digests. */
+  adjustMatch: (match: PolicyMatch) => PolicyMatch
+}
+
+/** Returns undefined if validate has to stand in for mutate, as it does to report a tag that is gone. */
+export async function foretellAdmission(
+  pod: RunningPod,
+  images: readonly string[],
+  {
+    plan: { exceptions, pinning },
+    pin,
+    signal,
+  }: { plan: AuditPlan; pin: Pinner; signal: AbortSignal },
+): Promise<NextAdmission | undefined> {
+  if (pinning?.pin === 'nothing') return undefined
+  const sent = objectAt(toCreateRequest(pod, images).object)
+  const pinned = await pin(sent, signal, exceptions && { exceptions })
+  if (pinned.failures.length > 0 || needsWrittenTags(pinned)) return undefined
+  const tags = listImages(pinned.object).filter((image) => !isPinned(image))
+  const adjustMatch = (match: PolicyMatch) => {
+    const unseen = listImages(objectAt(match.view.request.object)).filter(
+      (image) => isPinned(image) && tags.includes(withoutDigest(image)),
+    )
+    const view = unseen.length > 0 ? withoutDigestsOf(unseen, match.view) : match.view
+    return matchTakenOut({ ...match, view }, pinned)
+  }
+  return { images, object: pinned.object, adjustMatch }
+}

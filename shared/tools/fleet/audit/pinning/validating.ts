@@ -1,0 +1,99 @@
+import { withoutDigest } from '../../../../image/pin.ts'
+import { objectAt } from '../../../../json/fields.ts'
+import type { JsonObject } from '../../../../json.ts'
+import { withoutStandIns } from '../../../../policy/digest-reads.ts'
+import { isAboutImageNames } from '../../../name-rules.ts'
+import { needsPods } from '../../needs.ts'
+import type { PodVerdict } from '../evaluate-pod.ts'
+import { PODS, readObject, type StoredObject } from '../objects/stored.ts'
+import type { SharedPlan } from '../plans.ts'
+import type { PodGroup } from '../pod-groups.ts'
+import type { PodFinding } from '../report.ts'
+import type { AuditRun } from '../run.ts'
+import { hasSameImages, type PodForms, type PodOrigin } from './forms.ts'
+
+type Run = Pick<AuditRun, 'evaluateObject' | 'findForms'>
+
+/** True if a ValidatingPolicy may tell a Pod from its pinned form. */
+export function validatesImageNames({ objects }: SharedPlan): boolean {
+  return objects.plan.needs.some((need) => needsPods(need) && isAboutImageNames(need.policy))
+}
+
+/** Evaluates the ValidatingPolicies on a Pod that has yet to be created, as it will be pinned. */
+export async function validateNextPod(
+  stored: StoredObject,
+  origin: PodOrigin,
+  run: Run,
+): Promise<PodVerdict> {
+  const find = ({ request }: StoredObject) => run.findForms(objectAt(request.object), origin)
+  const forms = await find(stored)
+  return validateForms(forms, stored.current ? await find(stored.current) : forms, run)
+}
+
+/** `current` differs from `forms` if the MutatingPolicies in force make another Pod. */
+async function validateForms(forms: PodForms, current: PodForms, { evaluateObject }: Run) {
+  const [inForce = current.pinned] = await current.listInForce()
+  const verdict = await evaluateObject({
+    ...readObject(forms.pinned, PODS),
+    current: readObject(inForce, PODS),
+  })
+  const explain = async (finding: PodFinding): Promise<PodFinding> => {
+    const passes = async (pod: JsonObject) =>
+      !hasFailure(await evaluateObject(readObject(pod, PODS)), finding)
+    const cause = isFailure(finding) ? await forms.explain(passes) : undefined
+    const message = withoutStandIns(finding.message)
+    return { ...finding, message: cause ? `${message}; ${cause}` : message }
+  }
+  return { ...verdict, findings: await Promise.all(verdict.findings.map(explain)) }
+}
+
+/**
+ * Evaluates the ValidatingPolicies on a running Pod, and on its replacement if that gets other
+ * digests. If the owner has a template, that template's Pod has the findings of the replacement.
+ */
+export async function validateReplacedPod(
+  stored: StoredObject,
+  { group, hasTemplate }: { group: PodGroup; hasTemplate: boolean },
+  run: Run,
+): Promise<PodVerdict> {
+  const verdict = await run.evaluateObject(stored)
+  if (hasTemplate && !verdict.findings.some(isFailure)) return verdict
+  const running = objectAt(stored.request.object)
+  const own = group.hasCustomController ? [] : group.followedTags.map(withoutDigest)
+  const written = group.images.flatMap(({ image }) =>
+    hasTemplate && !group.followedTags.includes(image) ? image : [],
+  )
+  const forms = await run.findForms(running, { running, own: [...own, ...written] })
+  if (hasSameImages(forms.pinned, running) && !verdict.findings.some(isFailure)) return verdict
+  const next = await validateForms(forms, forms, run)
+  const ofRunning = verdict.findings.map((finding): PodFinding => {
+    if (!isFailure(finding)) return finding
+    const same = next.findings.find((each) => isFailure(each) && each.policy === finding.policy)
+    if (same)
+      return {
+        ...finding,
+        ...(same.message.startsWith(finding.message) && { message: same.message }),
+        ...(same.isNew && { isNew: true }),
+      }
+    // A what-if asks what admission would deny, and it would admit this workload's next Pod.
+    const message = `${finding.message}; a new Pod gets other digests and passes, so replace the Pod`
+    return { ...finding, message, ...(finding.isNew && { isNew: false }) }
+  })
+  const ofNext = next.findings
+    .filter((each) => !hasTemplate && isFailure(each) && !hasFailure(verdict, each))
+    .map(
+      (each): PodFinding =>
+        each.type === 'fail'
+          ? { ...each, type: 'cannot-restart', message: `a new Pod would fail: ${each.message}` }
+          : each,
+    )
+  return { ...verdict, findings: [...ofRunning, ...ofNext] }
+}
+
+function isFailure({ type }: PodFinding): boolean {
+  return type === 'fail' || type === 'unknown'
+}
+
+function hasFailure({ findings }: PodVerdict, { policy }: PodFinding): boolean {
+  return findings.some((each) => isFailure(each) && (each.policy ?? policy) === policy)
+}

@@ -1,0 +1,93 @@
+import { expect, test } from 'vitest'
+import { runningPod } from '#test/fakes/running.ts'
+import { requireTeam } from '#test/fakes/validating.ts'
+import { ownedPod, storedWorkload } from '#test/fakes/workloads.ts'
+import { policyText } from '#test/fakes/world.ts'
+import { DIGEST_SAYS } from '#test/sentences/digests.ts'
+import { runs, startAudits } from './setup.ts'
+
+const { world, signed, unsigned, run, audit } = await startAudits()
+
+const VERSION_AT_END = "c.image.matches(':[0-9.]+$')"
+const config = { defaults: '0.10', validatingPolicies: true }
+const owner = ['apps/v1', 'ReplicaSet', 'web'] as const
+
+const rule = (test: string) =>
+  requireTeam('names', ['pods'], {
+    spec: {
+      validationActions: ['Deny'],
+      autogen: { podControllers: { controllers: [] } },
+      validations: [{ expression: `object.spec.containers.all(c, ${test})` }],
+    },
+  })
+
+test.each([
+  ['a manifest', ownedPod('web', [signed.tagged]), 'fail'],
+  [
+    "an operator's Pod",
+    runningPod('web-0', [runs(signed)], { owner: ['example.com/v1', 'Database', 'web'] }),
+    'cannot-restart',
+  ],
+  [
+    'a Pod whose template the dump lacks',
+    runningPod('web-0', [runs(signed)], { owner }),
+    'cannot-restart',
+  ],
+])('a ValidatingPolicy gets %s as it will be pinned', async (_, stored, type) => {
+  const pod = type === 'fail' ? { ...stored, metadata: { name: 'web', namespace: 'shop' } } : stored
+  const policies = [policyText(world.keys), rule(VERSION_AT_END)]
+  const { found, workloads } = await audit([pod], { policies, config })
+  expect(found).toEqual([`web ${type}`, 1])
+  expect(workloads[0]?.findings[0]?.message).toContain(`${DIGEST_SAYS.added} ${signed.tagged}`)
+})
+
+test('a cluster in audit mode pins nothing, but its what-if does', async () => {
+  const policies = [policyText(world.keys), rule(VERSION_AT_END)]
+  const objects = [
+    storedWorkload('CronJob', 'nightly', [signed.tagged]),
+    runningPod('bare', [runs(signed)]),
+  ]
+  const setup = { policies, config, cluster: { mode: 'audit' } }
+  expect((await audit(objects, setup)).found).toEqual([0])
+  expect((await audit(objects, { ...setup, proposed: policies })).found).toEqual([
+    'nightly fail new',
+    1,
+  ])
+})
+
+test('a running image is verified by a policy whose condition selects its tag', async () => {
+  const matchConditions = [
+    { name: 'releases', expression: `object.spec.containers.exists(c, ${VERSION_AT_END})` },
+  ]
+  const policies = [
+    policyText(world.keys, { spec: `  matchConditions: ${JSON.stringify(matchConditions)}` }),
+  ]
+  const pods = [signed, unsigned].map((image, at) => runningPod(`web-${at}`, [runs(image)]))
+  const { found, report } = await audit(pods, { policies, config })
+  expect(found).toEqual(['web-1 fail', 1])
+  expect(report.clusters[0]?.coverage).toMatchObject({ verified: 1, failing: 1, unchecked: 0 })
+})
+
+test('a rule about names makes the audit ask the registry nothing more', async () => {
+  const objects = [
+    storedWorkload('CronJob', 'nightly', [signed.tagged]),
+    runningPod('web-0', [runs(signed)], { owner }),
+  ]
+  const count = async (test: string) => {
+    world.reset()
+    await audit(objects, { policies: [policyText(world.keys), rule(test)], config })
+    return world.registry.requests.length
+  }
+  expect(await count(VERSION_AT_END)).toBe(await count("c.name != ''"))
+})
+
+test.each([
+  ['alone', [' '], [0]],
+  ['beside a signed image', [' ', signed.tagged], [0]],
+  ['beside an unsigned image', [' ', unsigned.tagged], ['web fail', 1]],
+])("a template's blank image is no image %s", async (_, images, expected) => {
+  const objects = [storedWorkload('Deployment', 'web', images)]
+  expect((await audit(objects, { config })).found).toEqual(expected)
+  for (const flags of [['--signers'], ['--image', signed.tagged]])
+    expect((await run(objects, { config }, ...flags)).code, flags.join(' ')).not.toBe(2)
+})
