@@ -8,6 +8,7 @@ import { requireTeam } from '#test/fakes/validating.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
 import { KUBECONFIG_SAYS } from '#test/sentences/logins.ts'
 import { SYNC_SAYS } from '#test/sentences/sync.ts'
+import { testNameRules } from './parts/audit/name-rules.ts'
 import { testProcedures } from './parts/audit/procedures.ts'
 import { audit, deleteWorkloads, idOf, read, start } from './parts/audit/setup.ts'
 import { testWhatIf } from './parts/audit/what-if.ts'
@@ -259,6 +260,7 @@ describeCluster('audit', () => {
     },
   )
 
+  testNameRules()
   testWhatIf()
   testProcedures()
 })

@@ -88,6 +88,15 @@ export async function startNeighbours(workspace: Workspace, tls: DevCertificates
       await inForce()
     },
 
+    /** Adds a validating webhook that denies some new Pods of one namespace. */
+    async validatePods(namespace: string, denies: (pod: KubeObject) => boolean): Promise<void> {
+      const namespaceSelector = { matchLabels: { 'kubernetes.io/metadata.name': namespace } }
+      await register('validating', 'pods', { namespaceSelector }, (pod) =>
+        denies(pod) ? 'denied' : [],
+      )
+      await inForce()
+    },
+
     /** Adds a webhook that changes the new Pods of one namespace. */
     async mutatePods(namespace: string, mutation: Mutation, name?: string): Promise<void> {
       const namespaceSelector = { matchLabels: { 'kubernetes.io/metadata.name': namespace } }
