@@ -184,6 +184,7 @@ function engineCall(
     dropsSuppliedDigests: cluster.dropsSuppliedDigests,
     reportsOwnImages: cluster.reportsOwnImages,
     pinsOldTags: cluster.replacements !== undefined,
+    mutateMayFailOpen: cluster.replacements !== undefined || cluster.webhooks?.forceIgnore === true,
     ...getTrialSetting(cluster),
     signal,
     timeMs,

@@ -3,6 +3,7 @@ import type { AdmissionRequest } from '../admission/types.ts'
 import { isPod } from '../admission/workloads.ts'
 import { isPinned } from '../image/pin.ts'
 import { denies } from '../policy/decide.ts'
+import { mayMatchImage } from '../policy/images.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { RequestView } from '../policy/request-view.ts'
 import { policyKey } from '../policy/types.ts'
@@ -22,9 +23,20 @@ export function canCarrySeal(request: AdmissionRequest): boolean {
   return isPatchable(request) && (request.subResource ?? '') === ''
 }
 
-/** False for a tag that the old object already had: mutate pins and seals only what an update adds. */
-export function canBeSealed(image: string, { update }: RequestView): boolean {
-  return update === undefined || update.added.has(image) || isPinned(image)
+/**
+ * A seal is about digests. So this is false for a tag that mutate does not resolve: one that the old
+ * object already had, and one that none of these policies pins.
+ */
+export function canBeSealed(
+  image: string,
+  view: RequestView,
+  policies: readonly PreparedPolicy[],
+): boolean {
+  if (isPinned(image)) return true
+  const isNew = view.update === undefined || view.update.added.has(image)
+  return (
+    isNew && policies.some((each) => each.policy.mutateDigest && mayMatchImage(each, view, image))
+  )
 }
 
 /**

@@ -56,6 +56,8 @@ export interface EngineCall extends TrialSetting, SignerSetting {
   reportsOwnImages?: boolean | undefined
   /** The cluster has `replacements`, so an update that changes a Pod template also pins its old tags. */
   pinsOldTags?: boolean
+  /** A mutating webhook may fail open whatever its policies say, as a twin does. */
+  mutateMayFailOpen?: boolean
   /** Absent at admission. */
   forCommand?: CommandModes
   /**

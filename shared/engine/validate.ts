@@ -1,5 +1,4 @@
 import { isControllerOwned } from '../admission/owner.ts'
-import { denied } from '../admission/response.ts'
 import { toAdmissionError } from '../errors.ts'
 import { lazy } from '../lazy.ts'
 import { getImages } from '../policy/images.ts'
@@ -10,6 +9,7 @@ import { emptySeal, type IncomingSeal, openIncomingSeal } from '../seal/incoming
 import { type Applied, applyPolicies, type CachedRun } from './apply-policies.ts'
 import { type Evaluation, evaluateWithEvidence } from './evaluate-with-evidence.ts'
 import { isPass } from './excuses.ts'
+import { blameStaleSelector, denyUnsealed } from './failures/out-of-step.ts'
 import type { Finding } from './finding.ts'
 import { CallCache } from './host-calls/call-cache.ts'
 import type { EngineRun, InstanceState } from './instance.ts'
@@ -69,10 +69,11 @@ async function validateImages(
 ): Promise<EngineDecision> {
   const matched = await matchPolicies(view, run)
   const refusal = matched.needsSeal && checkOutcomesAnnotation(view.request, matched.sealed)
-  if (refusal) return denied(refusal)
+  if (refusal) return denyUnsealed(refusal, matched.sealed, run.call)
   const seal = await openSeal(matched, view, run)
   const findings = await evaluateMatched(matched, view, seal, run)
-  const decision = toDecision([...findings, ...others], run.resolver, seal.use, run.call)
+  const all = [...findings, ...others].map((each) => blameStaleSelector(each, view, run.call))
+  const decision = toDecision(all, run.resolver, seal.use, run.call)
   const warnings = warnOfSkipped(matched, view)
   return warnings.length === 0
     ? decision
@@ -117,7 +118,7 @@ async function evaluateMatched(
   run: EngineRun,
 ): Promise<readonly Finding[]> {
   const callCache = new CallCache(seal.facts, {
-    isSealed: (image) => matched.needsSeal && canBeSealed(image, view),
+    isSealed: (image) => matched.needsSeal && canBeSealed(image, view, matched.policies),
   })
   const cached = { callCache, ...run }
   const evaluation = withSigned(await evaluatePolicies(matched, view, seal, cached), cached)

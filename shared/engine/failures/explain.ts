@@ -22,6 +22,7 @@ import { recordKey } from '../messages/reporting.ts'
 import { withFailures } from '../messages/summary.ts'
 import { listPins, type PinningFailure, patchView, resolvePins, writePins } from '../pinning.ts'
 import { listLeftByOtherVersion } from '../trial-tags.ts'
+import { blameMissingMutate, mayLackMutate, toPassingError } from './out-of-step.ts'
 import { withRecordedFailure } from './recorded.ts'
 
 /** In the mutate phase, replaces "does not have a digest" by the reason why pinning failed. */
@@ -93,16 +94,11 @@ export async function explain(
       if ((record?.status === 'fail' || record?.status === 'error') && record.message)
         return withRecordedFailure(finding, record)
       if (isOfOtherVersion(finding, known)) return toVersionError(finding)
+      const isSkipped = record === undefined && mayLackMutate(finding.prepared, known.call)
       if (finding.isUnpinned)
-        return whyUnpinned(finding, known).then((each) => withOtherImages(each, known))
-      if (unsealed === undefined) return finding
-      return {
-        ...finding,
-        status: 'error',
-        message: unsealed,
-        summary: undefined,
-        failureCauses: ['outage'],
-      }
+        return whyUnpinned(finding, known, isSkipped).then((each) => withOtherImages(each, known))
+      if (unsealed !== undefined) return toPassingError(finding, unsealed)
+      return isSkipped ? toPassingError(finding, blameMissingMutate(finding.message)) : finding
     }),
   )
 }
@@ -153,7 +149,7 @@ function isOfOtherVersion(
 /** A deployment reaches the two functions one after the other, so the next try may pass. */
 function toVersionError(finding: Finding, cause = OTHER_VERSION): Finding {
   const message = `${cause}, as happens during a deployment: try again, and if this lasts, an operator has to finish the deployment`
-  return { ...finding, status: 'error', message, summary: undefined, failureCauses: ['outage'] }
+  return toPassingError(finding, message)
 }
 
 const OTHER_VERSION = 'the mutate and validate functions have different versions of the policies'
@@ -161,24 +157,33 @@ const OTHER_VERSION = 'the mutate and validate functions have different versions
 /**
  * Where the mutate phase could not record its reason, as with `kubectl debug` or without a sealing
  * key, the tags are resolved once more, and the policy is evaluated with their digests.
+ *
+ * @param isSkipped mutate may not have answered at all
  */
-async function whyUnpinned(finding: Finding, known: Circumstances): Promise<Finding> {
+async function whyUnpinned(
+  finding: Finding,
+  known: Circumstances,
+  isSkipped: boolean,
+): Promise<Finding> {
   const { request, view, seal, resolver, call } = known
   const { image, prepared } = finding
   if (image === undefined || !prepared.policy.mutateDigest) return finding
   const isUnsealed =
     (seal.use.status === 'absent' || seal.use.status === 'unavailable') &&
     getAnnotation(request.object, OUTCOMES_ANNOTATION) !== undefined
-  if (!isUnsealed && !request.subResource) return finding
+  if (!isUnsealed && !isSkipped && !request.subResource) return finding
   const pins = listPins({ ...known, policies: [prepared] }, view, [], call)
   const { digests, errors } = await resolvePins(pins, resolver)
   const images = errors.filter(({ error }) => error.code !== 'INTERNAL')
   if (images.length > 0)
     return withUnresolved(finding, { message: describeUnpinned(images), images })
-  if (!digests.has(image) || known.callCache.isSealed(image)) return finding
+  if (!digests.has(image)) return finding
+  const unseen = isSkipped ? toPassingError(finding, blameMissingMutate(finding.message)) : finding
+  if (known.callCache.isSealed(image)) return unseen
   const pinned = { ...known, view: patchView(view, writePins(pins, digests)) }
   const found = withFailingImages(await evaluateAll([prepared], pinned.view, known), pinned)
   const failure = found.find(({ status }) => status !== 'pass')
-  if (failure !== undefined || !call.trialKeepsTags || !isPod(request)) return failure ?? finding
+  if (failure !== undefined || isSkipped || !call.trialKeepsTags || !isPod(request))
+    return failure ?? unseen
   return toVersionError(finding, `the mutate function has not pinned image ${image}`)
 }
