@@ -3,7 +3,7 @@ import { policyId } from '../../../policy/types.ts'
 import { groupIntoEntries, type Prepared } from '../entries.ts'
 import { groupInOrder } from '../mutating.ts'
 import { checksImages, mutates } from '../sources.ts'
-import { enforcesNothing, getTimeout, type Shortened } from '../timeout.ts'
+import { getTimeout, type Shortened } from '../timeout.ts'
 import type { WebhookOptions } from '../types.ts'
 import { matchesWorkload, PODS } from '../workloads.ts'
 import { findList, type PlannedList } from './lists.ts'
@@ -58,11 +58,9 @@ export async function planTwins(
   const listClosed = (some: typeof candidates) =>
     some.map(({ entry }) => entry).filter((entry) => !failsOpen(entry))
   const mapped = candidates.filter(({ mayMap }) => mayMap).map(({ entry }) => entry)
-  const enforcing = validating.filter(
-    (entry) => !enforcesNothing(entry) && matchesWorkload(entry.rules, PODS, ['CREATE']),
-  )
+  const ofPods = validating.filter((entry) => matchesWorkload(entry.rules, PODS, ['CREATE']))
   const twinned = listClosed(candidates)
-  const shortened = shortenTrials({ mapped, twinned, enforcing }, { open, options })
+  const shortened = shortenTrials({ mapped, twinned, ofPods }, { open, options })
   const waits = { open, options, shortened }
   // The twins of the digest map must not take the time that those of exempt tags need.
   const crowded = listClosed(candidates.filter(({ terms }) => terms.length > 0)).filter(

@@ -58,8 +58,8 @@ interface Protected {
   mapped: readonly Entry[]
   /** All that fail closed and need a twin. */
   twinned: readonly Entry[]
-  /** The validating webhooks of new Pods that enforce something. */
-  enforcing: readonly Entry[]
+  /** The validating webhooks of new Pods. */
+  ofPods: readonly Entry[]
 }
 
 /**
@@ -67,7 +67,7 @@ interface Protected {
  * has in mutate, unless even the shortest trials leave less. The trials that a Pod of the digest map
  * can meet are always limited, and the others only if a twin or a listed Pod would run out of time.
  */
-export function shortenTrials({ mapped, twinned, enforcing }: Protected, waits: Waits): Shortened {
+export function shortenTrials({ mapped, twinned, ofPods }: Protected, waits: Waits): Shortened {
   const trials = [...waits.open.pinning, ...waits.open.validating].filter(enforcesNothing)
   const selectBeside = (entries: readonly Entry[]) =>
     new Set(
@@ -76,7 +76,7 @@ export function shortenTrials({ mapped, twinned, enforcing }: Protected, waits: 
         .flatMap((trial) => trial.sources),
     )
   const besideTwins = selectBeside(twinned)
-  const all = selectBeside([...mapped, ...twinned, ...enforcing])
+  const all = selectBeside([...mapped, ...twinned, ...ofPods])
   const shortest = { limits: SHORTEST, sources: all, besideTwins }
   if (all.size === 0) return shortest
   const getSeconds = (entry: Entry, shortened: Shortened) =>
@@ -87,7 +87,7 @@ export function shortenTrials({ mapped, twinned, enforcing }: Protected, waits: 
     twinned.every((entry) => {
       const reserved = Math.max(MIN_TWIN_SECONDS, tried.limits.mutate)
       return getSeconds(entry, tried) >= Math.min(reserved, getSeconds(entry, shortest))
-    }) && enforcing.every((entry) => isInTime(entry, tried) || !isInTime(entry, shortest))
+    }) && ofPods.every((entry) => isInTime(entry, tried) || !isInTime(entry, shortest))
   // Where no trial is limited, a twin does not have to make do with less than the longest limit.
   const listTried = (sources: Shortened['sources']) =>
     TRIAL_LIMITS.filter((_, at) => at === 0 || sources.size > 0).map((limits) => ({
