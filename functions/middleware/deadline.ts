@@ -12,7 +12,7 @@ import type { AuthenticateVariables } from './authenticate.ts'
 import { afterReply, type Env, type RequestLike } from './http.ts'
 
 /** The part of the reserve in which aborted work may still report its result, milliseconds. */
-const DEADLINE_GRACE_MS = 100
+export const DEADLINE_GRACE_MS = 100
 
 /** The API server rounds `?timeout=` up to a whole second, so up to this much of it may not exist. Milliseconds. */
 const TIMEOUT_ROUNDING_MS = 1000

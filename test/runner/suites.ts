@@ -7,6 +7,7 @@ export const SUITES = [
   'compat',
   'contract',
   'gitops',
+  'histories',
   'infra',
   'node',
   'package',

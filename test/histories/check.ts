@@ -1,0 +1,43 @@
+import type { Attempt, History } from './history.ts'
+import { excuse } from './limits.ts'
+import { applyChange, type Stage } from './play/play.ts'
+import { describeBroken } from './print.ts'
+import { checkPlay, comparePlays } from './rules.ts'
+
+export interface Checked {
+  /** The requests of the first play, and of the second if there is one. */
+  plays: Attempt[][]
+  /** The promises that are broken, and no limit of the manual excuses. */
+  failures: { promise: string; text: string }[]
+  /** The limits that have excused a broken promise, once for each time. */
+  excuses: string[]
+}
+
+/** Plays a history, and again with its change, and holds both against the rules. */
+export async function checkHistory(stage: Stage, history: History): Promise<Checked> {
+  const { change } = history
+  const plays: Attempt[][] = []
+  try {
+    plays.push(await stage.play(history))
+    if (change) plays.push(await stage.play(applyChange(history, change)))
+  } catch (thrown) {
+    const promise = 'Every step can be taken'
+    return {
+      plays,
+      failures: [{ promise, text: `Broken: ${promise}\n${Object(thrown).stack}` }],
+      excuses: [],
+    }
+  }
+  const broken = [
+    ...plays.flatMap(checkPlay),
+    ...(change ? comparePlays(change, plays[0]!, plays[1]!) : []),
+  ]
+  const excuses = broken.map(excuse)
+  const failures = broken
+    .filter((_, at) => excuses[at] === undefined)
+    .map((each) => ({
+      promise: each.promise,
+      text: describeBroken(each, plays[1]?.includes(each.attempt)),
+    }))
+  return { plays, failures, excuses: excuses.flatMap((each) => each ?? []) }
+}

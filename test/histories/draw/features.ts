@@ -1,0 +1,434 @@
+// Everything in a project that bears on a verdict. A history has three to five of these.
+import type { Random } from '#test/generator/random.ts'
+import type {
+  Build,
+  Check,
+  Claim,
+  Config,
+  Document,
+  Exception,
+  Files,
+  ImagePolicy,
+  NameTest,
+  Policy,
+} from '../history.ts'
+import { CACHE, listPolicies, ORIGIN } from '../rules.ts'
+
+export const APP = 'shop.example.com/app'
+export const TOOL = 'shop.example.com/tool'
+export const AGENT = 'docker.io/library/agent'
+export const STRANGER = 'stranger.example.com/shell'
+
+/** The files so far, and the repository at which every feature aims. */
+export interface Draft extends Files {
+  focus: string
+}
+
+/** What applied to one request. */
+export interface Met {
+  config: Config
+  /** Those that apply to the request and cover one of its images. */
+  policies: readonly Policy[]
+  /** Those that exempt one of its images from such a policy. */
+  exceptions: readonly Exception[]
+}
+
+interface Feature {
+  draw(draft: Draft, random: Random): void
+  appliesTo(met: Met): unknown
+  /** How many times as often as others it is drawn. */
+  weight?: number
+}
+
+/** The member with this value, in that share of the draws. */
+export function maybe<const Members extends object>(
+  random: Random,
+  chance: number,
+  members: Members,
+) {
+  return (random.chance(chance) ? members : {}) as Partial<Members>
+}
+
+export const drawBuild = (random: Random): Build => random.pick(['b1', 'b1', 'b2'])
+
+function drawGlobs({ focus }: Draft, random: Random): string[] {
+  return random.pick([
+    [`${focus}:*`],
+    [`${focus.split('/')[0]}/*`],
+    [`${focus.split('/')[0]}/*`],
+    ['*'],
+  ])
+}
+
+function drawTest(random: Random): NameTest {
+  const has = random.pick(['latest', 'version', 'version'] as const)
+  return {
+    has,
+    ...maybe(random, 0.4, { isNegated: true }),
+    ...maybe(random, 0.25, { ignoresDigest: true }),
+  }
+}
+
+export function drawImagePolicy(
+  name: string,
+  checks: Check[],
+  draft: Draft,
+  random: Random,
+): ImagePolicy {
+  return { kind: 'image policy', name, images: drawGlobs(draft, random), checks }
+}
+
+export function drawResult(random: Random): Check {
+  const passed = random.pick<Claim>(['scan', 'scan', 'review', 'test'])
+  return { passed, ...(passed !== 'test' && maybe(random, 0.6, { maxDays: 7 })) }
+}
+
+export function drawBlock(name: string, { focus }: Draft, random: Random): Policy {
+  return {
+    kind: 'block',
+    name,
+    build: drawBuild(random),
+    repositories: random.pick([[focus], [focus], []]),
+  }
+}
+
+export function drawRule(name: string, random: Random): Policy {
+  const every = random.pick<NameTest | undefined>([
+    undefined,
+    { has: 'latest', isNegated: true, ...maybe(random, 0.5, { ignoresDigest: true }) },
+    { has: 'version', ...maybe(random, 0.5, { ignoresDigest: true }) },
+    { has: 'digest' },
+    { has: drawBuild(random), isNegated: true },
+  ])
+  return {
+    kind: 'rule',
+    name,
+    ...(every && { every }),
+    ...maybe(random, 0.15, { needsFunctions: true }),
+  }
+}
+
+function add(draw: (draft: Draft, random: Random) => Document): Feature['draw'] {
+  return (draft, random) => void draft.documents.push(draw(draft, random))
+}
+
+/** Changes one of the policies, and now and then a second one. A block that is edited is no longer one. */
+function change<Kind extends Policy>(
+  isFit: (policy: Policy) => unknown,
+  draw: (random: Random) => Partial<Kind>,
+): Feature['draw'] {
+  return (draft, random) => {
+    const fit = listPolicies(draft).filter((each) => each.kind !== 'block' && isFit(each))
+    const count = random.pick([1, 1, 1, 2])
+    for (let left = fit.length && count; left > 0; left--)
+      Object.assign(random.pick(fit), draw(random))
+  }
+}
+
+function set(draw: (random: Random) => Config): Feature['draw'] {
+  return ({ config }, random) => void Object.assign(config, draw(random))
+}
+
+function except(
+  name: string,
+  draw: (focus: string, random: Random) => Partial<Exception>,
+): Feature['draw'] {
+  return (draft, random) => {
+    const all = listPolicies(draft).filter(({ kind }) => kind !== 'rewrite' && kind !== 'block')
+    const own = draw(random.pick([draft.focus, draft.focus, draft.focus, STRANGER]), random)
+    const fit = all.filter(({ kind }) => kind !== 'rule' || !own.images).map((each) => each.name)
+    if (fit.length === 0) return
+    draft.documents.push({
+      kind: 'exception',
+      name,
+      policies: random.chance(0.4) ? fit : [random.pick(fit)],
+      ...maybe(random, 0.6, { namespace: random.pick(['shop', 'shop', 'shop', 'lab'] as const) }),
+      ...own,
+    })
+  }
+}
+
+function drawPatterns(repository: string, random: Random): string[] {
+  return [random.pick([`${repository}:*`, `${repository.split('/')[0]}/*`, `${repository}:1.0`])]
+}
+
+const checksImages = ({ kind }: Policy) => kind === 'image policy' || kind === 'default deny'
+const always = () => true
+
+const hasPolicy = (test: (policy: Policy) => unknown) => (met: Met) => met.policies.some(test)
+const hasImagePolicy = (test: (policy: ImagePolicy) => unknown) =>
+  hasPolicy((each) => each.kind === 'image policy' && test(each))
+const hasCheck = (test: (check: Check) => unknown) =>
+  hasImagePolicy(({ checks }) => checks.some(test))
+const hasKind = (wanted: Policy['kind']) => hasPolicy(({ kind }) => kind === wanted)
+const hasException = (test: (exception: Exception) => unknown) => (met: Met) =>
+  met.exceptions.some(test)
+const hasSetting = (key: keyof Config) => (met: Met) => met.policies.length > 0 && key in met.config
+
+/** They are drawn in this order, so that a later one can change what an earlier one has added. */
+export const FEATURES = {
+  'a signer': {
+    weight: 0,
+    draw: add((draft, random) =>
+      drawImagePolicy(
+        'signed',
+        [{ signedBy: [random.pick(['release', 'release', 'second'] as const)] }],
+        draft,
+        random,
+      ),
+    ),
+    appliesTo: hasCheck((check) => 'signedBy' in check),
+  },
+  'either or both of two keys': {
+    weight: 2,
+    draw(draft, random) {
+      const both: Check[] = [{ signedBy: ['release'] }, { signedBy: ['second'] }]
+      const checks = random.pick<Check[]>([both, both, [{ signedBy: ['release', 'second'] }]])
+      const signer = draft.documents.find((each) => each.kind === 'image policy')
+      if (signer && random.chance(0.7)) signer.checks = checks
+      else draft.documents.push(drawImagePolicy('countersigned', checks, draft, random))
+    },
+    appliesTo: hasImagePolicy(
+      ({ checks }) =>
+        checks.flatMap((each) => ('signedBy' in each ? each.signedBy : [])).length > 1,
+    ),
+  },
+  provenance: {
+    draw: add((draft, random) => ({
+      ...drawImagePolicy('built', [{ passed: 'provenance' }], draft, random),
+      ...maybe(random, 0.7, { namesSigner: true }),
+    })),
+    appliesTo: hasCheck((check) => 'passed' in check && check.passed === 'provenance'),
+  },
+  'a scan or a test': {
+    weight: 3,
+    draw(draft, random) {
+      const signer = draft.documents.find((each) => each.kind === 'image policy')
+      if (signer && random.chance(0.25)) signer.checks = [...signer.checks, drawResult(random)]
+      else draft.documents.push(drawImagePolicy('scanned', [drawResult(random)], draft, random))
+    },
+    appliesTo: hasCheck((check) => 'passed' in check && check.passed !== 'provenance'),
+  },
+  'a block list': {
+    weight: 2,
+    draw(draft, random) {
+      const signer = draft.documents.find((each) => each.kind === 'image policy')
+      if (signer && random.chance(0.25))
+        signer.checks = [...signer.checks, { notSignedBy: 'thief' }]
+      else
+        draft.documents.push(
+          drawImagePolicy('not-stolen', [{ notSignedBy: 'thief' }], draft, random),
+        )
+    },
+    appliesTo: hasCheck((check) => 'notSignedBy' in check),
+  },
+  'a block': {
+    weight: 2,
+    draw: add((draft, random) => drawBlock('block', draft, random)),
+    appliesTo: hasKind('block'),
+  },
+  'default deny': {
+    weight: 6,
+    draw: add((_, random) => ({
+      kind: 'default deny',
+      name: 'default-deny',
+      ...maybe(random, 0.15, { pins: true }),
+    })),
+    appliesTo: hasKind('default deny'),
+  },
+  'a ValidatingPolicy': {
+    weight: 2,
+    draw: add((_, random) => drawRule('rule', random)),
+    appliesTo: hasKind('rule'),
+  },
+  'a rewrite': {
+    weight: 2,
+    draw(draft, random) {
+      const name = 'use-cache'
+      draft.documents.push({
+        kind: 'rewrite',
+        name,
+        ...maybe(random, 0.15, { allowsUnverified: true }),
+        ...maybe(random, 0.3, { leavesOut: 'workloads' }),
+        ...maybe(random, 0.25, { failsOpen: true }),
+      })
+      coverCopies(draft, random)
+    },
+    appliesTo: hasKind('rewrite'),
+  },
+  copies: {
+    weight: 2,
+    draw(draft, random) {
+      draft.config.hasCopies = true
+      coverCopies(draft, random)
+    },
+    appliesTo: hasSetting('hasCopies'),
+  },
+  platforms: {
+    draw: change<ImagePolicy>(
+      ({ kind }) => kind === 'image policy',
+      () => ({ eachPlatform: true }),
+    ),
+    appliesTo: hasImagePolicy(({ eachPlatform }) => eachPlatform),
+  },
+  'a policy that does not pin': {
+    draw: change<ImagePolicy>(
+      ({ kind }) => kind === 'image policy',
+      (random) => ({ digests: random.pick(['not needed', 'not needed', 'by the author']) }),
+    ),
+    appliesTo: hasImagePolicy(({ digests }) => digests),
+  },
+  'a trial': {
+    weight: 2,
+    draw: change(
+      ({ kind }) => kind !== 'rewrite',
+      () => ({ isOnTrial: true }),
+    ),
+    appliesTo: hasPolicy(({ isOnTrial }) => isOnTrial),
+  },
+  failurePolicy: {
+    weight: 2,
+    draw: change(always, () => ({ failsOpen: true })),
+    appliesTo: hasPolicy(({ failsOpen }) => failsOpen),
+  },
+  timeouts: {
+    weight: 2,
+    draw(draft, random) {
+      if (random.chance(0.2)) draft.config.timeoutSeconds = random.pick([5, 15])
+      else change(always, () => ({ timeoutSeconds: random.pick([5, 12, 25]) }))(draft, random)
+    },
+    appliesTo: (met) =>
+      hasSetting('timeoutSeconds')(met) || hasPolicy(({ timeoutSeconds }) => timeoutSeconds)(met),
+  },
+  'a namespace selector': {
+    draw(draft, random) {
+      change(always, () => ({ inShop: random.pick(['by name', 'by label']) }))(draft, random)
+      Object.assign(
+        draft.config,
+        maybe(random, 0.5, { hasApiLogin: true }),
+        maybe(random, 0.15, { excludes: 'lab' }),
+      )
+    },
+    appliesTo: hasPolicy(({ inShop }) => inShop?.startsWith('by')),
+  },
+  'a namespaced policy': {
+    draw: change(
+      ({ kind }) => kind !== 'default deny',
+      () => ({ inShop: 'namespaced' }),
+    ),
+    appliesTo: hasPolicy(({ inShop }) => inShop === 'namespaced'),
+  },
+  'a label': {
+    draw: change(always, (random) => ({ ifStrict: random.pick(['by selector', 'by condition']) })),
+    appliesTo: hasPolicy(({ ifStrict }) => ifStrict),
+  },
+  'a condition on names': {
+    weight: 2,
+    draw: change(checksImages, (random) => ({ ifAny: drawTest(random) })),
+    appliesTo: hasPolicy(({ ifAny }) => ifAny),
+  },
+  'other rules': {
+    draw: change(checksImages, (random) => ({ leavesOut: random.pick(['debug', 'workloads']) })),
+    appliesTo: hasPolicy(({ leavesOut }) => leavesOut),
+  },
+  'an exception for a whole policy': {
+    weight: 2,
+    draw: except('skip', (_, random) => maybe(random, 0.3, { ifStrict: true })),
+    appliesTo: hasException(({ images }) => !images),
+  },
+  'an exception for some images': {
+    weight: 4,
+    draw: except('names', (repository, random) => ({
+      images: random.chance(0.05) ? [] : drawPatterns(repository, random),
+    })),
+    appliesTo: hasException(({ images }) => images?.some((each) => !each.includes('@'))),
+  },
+  'an exception for a digest': {
+    draw: except('digest', (repository, random) => ({
+      images: [`${repository}${random.pick(['', '', ':1.0'])}@${drawBuild(random)}`],
+    })),
+    appliesTo: hasException(({ images }) => images?.some((each) => each.includes('@'))),
+  },
+  'an exception with a condition on names': {
+    weight: 2,
+    draw: except('by-name', (repository, random) => ({
+      ifEvery: drawTest(random),
+      ...maybe(random, 0.3, { images: drawPatterns(repository, random) }),
+    })),
+    appliesTo: hasException(({ ifEvery }) => ifEvery),
+  },
+  'an exception that expires': {
+    draw(draft, random) {
+      except('for-now', (repository) => ({
+        endsAfterHours: random.pick([6.5, 30, 100]),
+        ...maybe(random, 0.7, { images: drawPatterns(repository, random) }),
+      }))(draft, random)
+      Object.assign(
+        draft.config,
+        maybe(random, 0.15, { exceptionsFrom: random.pick(['shop', 'lab'] as const) }),
+      )
+    },
+    appliesTo: hasException(({ endsAfterHours }) => endsAfterHours),
+  },
+  'pinned workloads': {
+    weight: 2,
+    draw: set(() => ({ pin: 'workloads' })),
+    appliesTo: hasSetting('pin'),
+  },
+  'the verified list': {
+    weight: 8,
+    draw: set((random) => ({
+      list: random.pick(['digests', 'tags', 'tags']),
+      ...maybe(random, 0.3, { validHours: 4 }),
+    })),
+    appliesTo: hasSetting('list'),
+  },
+  'the digest map': {
+    weight: 0,
+    draw: () => undefined,
+    appliesTo: (met) => hasSetting('list')(met) && met.config.list === 'tags',
+  },
+  onMissing: {
+    // The config refuses it beside the verified list.
+    draw: ({ config }, random) =>
+      void Object.assign(
+        config,
+        !config.list && { onMissing: 'deny' },
+        maybe(random, 0.4, { sealsWithKms: true }),
+      ),
+    appliesTo: hasSetting('onMissing'),
+  },
+  'older settings': {
+    weight: 2,
+    draw: set((random) =>
+      random.pick<Config>([
+        { defaults: '0.9' },
+        { defaults: '0.9' },
+        { defaults: '0.8' },
+        { defaults: 'none' },
+        { staleWebhooks: 'deny' },
+        { trialUntilDeny: false },
+        { mode: 'audit' },
+      ]),
+    ),
+    appliesTo: (met) =>
+      (['defaults', 'staleWebhooks', 'trialUntilDeny', 'mode'] as const).some((key) =>
+        hasSetting(key)(met),
+      ),
+  },
+  'many vendors': {
+    draw: set((random) => ({ vendors: random.chance(0.1) ? 45 : 6 })),
+    appliesTo: hasSetting('vendors'),
+  },
+} satisfies Record<string, Feature>
+
+export type FeatureName = keyof typeof FEATURES
+
+/** Most policies get the cache's name too, as the guides say. */
+function coverCopies({ documents }: Draft, random: Random): void {
+  for (const each of documents.filter((document) => document.kind === 'image policy'))
+    if (random.chance(0.8))
+      each.images = [...new Set(each.images.flatMap((glob) => [glob, glob.replace(ORIGIN, CACHE)]))]
+}
+
+export const getWeight = (name: FeatureName) => (FEATURES[name] as Feature).weight ?? 1

@@ -1,0 +1,192 @@
+import { Random } from '#test/generator/random.ts'
+import type { History, Outage, Step, Workload } from '../history.ts'
+import { maybe } from './features.ts'
+import { DrawnImages } from './images.ts'
+import { DrawnProject } from './project.ts'
+
+type Event = 'release' | 'push' | 'workload' | 'outage' | 'wait' | 'refresh' | 'audit'
+
+const EVENTS: Event[] = [
+  'release',
+  'release',
+  'push',
+  'push',
+  'workload',
+  'workload',
+  'workload',
+  'outage',
+  'wait',
+  'audit',
+]
+const WITH_LIST: Event[] = [...EVENTS, 'outage', 'outage', 'refresh', 'refresh', 'audit']
+
+/** The same seed gives the same history. */
+export function drawHistory(seed: number): History {
+  const random = new Random(seed)
+  const project = new DrawnProject(random)
+  const { files } = project
+  const events = Array.from({ length: 3 + random.below(4) }, () =>
+    random.pick(files.config.list ? WITH_LIST : EVENTS),
+  )
+  // The images are drawn for what all versions of the files want.
+  const edits = events.filter((each) => each === 'release').map(() => project.drawEdit())
+  const change = project.drawChange()
+  const further =
+    change && 'add' in change && change.add ? [{ config: {}, documents: [change.add] }] : []
+  const images = new DrawnImages(random, project.focus, [...project.versions, ...further])
+  const workloads = new DrawnWorkloads(random, images)
+  const steps: Step[] = [
+    ...images.drawFirstPushes(),
+    workloads.drawNew(),
+    ...random.several(2, () => workloads.drawNew()),
+    { do: 'deploy' },
+    { do: 'sync' },
+  ]
+  /** What is under way ends after the next event or the one after it, so that events meet. */
+  let ending: Step[] = []
+  for (const event of events) {
+    const due = random.chance(0.7) ? ending.splice(0) : []
+    const [now, later] = drawEvent(event, { random, images, workloads, edits })
+    steps.push(...now, ...due)
+    ending = [...ending, ...later]
+  }
+  if (ending.length > 0) steps.push(workloads.drawStep(), ...ending)
+  return { files, steps, ...(change && { change }) }
+}
+
+interface Supply {
+  random: Random
+  images: DrawnImages
+  workloads: DrawnWorkloads
+  edits: Step[]
+}
+
+/** The steps of an event, and those that end it later. */
+function drawEvent(
+  event: Event,
+  { random, images, workloads, edits }: Supply,
+): [now: Step[], later: Step[]] {
+  if (event === 'release') return drawRelease(edits.shift()!, random)
+  if (event === 'push')
+    return [
+      images.drawPush(),
+      [random.pick([workloads.drawStep(), { do: 'refresh' }, { do: 'wait', hours: 1 }])],
+    ]
+  if (event === 'workload') return [[workloads.drawStep()], []]
+  if (event === 'outage')
+    return [[{ do: 'outage', ...drawOutage(random, images) }], [{ do: 'recover' }]]
+  if (event === 'wait') return [[{ do: 'wait', hours: random.pick([3, 8, 20, 30, 160]) }], []]
+  return [[{ do: event }], []]
+}
+
+function drawRelease(edit: Step, random: Random): [now: Step[], later: Step[]] {
+  const [deploy, sync] = [{ do: 'deploy' }, { do: 'sync' }] as const
+  const whatIf = { do: 'what-if', ...maybe(random, 0.5, { isInPlace: true }) } as const
+  const half = { do: 'deploy', only: random.pick(['mutate', 'validate'] as const) } as const
+  const [now, later] = random.pick<[Step[], Step[]]>([
+    [[whatIf, deploy, sync], []],
+    [[{ do: 'deploy', isChecked: true }, sync], []],
+    [[deploy, sync], []],
+    [[deploy], [sync]],
+    [[deploy], [sync]],
+    [[deploy, { do: 'refresh' }], [sync]],
+    [[sync], [deploy, sync]],
+    [[half], [deploy, sync]],
+  ])
+  return [[edit, ...now], later]
+}
+
+function drawOutage(random: Random, { hosts }: DrawnImages): Outage {
+  const of = random.pick([
+    'functions',
+    'functions',
+    'functions',
+    'mutate',
+    'validate',
+    'KMS',
+    'registry',
+    'registry',
+    'registry',
+  ] as const)
+  if (of === 'KMS') return { of }
+  if (of !== 'registry') return { of, ...maybe(random, 0.4, { how: 'hang' }) }
+  const how = random.pick([
+    'answers 503',
+    'answers 429',
+    'shows a web page',
+    'denies access',
+  ] as const)
+  return {
+    of,
+    host: random.pick(hosts),
+    ...maybe(random, 0.6, { how }),
+    ...maybe(random, 0.3, { onlySignatures: true }),
+  }
+}
+
+class DrawnWorkloads {
+  readonly #random: Random
+  readonly #images: DrawnImages
+  readonly #all: Workload[] = []
+
+  constructor(random: Random, images: DrawnImages) {
+    this.#random = random
+    this.#images = images
+  }
+
+  drawNew(): Step {
+    const random = this.#random
+    const name = () => this.#images.drawName()
+    const kind = random.pick([
+      'Deployment',
+      'Deployment',
+      'Deployment',
+      'Database',
+      'Database',
+      'CronJob',
+      'Job',
+      'Pod',
+    ] as const)
+    const isBlank = kind === 'Deployment' && this.#all.length > 0 && random.chance(0.05)
+    const workload: Workload = {
+      name: `w${this.#all.length + 1}`,
+      kind,
+      containers: isBlank ? [' '] : random.chance(0.2) ? [name(), name()] : [name()],
+      ...maybe(random, 0.07, { init: name() }),
+      ...maybe(random, 0.07, { volume: name() }),
+      ...maybe(random, 0.12, { sidecar: name(), ...maybe(random, 0.5, { isInjectedLate: true }) }),
+      ...maybe(random, 0.2, { inLab: true }),
+      ...maybe(random, 0.7, { isStrict: true }),
+      ...maybe(random, 0.05, { pin: random.pick(['pods', 'workloads'] as const) }),
+    }
+    this.#all.push(workload)
+    return { do: 'apply', ...workload }
+  }
+
+  drawStep(): Step {
+    const random = this.#random
+    const { name, kind } = random.pick(this.#all)
+    const image = this.#images.drawName()
+    const what = random.pick([
+      'new',
+      'new',
+      'apply',
+      'apply',
+      'restart',
+      'replace Pod',
+      'debug',
+      'forge',
+    ] as const)
+    if (what === 'new') return this.drawNew()
+    if (what === 'apply') return { do: what, name, kind, containers: [image] }
+    if (what === 'forge')
+      return {
+        do: what,
+        name,
+        image,
+        ...maybe(random, 0.2, { inLab: true }),
+        ...maybe(random, 0.6, { isStrict: true }),
+      }
+    return what === 'debug' ? { do: what, name, image } : { do: what, name }
+  }
+}

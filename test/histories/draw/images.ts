@@ -1,0 +1,166 @@
+import type { Random } from '#test/generator/random.ts'
+import type { Build, Check, Files, RegistryStep } from '../history.ts'
+import { CACHE, listPolicies, ORIGIN } from '../rules.ts'
+import { AGENT, maybe, STRANGER, TOOL } from './features.ts'
+
+const SPELLINGS: Record<string, string[]> = {
+  [AGENT]: ['agent', 'agent', 'index.docker.io/library/agent'],
+}
+
+/** The images of one history. Most of them have all that its policies want, and the others lack one thing. */
+export class DrawnImages {
+  readonly #random: Random
+  readonly #focus: string
+  readonly #other: string
+  readonly #builds: Build[]
+  readonly #checks: Check[]
+  readonly #hasCache: boolean
+  readonly #hasCopies: boolean
+
+  constructor(random: Random, focus: string, versions: readonly Files[]) {
+    const policies = versions.flatMap(listPolicies)
+    const ofImages = policies.filter((each) => each.kind === 'image policy')
+    const checks = ofImages.flatMap((each) => each.checks)
+    this.#random = random
+    this.#focus = focus
+    this.#other = random.pick([STRANGER, STRANGER, TOOL])
+    this.#builds = ofImages.some((each) => each.eachPlatform) ? ['index', 'b1', 'b2'] : ['b1', 'b2']
+    this.#checks = [
+      ...new Map(checks.map((each) => [JSON.stringify({ ...each, maxDays: 0 }), each])).values(),
+    ]
+    this.#hasCopies = versions.some(({ config }) => config.hasCopies) && focus !== AGENT
+    this.#hasCache = this.#hasCopies || policies.some(({ kind }) => kind === 'rewrite')
+  }
+
+  get hosts(): string[] {
+    const hosts = [this.#focus, this.#focus, this.#other, ...(this.#hasCache ? [CACHE] : [])]
+    return hosts.map((each) => each.split('/')[0]!)
+  }
+
+  /** Fills the registries. */
+  drawFirstPushes(): RegistryStep[] {
+    const random = this.#random
+    return [this.#focus, this.#other].flatMap((repository) => {
+      const evidence = this.#builds.flatMap((build, at) => {
+        const isGood = random.chance(repository === STRANGER ? 0.3 : at === 0 ? 0.85 : 0.4)
+        const lacking = isGood
+          ? undefined
+          : random.pick([undefined, ...this.#checks, ...this.#checks])
+        const checks = isGood || lacking ? this.#checks : []
+        return checks.flatMap((check) =>
+          this.#drawEvidence(`${repository}@${build}`, check, check !== lacking),
+        )
+      })
+      const tags = ['1.0', 'latest'].map((tag, at): RegistryStep => {
+        const build = at === 0 && random.chance(0.8) ? this.#builds[0]! : random.pick(this.#builds)
+        return { do: 'tag', image: `${repository}:${tag}`, build }
+      })
+      return [...evidence, ...tags, ...tags.flatMap(({ image }) => this.#drawCopy(image))]
+    })
+  }
+
+  /** A tag moves or goes, or what is known of a build changes. */
+  drawPush(): RegistryStep[] {
+    const random = this.#random
+    if (this.#checks.length === 0 || random.chance(0.4)) {
+      const image = `${this.#focus}:${random.pick(['1.0', '1.0', 'latest'])}`
+      return [
+        { do: 'tag', image, ...maybe(random, 0.9, { build: random.pick(this.#builds) }) },
+        ...this.#drawCopy(image),
+      ]
+    }
+    const repository =
+      this.#hasCache && random.chance(0.5) ? this.#focus.replace(ORIGIN, CACHE) : this.#focus
+    const image = `${repository}@${random.pick([this.#builds[0], ...this.#builds])}`
+    const check = random.pick(this.#checks)
+    if ('signedBy' in check)
+      return [
+        { do: random.pick(['sign', 'unsign', 'unsign']), image, by: random.pick(check.signedBy) },
+      ]
+    if ('notSignedBy' in check) return [{ do: 'sign', image, by: check.notSignedBy }]
+    const by = check.passed === 'provenance' ? 'builder' : 'scanner'
+    return [
+      {
+        do: 'attest',
+        image,
+        claim: check.passed,
+        by,
+        ...maybe(random, 0.6, { hasFailed: true }),
+        ...maybe(random, 0.3, { daysOld: 3 }),
+      },
+    ]
+  }
+
+  drawName(): string {
+    const random = this.#random
+    const isCopy = this.#hasCopies && random.chance(0.7)
+    const own = isCopy ? this.#focus.replace(ORIGIN, CACHE) : this.#focus
+    const repository = random.chance(0.8) ? own : this.#other
+    const others = SPELLINGS[repository] ?? [
+      repository.replace('/', ':0443/'),
+      repository.replace('example', 'EXAMPLE'),
+    ]
+    const spelt = random.chance(repository === AGENT ? 0.7 : 0.04)
+      ? random.pick(others)
+      : repository
+    const digest = `@${random.pick([this.#builds[0], ...this.#builds])}`
+    return (
+      spelt +
+      random.pick([
+        ':1.0',
+        ':1.0',
+        ':1.0',
+        ':1.0',
+        ':1.0',
+        ':latest',
+        ':latest',
+        `:1.0${digest}`,
+        `:1.0${digest}`,
+        random.pick([digest, '']),
+      ])
+    )
+  }
+
+  #drawCopy(image: string): RegistryStep[] {
+    if (!this.#hasCache || !image.startsWith(ORIGIN)) return []
+    return [
+      {
+        do: 'copy',
+        image,
+        ...maybe(this.#random, this.#hasCopies ? 0.5 : 0.85, { withSignatures: true }),
+      },
+    ]
+  }
+
+  #drawEvidence(image: string, check: Check, isPassed: boolean): RegistryStep[] {
+    const random = this.#random
+    const parts = image.endsWith('@index')
+      ? random.pick([
+          ['-amd64', '-arm64'],
+          ['', '-amd64', '-arm64'],
+          ['', '-amd64', '-arm64'],
+          ['', '-amd64'],
+        ])
+      : ['']
+    return parts.flatMap((part): RegistryStep[] => {
+      const about = { image: image + part }
+      if ('notSignedBy' in check)
+        return isPassed ? [] : [{ do: 'sign', ...about, by: check.notSignedBy }]
+      if ('signedBy' in check)
+        return isPassed ? [{ do: 'sign', ...about, by: random.pick(check.signedBy) }] : []
+      const by = check.passed === 'provenance' ? 'builder' : 'scanner'
+      const good = { do: 'attest', ...about, claim: check.passed, by } as const
+      if (isPassed) return [{ ...good, daysOld: random.pick([1, 1, 5.5, 6.5]) }]
+      return random.pick<RegistryStep[]>([
+        [],
+        [{ ...good, by: 'thief' }],
+        [{ ...good, daysOld: 9 }],
+        [good, { ...good, hasFailed: true }],
+        [
+          { ...good, hasFailed: true },
+          { ...good, daysOld: 2 },
+        ],
+      ])
+    })
+  }
+}

@@ -1,0 +1,125 @@
+import { Random } from '#test/generator/random.ts'
+import type { Change, Files, Policy, Step } from '../history.ts'
+import {
+  AGENT,
+  APP,
+  type Draft,
+  drawBlock,
+  drawImagePolicy,
+  drawResult,
+  drawRule,
+  FEATURES,
+  type FeatureName,
+  getWeight,
+  maybe,
+} from './features.ts'
+
+const NAMES = Object.keys(FEATURES) as FeatureName[]
+const POOL = NAMES.flatMap((name) => Array<FeatureName>(getWeight(name)).fill(name))
+
+/** The guide to turning it off has steps of its own. */
+const STAYS: FeatureName = 'the verified list'
+
+/** A project is some features, each with a seed of its own. So an edit can draw one of them again, and leave the others. */
+export class DrawnProject {
+  readonly focus: string
+  /** Every version so far. */
+  readonly versions: Files[] = []
+  readonly #seeds = new Map<FeatureName, number>()
+  readonly #random: Random
+
+  constructor(random: Random) {
+    this.#random = random
+    this.focus = random.chance(0.12) ? AGENT : APP
+    if (random.chance(0.9)) this.#redraw('a signer')
+    const count = this.#seeds.size + 3 + random.below(3)
+    while (this.#seeds.size < count || !this.#hasPolicy()) this.#redraw(random.pick(POOL))
+    this.versions.push(this.#build())
+  }
+
+  get files(): Files {
+    return this.versions.at(-1)!
+  }
+
+  /** Adds a feature, takes one away, or draws one again. */
+  drawEdit(): Step {
+    const random = this.#random
+    const before = this.files
+    for (let tries = 0; ; tries++) {
+      const own = random.pick([...this.#seeds.keys()])
+      const name = tries > 10 || random.chance(0.35) ? random.pick(POOL) : own
+      if (name === STAYS && this.#seeds.has(name)) continue
+      if (name === own && random.chance(0.5)) this.#seeds.delete(name)
+      else this.#redraw(name)
+      if (!this.#hasPolicy()) this.#redraw('a signer')
+      const { config, documents } = this.#build()
+      const put = documents.filter((each) => !before.documents.some((old) => isSame(old, each)))
+      const remove = before.documents
+        .map((each) => each.name)
+        .filter((old) => !documents.some((each) => each.name === old))
+      const edit = {
+        ...(put.length > 0 && { put }),
+        ...(remove.length > 0 && { remove }),
+        ...(!isSame(config, before.config) && { config }),
+      }
+      if (Object.keys(edit).length === 0) continue
+      this.versions.push({ config, documents })
+      return { do: 'edit', ...edit }
+    }
+  }
+
+  drawChange(): Change | undefined {
+    const random = this.#random
+    const draft = { ...this.files, focus: this.focus }
+    const [scan, rule] = [
+      drawImagePolicy('further', [drawResult(random)], draft, random),
+      drawRule('further', random),
+    ]
+    const exceptions = this.versions.flatMap(({ documents }) =>
+      documents.filter(({ kind }) => kind === 'exception'),
+    )
+    const of = random.pick(['trial', 'strictness', 'list', undefined, undefined] as const)
+    if (of === 'list') {
+      const isRefused = this.versions.some(({ config }) => config.list || config.onMissing)
+      return isRefused ? undefined : { of, list: random.pick(['digests', 'tags']) }
+    }
+    if (of === 'strictness') {
+      if (exceptions.length > 0 && random.chance(0.5))
+        return { of, remove: random.pick(exceptions).name }
+      return { of, add: random.pick([scan, rule, drawBlock('further', draft, random)]) }
+    }
+    const signer = drawImagePolicy(
+      'further',
+      [{ signedBy: [random.pick(['release', 'second', 'thief'] as const)] }],
+      draft,
+      random,
+    )
+    const trial = random.pick<Policy>([
+      signer,
+      signer,
+      signer,
+      scan,
+      rule,
+      { kind: 'default deny', name: 'further' },
+    ])
+    const timeout = maybe(random, 0.3, { timeoutSeconds: random.pick([5, 25]) })
+    return of && { of, add: { ...trial, ...timeout } }
+  }
+
+  #redraw(name: FeatureName): void {
+    this.#seeds.set(name, this.#random.below(2 ** 31))
+  }
+
+  #hasPolicy(): boolean {
+    return this.#build().documents.some(({ kind }) => kind !== 'exception')
+  }
+
+  #build(): Files {
+    const draft: Draft = { config: {}, documents: [], focus: this.focus }
+    for (const name of NAMES.filter((each) => this.#seeds.has(each)))
+      FEATURES[name].draw(draft, new Random(this.#seeds.get(name)!))
+    return { config: draft.config, documents: draft.documents }
+  }
+}
+
+const isSame = (a: unknown, b: unknown) => JSON.stringify(a) === JSON.stringify(b)

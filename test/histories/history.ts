@@ -1,0 +1,258 @@
+// A history says what people do, in their own terms. `rules.ts` says what has to come of it, and
+// `play/` has the product do it.
+
+export type Key = 'release' | 'second' | 'builder' | 'scanner' | 'thief'
+
+/** It stands for a digest, as in `shop.example.com/app:1.0@b1`. */
+export type Build = 'b1' | 'b2' | 'b3' | 'index' | 'index-amd64' | 'index-arm64'
+
+/** What an attestation is about. A `test` has no date, so only the order of pushing tells the newest. */
+export type Claim = 'provenance' | 'scan' | 'review' | 'test'
+
+/** Only `shop` has the label `zone`. */
+export type Namespace = 'shop' | 'lab'
+
+export interface History {
+  files: Files
+  steps: Step[]
+  /** The one change with which the history is played a second time. */
+  change?: Change
+}
+
+export type Change =
+  | { of: 'trial'; add: Policy }
+  | { of: 'strictness'; add?: Policy; remove?: string }
+  | { of: 'list'; list: NonNullable<Config['list']> }
+
+export interface Files {
+  config: Config
+  documents: Document[]
+}
+
+/** Without a member, the config is as `init` writes it. */
+export interface Config {
+  defaults?: 'none' | '0.8' | '0.9'
+  pin?: 'workloads'
+  onMissing?: 'deny'
+  staleWebhooks?: 'deny'
+  trialUntilDeny?: false
+  mode?: 'audit'
+  /** The verified list. With `tags` it has the digest map. */
+  list?: 'digests' | 'tags'
+  validHours?: number
+  /** `cache.example.com` has copies of the images of `shop.example.com`. */
+  hasCopies?: true
+  hasApiLogin?: true
+  sealsWithKms?: true
+  timeoutSeconds?: number
+  /** Only the exceptions of this namespace count. */
+  exceptionsFrom?: Namespace
+  /** The webhooks leave this namespace out. */
+  excludes?: Namespace
+  /** So many more vendors have a policy, and run nothing. */
+  vendors?: number
+}
+
+export type Document = Policy | Exception
+export type Policy = ImagePolicy | DefaultDeny | Block | Rule | Rewrite
+
+/** A test of the name of a container's image, or of the build that the name spells out. */
+export interface NameTest {
+  has: 'latest' | 'version' | 'digest' | Build
+  isNegated?: true
+  /** The test cuts off the digest first, as the manual advises. */
+  ignoresDigest?: true
+}
+
+/** The requests to which a policy applies, and what its webhooks are like. */
+export interface Scope {
+  name: string
+  isOnTrial?: true
+  failsOpen?: true
+  timeoutSeconds?: number
+  /** It is only for the namespace `shop`, in one of these ways. */
+  inShop?: 'by name' | 'by label' | 'namespaced'
+  /** It is only for objects with the label `strict`. */
+  ifStrict?: 'by selector' | 'by condition'
+  /** It is only for objects in which some container passes this test. */
+  ifAny?: NameTest
+  leavesOut?: 'debug' | 'workloads'
+}
+
+export type Check =
+  /** One of the keys is enough. */
+  | { signedBy: Key[] }
+  | { notSignedBy: Key }
+  /** The newest such attestation says that the image has passed. */
+  | { passed: Claim; maxDays?: number }
+
+export interface ImagePolicy extends Scope {
+  kind: 'image policy'
+  images: string[]
+  checks: Check[]
+  /** The annotation `countersign.dev/signer` lists the provenance. */
+  namesSigner?: true
+  eachPlatform?: true
+  /** Without it, the policy pins tags and requires digests. */
+  digests?: 'not needed' | 'by the author'
+}
+
+export interface DefaultDeny extends Scope {
+  kind: 'default deny'
+  pins?: true
+}
+
+export interface Block extends Scope {
+  kind: 'block'
+  build: Build
+  repositories: string[]
+}
+
+/** A ValidatingPolicy. Without a test for every container, it wants the label `strict`. */
+export interface Rule extends Scope {
+  kind: 'rule'
+  every?: NameTest
+  /** It also reads the time, so the API server cannot evaluate it by itself. */
+  needsFunctions?: true
+}
+
+/** A MutatingPolicy that sends the containers of `shop.example.com` to `cache.example.com`. */
+export interface Rewrite extends Scope {
+  kind: 'rewrite'
+  allowsUnverified?: true
+}
+
+export interface Exception {
+  kind: 'exception'
+  name: string
+  policies: string[]
+  /** Without these, it skips its policies. */
+  images?: string[]
+  /** It applies only there. It is kept in that namespace, or else in `shop`. */
+  namespace?: Namespace
+  ifStrict?: true
+  /** It applies only if every container passes this test. */
+  ifEvery?: NameTest
+  /** It expires so many hours after the history has begun. */
+  endsAfterHours?: number
+}
+
+export type Outage =
+  | { of: 'functions' | 'mutate' | 'validate'; how?: 'hang' }
+  | { of: 'KMS' }
+  | { of: 'registry'; host: string; how?: RegistryFault; onlySignatures?: true }
+
+/** Without one, the registry refuses connections. */
+export type RegistryFault = 'answers 503' | 'answers 429' | 'shows a web page' | 'denies access'
+
+export interface Workload {
+  name: string
+  /** A Database is an operator's, and has Pods without a template. */
+  kind: 'Deployment' | 'CronJob' | 'Job' | 'Database' | 'Pod'
+  containers: string[]
+  init?: string
+  volume?: string
+  /** Another webhook adds this container to the Pods. */
+  sidecar?: string
+  /** That webhook runs after Countersign's, which the API server then calls again. */
+  isInjectedLate?: true
+  inLab?: true
+  isStrict?: true
+  /** The annotation `countersign.dev/pin`. */
+  pin?: 'pods' | 'workloads'
+}
+
+export type RegistryStep =
+  /** Without a build, the tag is deleted. */
+  | { do: 'tag'; image: string; build?: Build }
+  | { do: 'sign' | 'unsign'; image: string; by: Key }
+  | { do: 'attest'; image: string; claim: Claim; by: Key; hasFailed?: true; daysOld?: number }
+  /** It copies a tag of `shop.example.com` to `cache.example.com`. */
+  | { do: 'copy'; image: string; withSignatures?: true }
+
+export type WorkloadStep =
+  /** It creates the workload, or updates the one with that name. */
+  | ({ do: 'apply' } & Workload)
+  | { do: 'restart' | 'replace Pod'; name: string }
+  | { do: 'debug'; name: string; image: string }
+  /** Somebody creates a Pod with the owner and the annotations of this workload's Pod. */
+  | { do: 'forge'; name: string; image: string; inLab?: true; isStrict?: true }
+
+export type Step =
+  | RegistryStep
+  | WorkloadStep
+  | { do: 'edit'; put?: Document[]; remove?: string[]; config?: Config }
+  /** A deployment goes on even if its check fails, as with `--force`. */
+  | { do: 'deploy'; isChecked?: true; only?: 'mutate' | 'validate' }
+  | { do: 'sync' | 'refresh' | 'audit' }
+  /** The edited policies are in the project's own folder, or in another one. */
+  | { do: 'what-if'; isInPlace?: true }
+  | { do: 'wait'; hours: number }
+  | ({ do: 'outage' } & Outage)
+  | { do: 'recover' }
+
+/** What the registries hold. */
+export interface Registry {
+  /** By `REPOSITORY:TAG`. */
+  tags: Readonly<Record<string, Build | undefined>>
+  /** In the order of pushing. */
+  evidence: readonly Evidence[]
+}
+
+/** A signature, or with `claim` an attestation. */
+export interface Evidence {
+  repository: string
+  build: Build
+  by: Key
+  claim?: Claim
+  hasFailed?: true
+  /** Hours since the history has begun, as every time here. */
+  time: number
+}
+
+export interface Image {
+  /** As the user wrote it. In a template that was rewritten, it has the new repository. */
+  name: string
+  place: 'container' | 'init' | 'volume' | 'sidecar' | 'late sidecar' | 'debug'
+  /** The digest that Countersign has added earlier, to the template or the object that is updated. */
+  stored?: Build | undefined
+  /** The request updates a Pod, and leaves this container as it is. */
+  isRunning?: boolean
+}
+
+/** A request for an object with images. */
+export interface Request {
+  kind: 'Pod' | 'workload' | 'debug'
+  namespace: Namespace
+  isStrict: boolean
+  owner?: Workload['kind'] | undefined
+  isUpdate?: boolean
+  /** It has the annotations of another Pod. */
+  isForged?: true
+  images: readonly Image[]
+}
+
+/** How things stand when a request is made. Files are undefined before there is a Countersign. */
+export interface Situation {
+  now: number
+  registry: Registry
+  mutate: Files | undefined
+  validate: Files | undefined
+  synced: Files | undefined
+  outage: Outage | undefined
+  /** The refreshes whose entries may still be on the verified list. */
+  refreshes: readonly { files: Files; registry: Registry; time: number }[]
+}
+
+/** A request, and what the API server has made of it. */
+export interface Attempt extends Situation {
+  /** The same in both plays of a history, such as `7: the next Pod of web`. */
+  title: string
+  request: Request
+  code: number
+  message: string
+  /** The names of the request's images in the admitted object. Undefined if it was refused. */
+  admitted: readonly string[] | undefined
+  /** The command that has said that this request would be admitted. */
+  foretoldBy?: 'audit' | 'what-if' | 'deploy' | 'outage forecast' | undefined
+}

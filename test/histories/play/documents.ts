@@ -1,0 +1,219 @@
+// Writes a project's policies and exceptions. The image policies start from those of `init`.
+import { parse } from 'yaml'
+import { renderDefaultDeny } from '#cli/common/sample-policies/default-deny.ts'
+import { renderPolicy, SIGNING_KEY } from '#cli/common/sample-policies/init.ts'
+import { renderUnsigned } from '#cli/common/sample-policies/signer-policy.ts'
+import { printedBlock } from '#test/fakes/block.ts'
+import type {
+  Block,
+  Check,
+  Exception,
+  Files,
+  ImagePolicy,
+  Key,
+  NameTest,
+  Policy,
+  Rewrite,
+  Rule,
+} from '../history.ts'
+import { CACHE, listPolicies, ORIGIN } from '../rules.ts'
+import { HOUR_MS } from './clock.ts'
+import { getDigest, KEYS, withDigests } from './images.ts'
+import { CLAIMS } from './registries.ts'
+
+const SIGNER = parse(renderPolicy({})).spec
+const DEFAULT_DENY = parse(renderDefaultDeny()).spec
+
+const ON_PODS = { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE', 'UPDATE'] }
+const ONLY_PODS = { resourceRules: [{ ...ON_PODS, resources: ['pods'] }] }
+
+/** A policy that names only Pods gets Kyverno's autogen, which rewrites the first of these. */
+const OF_POD = 'object.spec.containers'
+const OF_ANY_KIND =
+  'object.?spec.containers.or(object.?spec.template.spec.containers).or(object.?spec.jobTemplate.spec.template.spec.containers).orValue([])'
+
+const IS_STRICT = "object.metadata.?labels.strict.orValue('') == 'yes'"
+
+function writeTest({ has, isNegated, ignoresDigest }: NameTest): string {
+  const tests: Record<string, string> = {
+    latest: "endsWith(':latest')",
+    version: "matches(':[0-9.]+$')",
+    digest: "contains('@')",
+  }
+  const name = ignoresDigest ? "c.image.split('@')[0]" : 'c.image'
+  return `${isNegated ? '!' : ''}${name}.${tests[has] ?? withDigests(`endsWith('@${has}')`)}`
+}
+
+function writeCheck(check: Check): string {
+  const by = (keys: Key[]) => `[${keys.map((key) => `attestors.${key}`).join(', ')}]`
+  if ('signedBy' in check) return `verifyImageSignatures(image, ${by(check.signedBy)}) > 0`
+  if ('notSignedBy' in check) return `verifyImageSignatures(image, ${by([check.notSignedBy])}) == 0`
+  const { passed: claim, maxDays } = check
+  const { passed, date } = CLAIMS[claim]
+  const predicate = `extractPayload(image, attestations.${claim}).predicate`
+  const isRecent = `time.now() - timestamp(${predicate}.${date}) < duration('${maxDays! * 24}h')`
+  return [
+    `verifyAttestationSignatures(image, attestations.${claim}, ${by(listKeys(check))}) > 0`,
+    `${predicate}.${passed}`,
+    ...(maxDays ? [isRecent] : []),
+  ].join(' && ')
+}
+
+function listKeys(check: Check): Key[] {
+  if ('passed' in check) return [check.passed === 'provenance' ? 'builder' : 'scanner']
+  return 'signedBy' in check ? check.signedBy : [check.notSignedBy]
+}
+
+function writeImagePolicy({ images, checks, digests }: ImagePolicy) {
+  const attestors = [...new Set(checks.flatMap(listKeys))].map((name) => {
+    const key = name === 'release' ? { kms: SIGNING_KEY } : { data: KEYS[name].pem }
+    return { name, cosign: { key, ctlog: { insecureIgnoreTlog: true } } }
+  })
+  const claims = checks.flatMap((check) => ('passed' in check ? [check.passed] : []))
+  const [first, ...others] = checks.map(writeCheck)
+  const unsigned = /^verifyImage.* > 0$/.test(first!)
+    ? first!.replace('> 0', '== 0')
+    : `!(${first})`
+  return {
+    ...SIGNER,
+    matchImageReferences: images.map((glob) => ({ glob })),
+    attestors,
+    attestations: [...new Set(claims)].map((name) => ({
+      name,
+      intoto: { type: CLAIMS[name].type },
+    })),
+    variables: [{ name: 'unsigned', expression: renderUnsigned([unsigned]) }],
+    validations: [
+      ...SIGNER.validations,
+      ...others.map((test) => ({
+        expression: `images.map(name, images[name]).flatten().all(image, ${test})`,
+      })),
+    ],
+    validationConfigurations: {
+      required: checks.some((check) => !('notSignedBy' in check)),
+      mutateDigest: digests === undefined,
+      verifyDigest: digests !== 'not needed',
+    },
+  }
+}
+
+function writeRule({ every, needsFunctions }: Rule) {
+  const test = every ? `${OF_POD}.all(c, ${writeTest(every)})` : IS_STRICT
+  const isLater = needsFunctions ? " && time.now() > timestamp('2000-01-01T00:00:00Z')" : ''
+  return { matchConstraints: ONLY_PODS, validations: [{ expression: test + isLater }] }
+}
+
+function writeRewrite(_: Rewrite) {
+  const containers = `${OF_POD}.filter(c, c.image.startsWith('${ORIGIN}')).map(c, Object.spec.containers{name: c.name, image: c.image.replace('${ORIGIN}', '${CACHE}', 1)})`
+  const expression = `Object{spec: Object.spec{containers: ${containers}}}`
+  return {
+    matchConstraints: ONLY_PODS,
+    mutations: [{ patchType: 'ApplyConfiguration', applyConfiguration: { expression } }],
+  }
+}
+
+const blocks = new Map<string, object>()
+
+function writeBlock({ build, repositories }: Block) {
+  const key = `${build} ${repositories}`
+  if (!blocks.has(key)) blocks.set(key, printedBlock([getDigest(build)], repositories).spec)
+  return blocks.get(key)
+}
+
+function writeSpec(policy: Policy) {
+  if (policy.kind === 'image policy') return writeImagePolicy(policy)
+  if (policy.kind === 'rule') return writeRule(policy)
+  if (policy.kind === 'rewrite') return writeRewrite(policy)
+  if (policy.kind === 'block') return writeBlock(policy)
+  return { ...DEFAULT_DENY, ...(policy.pins && { validationConfigurations: { required: true } }) }
+}
+
+function getKind({ kind, inShop }: Policy): string {
+  const kinds: Record<string, string> = { rule: 'ValidatingPolicy', rewrite: 'MutatingPolicy' }
+  return `${inShop === 'namespaced' ? 'Namespaced' : ''}${kinds[kind] ?? 'ImageValidatingPolicy'}`
+}
+
+function writeScope(policy: Policy, spec: ReturnType<typeof writeSpec>) {
+  const { kind, inShop, ifStrict, ifAny, leavesOut, timeoutSeconds } = policy
+  const isOfImages = kind !== 'rule' && kind !== 'rewrite'
+  const rules = {
+    debug: ONLY_PODS,
+    workloads: { resourceRules: [{ ...ON_PODS, resources: ['pods', 'pods/ephemeralcontainers'] }] },
+  }
+  const containers = isOfImages && leavesOut !== 'debug' ? OF_ANY_KIND : OF_POD
+  const label = inShop === 'by name' ? { 'kubernetes.io/metadata.name': 'shop' } : { zone: 'prod' }
+  const conditions = [
+    ...(spec.matchConditions ?? []),
+    ...(ifStrict === 'by condition' ? [{ name: 'strict', expression: IS_STRICT }] : []),
+    ...(ifAny
+      ? [{ name: 'names', expression: `${containers}.exists(c, ${writeTest(ifAny)})` }]
+      : []),
+  ]
+  return {
+    ...(kind !== 'rewrite' && { validationActions: [policy.isOnTrial ? 'Audit' : 'Deny'] }),
+    failurePolicy: policy.failsOpen ? 'Ignore' : 'Fail',
+    matchConstraints: {
+      ...(isOfImages && leavesOut ? rules[leavesOut] : spec.matchConstraints),
+      ...(inShop?.startsWith('by') && { namespaceSelector: { matchLabels: label } }),
+      ...(ifStrict === 'by selector' && { objectSelector: { matchLabels: { strict: 'yes' } } }),
+    },
+    ...(conditions.length > 0 && { matchConditions: conditions }),
+    ...(!isOfImages &&
+      leavesOut === 'workloads' && { autogen: { podControllers: { controllers: [] } } }),
+    ...(timeoutSeconds && { webhookConfiguration: { timeoutSeconds } }),
+  }
+}
+
+function writePolicy(policy: Policy) {
+  const spec = writeSpec(policy)
+  const has = (member: string) => member in policy
+  const namesSigner = has('namesSigner') && JSON.stringify(policy).includes('provenance')
+  const annotations = {
+    ...(namesSigner && { 'countersign.dev/signer': 'provenance' }),
+    ...(has('eachPlatform') && { 'countersign.dev/platforms': 'each' }),
+    ...(has('allowsUnverified') && { 'countersign.dev/allow-unverified-images': 'true' }),
+    ...(policy.kind === 'block' && { 'countersign.dev/block': 'true' }),
+  }
+  const namespace = policy.inShop === 'namespaced' ? 'shop' : undefined
+  return {
+    apiVersion: 'policies.kyverno.io/v1',
+    kind: getKind(policy),
+    metadata: { name: policy.name, namespace, annotations },
+    spec: { ...spec, ...writeScope(policy, spec) },
+  }
+}
+
+/** An exception is left out once all of its policies are gone. */
+function writeException(exception: Exception, files: Files, start: number) {
+  const { name, namespace, images, ifStrict, ifEvery, endsAfterHours } = exception
+  const policyRefs = listPolicies(files)
+    .filter((each) => exception.policies.includes(each.name))
+    .filter(({ inShop }) => inShop !== 'namespaced' || namespace !== 'lab')
+    .map((each) => ({ name: each.name, kind: getKind(each) }))
+  const matchConditions = [
+    ...(namespace
+      ? [{ name: 'namespace', expression: `request.namespace == '${namespace}'` }]
+      : []),
+    ...(ifStrict ? [{ name: 'strict', expression: IS_STRICT }] : []),
+    ...(ifEvery ? [{ name: 'names', expression: `${OF_POD}.all(c, ${writeTest(ifEvery)})` }] : []),
+  ]
+  const expiresAt = endsAfterHours && new Date(start + endsAfterHours * HOUR_MS).toISOString()
+  const document = {
+    apiVersion: 'policies.kyverno.io/v1',
+    kind: 'PolicyException',
+    metadata: { name, namespace: namespace ?? 'shop' },
+    spec: { policyRefs, matchConditions, images: images?.map(withDigests), expiresAt },
+  }
+  return policyRefs.length > 0 ? [document] : []
+}
+
+/** @param start when the history has begun, in epoch milliseconds */
+export function writeDocuments(files: Files, start: number): object[] {
+  const vendors = Array.from({ length: files.config.vendors ?? 0 }, (_, at): ImagePolicy => {
+    const [name, checks] = [`vendor-${at}`, [{ signedBy: ['second' as const] }]]
+    return { kind: 'image policy', name, images: [`vendors.example.com/${name}/*`], checks }
+  })
+  return [...files.documents, ...vendors].flatMap((each): object[] =>
+    each.kind === 'exception' ? writeException(each, files, start) : [writePolicy(each)],
+  )
+}

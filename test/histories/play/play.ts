@@ -1,0 +1,296 @@
+import type { Deployment } from '#shared/deployment/deployment.ts'
+import type { Attempt, Change, Files, History, Situation, Step } from '../history.ts'
+import type { ApiServer } from './api-server.ts'
+import { type Clock, START, takeClock } from './clock.ts'
+import { type Built, Commands } from './commands.ts'
+import { Network } from './network.ts'
+import { Project } from './project.ts'
+import { Registries } from './registries.ts'
+import { type Answered, Workloads } from './workloads.ts'
+
+/** What the functions have cached about a registry or a key lasts 15 minutes at most. */
+const CACHES_LAST_HOURS = 16 / 60
+
+/** What a command has said of some files: these workloads get their next Pod once those are in force. */
+interface Forecast {
+  by: NonNullable<Attempt['foretoldBy']>
+  files: Files
+  workloads: string[]
+}
+
+/** What all plays of a process share. */
+export class Stage {
+  readonly api: ApiServer
+  readonly project: Project
+  readonly commands: Commands
+
+  constructor(api: ApiServer) {
+    this.api = api
+    this.project = new Project(api.addresses)
+    this.commands = new Commands(api, this.project)
+  }
+
+  /** Returns each request of the history with its answer. */
+  async play({ files, steps }: History, start = START): Promise<Attempt[]> {
+    const clock = takeClock(start)
+    try {
+      const play = new Play(this, files, clock)
+      await this.api.reset(this.commands.network)
+      for (const [at, step] of steps.entries()) await play.take(step, at + 1)
+      return play.attempts
+    } finally {
+      clock.release()
+    }
+  }
+
+  async close(): Promise<void> {
+    this.project.remove()
+    await this.api.close()
+  }
+}
+
+export function applyEdit(
+  files: Files,
+  { put = [], remove = [], config }: Extract<Step, { do: 'edit' }>,
+): Files {
+  const gone = [...remove, ...put.map(({ name }) => name)]
+  const documents = [...files.documents.filter(({ name }) => !gone.includes(name)), ...put]
+  return { config: config ?? files.config, documents }
+}
+
+/** The history with its one change, in every version of its files. The commands that only look are left out. */
+export function applyChange({ files, steps }: History, change: Change): History {
+  const { add, remove, list } = change as Partial<
+    Extract<Change, { of: 'strictness' }> & { list: 'tags' }
+  >
+  const keep = (documents: Files['documents'] = []) =>
+    documents.filter(({ name }) => name !== remove)
+  const withList = (config: Files['config']) => ({ ...config, ...(list && { list }) })
+  return {
+    files: {
+      config: withList(files.config),
+      documents: [
+        ...keep(files.documents),
+        ...(add ? [{ ...add, ...(change.of === 'trial' && { isOnTrial: true as const }) }] : []),
+      ],
+    },
+    steps: steps.map((step) =>
+      step.do === 'edit'
+        ? { ...step, put: keep(step.put), ...(step.config && { config: withList(step.config) }) }
+        : step,
+    ),
+  }
+}
+
+class Play {
+  readonly attempts: Attempt[] = []
+  readonly #stage: Stage
+  readonly #clock: Clock
+  readonly #registries: Registries
+  readonly #network: Network
+  readonly #workloads: Workloads
+  /** The files in the project's folder. */
+  #files: Files
+  #state: Pick<Situation, 'mutate' | 'validate' | 'synced' | 'refreshes'> = {
+    mutate: undefined,
+    validate: undefined,
+    synced: undefined,
+    refreshes: [],
+  }
+  #serving: Built | undefined
+  #forecasts: Forecast[] = []
+  /** The workloads whose next Pod was admitted when they last asked. */
+  #working = new Set<string>()
+  #step = 0
+
+  constructor(stage: Stage, files: Files, clock: Clock) {
+    this.#stage = stage
+    this.#files = files
+    this.#clock = clock
+    this.#registries = new Registries(clock)
+    this.#network = new Network(this.#registries, stage.api)
+    stage.commands.network = this.#network
+    const getRegistry = () => this.#registries.known
+    this.#workloads = new Workloads({
+      api: stage.api,
+      getRegistry,
+      record: (each) => this.#record(each),
+    })
+  }
+
+  async take(step: Step, at: number): Promise<void> {
+    this.#step = at
+    this.#clock.pass(1 / 3600)
+    if (!['edit', 'deploy', 'sync', 'refresh', 'audit', 'what-if'].includes(step.do))
+      this.#forecasts = []
+    switch (step.do) {
+      case 'tag':
+      case 'sign':
+      case 'unsign':
+      case 'attest':
+      case 'copy':
+        await this.#registries.take(step)
+        return this.#clock.pass(this.#serving ? CACHES_LAST_HOURS : 0)
+      case 'edit':
+        this.#files = applyEdit(this.#files, step)
+        return
+      case 'wait':
+        this.#clock.pass(step.hours)
+        return this.#workloads.askForPods()
+      case 'outage':
+      case 'recover':
+        this.#network.outage = step.do === 'outage' ? step : undefined
+        this.#clock.pass(CACHES_LAST_HOURS)
+        return this.#workloads.askForPods()
+      case 'deploy':
+      case 'sync':
+      case 'refresh':
+      case 'audit':
+      case 'what-if':
+        return this.#runCommand(step)
+      default:
+        return this.#workloads.take(step)
+    }
+  }
+
+  /** No command does anything with files that do not load. */
+  async #runCommand(
+    step:
+      | Extract<Step, { do: 'deploy' | 'sync' | 'what-if' }>
+      | { do: 'sync' | 'refresh' | 'audit' },
+  ): Promise<void> {
+    const deployment = await this.#load(this.#files)
+    if (deployment === undefined) return
+    if (step.do === 'audit') return this.#audit(deployment)
+    if (step.do === 'what-if') return this.#askWhatIf(deployment, step.isInPlace)
+    if (step.do === 'deploy') await this.#deploy(deployment, step)
+    else if (step.do === 'sync' || this.#files.config.list) await this.#sync(deployment, step.do)
+    else return
+    await this.#workloads.askForPods()
+  }
+
+  async #load(files: Files): Promise<Deployment | undefined> {
+    const loaded = await this.#stage.project.load(files, this.#clock.start)
+    return loaded instanceof Error ? undefined : loaded
+  }
+
+  async #deploy(
+    deployment: Deployment,
+    { isChecked, only }: Extract<Step, { do: 'deploy' }>,
+  ): Promise<void> {
+    const files = this.#files
+    const create = (phase: 'mutate' | 'validate') => this.#network.createFunction(phase, deployment)
+    const next = { deployment, apps: { mutate: create('mutate'), validate: create('validate') } }
+    if (isChecked && this.#serving && this.#isSettled()) {
+      const workloads = await this.#listWorking()
+      this.#stage.project.write(files, this.#clock.start)
+      if (await this.#stage.commands.checkDeployment(this.#serving, next))
+        this.#forecasts.push({ by: 'deploy', files, workloads })
+    }
+    for (const phase of only && this.#serving ? [only] : (['mutate', 'validate'] as const)) {
+      this.#network.serve(phase, next.apps[phase])
+      this.#state = { ...this.#state, [phase]: files }
+    }
+    this.#serving = next
+  }
+
+  async #sync(deployment: Deployment, job: 'sync' | 'refresh'): Promise<void> {
+    const { commands, api } = this.#stage
+    const files = this.#files
+    await commands.addList(deployment)
+    const result = await commands.sync(deployment, job)
+    await api.settle()
+    const { outage } = this.#network
+    const isSynced = job === 'sync' && ['synced', 'unchanged'].includes(result.status)
+    const isUp = (['mutate', 'validate'] as const).every((phase) =>
+      this.#network.findFunction(phase),
+    )
+    const isConfirmed = isUp && this.#state.mutate === files && this.#state.validate === files
+    // Otherwise a history would pass because nothing was ever in force.
+    const mustWork = isConfirmed && !outage && (job === 'sync' || this.#state.synced === files)
+    if (mustWork && (result.status === 'failed' || result.replacements?.status === 'failed'))
+      throw new Error(
+        `the ${job} of step ${this.#step} has failed although all is up: ${result.error ?? result.replacements?.errors}`,
+      )
+    // A refresh keeps the entries that it cannot verify, but none that the deployed files forbid in any case.
+    const earlier = this.#state.refreshes.map((each) =>
+      isSynced || isConfirmed ? { ...each, files } : each,
+    )
+    const own = { files, registry: this.#registries.known, time: this.#clock.getHours() }
+    const refreshes = [
+      ...(isConfirmed && !outage ? [] : earlier),
+      ...(files.config.list ? [own] : []),
+    ]
+    this.#state = { ...this.#state, refreshes, ...(isSynced && { synced: files }) }
+  }
+
+  /** Tries at once what the audit says, and an outage of the functions for what it says of one. */
+  async #audit(deployment: Deployment): Promise<void> {
+    const files = this.#files
+    if (!this.#isSettled() || this.#state.synced !== files) return
+    const { exitCode, clusters } = await this.#stage.commands.audit(deployment)
+    const { workloads, replacements } = clusters[0]!
+    const seen = workloads.map(({ name }) => name)
+    if (exitCode === 0) {
+      this.#forecasts.push({ by: 'audit', files, workloads: seen })
+      await this.#workloads.askForPods()
+    }
+    if (replacements === undefined || replacements.isUpperBound) return
+    const blocked = replacements.blocked.flatMap((group) => group.workloads.map(({ name }) => name))
+    const forecasts = this.#forecasts
+    this.#forecasts = [
+      { by: 'outage forecast', files, workloads: seen.filter((name) => !blocked.includes(name)) },
+    ]
+    this.#network.outage = { of: 'functions', how: 'hang' }
+    await this.#workloads.askForPods(' in an outage')
+    this.#network.outage = undefined
+    this.#forecasts = forecasts
+  }
+
+  async #askWhatIf(proposed: Deployment, isInPlace = false): Promise<void> {
+    const { synced } = this.#state
+    if (!this.#isSettled() || synced === undefined) return
+    // Beside the project's folder, a what-if has the project's config, and counts only what is new.
+    const isBeside = !isInPlace && synced.config === this.#files.config
+    const own = isBeside ? (await this.#load(synced))! : proposed
+    const { exitCode, clusters } = await this.#stage.commands.audit(own, proposed)
+    const seen = clusters[0]!.workloads.map(({ name }) => name)
+    const working = isBeside ? await this.#listWorking() : seen
+    if (exitCode === 0)
+      this.#forecasts.push({
+        by: 'what-if',
+        files: this.#files,
+        workloads: seen.filter((name) => working.includes(name)),
+      })
+  }
+
+  async #listWorking(): Promise<string[]> {
+    await this.#workloads.askForPods(' before it')
+    return [...this.#working]
+  }
+
+  #isSettled(): boolean {
+    const { mutate, validate, synced } = this.#state
+    return this.#network.outage === undefined && mutate === synced && validate === synced
+  }
+
+  #record({ workload, title, ...answered }: Answered): void {
+    const { mutate, validate, synced } = this.#state
+    const isInForce = ({ files }: Forecast) =>
+      [mutate, validate, synced].every((each) => each === files)
+    const forecast = this.#forecasts.find(
+      (each) => isInForce(each) && each.workloads.includes(workload),
+    )
+    if (title.startsWith('the next Pod'))
+      this.#working[answered.admitted ? 'add' : 'delete'](workload)
+    this.attempts.push({
+      ...answered,
+      ...this.#state,
+      title: `step ${this.#step}, ${title}`,
+      now: this.#clock.getHours(),
+      registry: this.#registries.known,
+      outage: this.#network.outage,
+      foretoldBy: forecast?.by,
+    })
+  }
+}

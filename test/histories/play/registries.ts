@@ -1,0 +1,202 @@
+import { createAttestationLayer, tagLayer } from '#cli/emulators/publish/formats.ts'
+import { OCI_MANIFEST, type PushedLayer } from '#cli/emulators/publish/push.ts'
+import { RegistryGate } from '#cli/emulators/registry/auth.ts'
+import { type RegistryReply, route } from '#cli/emulators/registry/routes.ts'
+import { StoredRepository } from '#cli/emulators/registry/store.ts'
+import { attestationTag, signatureTag } from '#shared/signature/layouts/cosign.ts'
+import { SCAN, scanOf } from '#test/fakes/scans.ts'
+import type {
+  Build,
+  Claim,
+  Evidence,
+  Outage,
+  Registry,
+  RegistryFault,
+  RegistryStep,
+} from '../history.ts'
+import { CACHE, ORIGIN, parseName } from '../rules.ts'
+import { type Clock, HOUR_MS } from './clock.ts'
+import { BUILDS, CONFIGS, getDigest, KEYS, toBlob } from './images.ts'
+
+/** Each type, what the attestor writes, and how a policy reads that. */
+export const CLAIMS: Record<
+  Claim,
+  { type: string; write(time: number, hasFailed: boolean): object; passed: string; date?: string }
+> = {
+  provenance: {
+    type: 'https://slsa.dev/provenance/v1',
+    write: (time, hasFailed) => ({
+      runDetails: {
+        builder: { id: hasFailed ? 'laptop' : 'pipeline' },
+        metadata: { finishedOn: new Date(time).toISOString() },
+      },
+    }),
+    passed: "runDetails.builder.id == 'pipeline'",
+  },
+  scan: {
+    type: SCAN,
+    write: (time, hasFailed) => (hasFailed ? scanOf(time, 'CRITICAL') : scanOf(time)),
+    passed: 'scanner.result.Results.all(each, !has(each.Vulnerabilities))',
+    date: 'metadata.scanFinishedOn',
+  },
+  review: {
+    type: 'https://slsa.dev/verification_summary/v0.2',
+    write: (time, hasFailed) => ({
+      time_verified: new Date(time).toISOString(),
+      verification_result: hasFailed ? 'FAILED' : 'PASSED',
+    }),
+    passed: "verification_result == 'PASSED'",
+    date: 'time_verified',
+  },
+  test: {
+    type: 'https://in-toto.io/attestation/test-result/v0.1',
+    write: (time, hasFailed) => ({ result: hasFailed ? 'FAILED' : 'PASSED', url: `run/${time}` }),
+    passed: "result == 'PASSED'",
+  },
+}
+
+const toReply = (status: number, type: string, text: string, more = {}): RegistryReply => ({
+  status,
+  headers: { 'content-type': type, ...more },
+  body: Buffer.from(text),
+})
+
+const FAULTS: Record<RegistryFault, RegistryReply> = {
+  'answers 503': toReply(503, 'text/plain', 'unavailable'),
+  'answers 429': toReply(429, 'text/plain', 'slow down'),
+  'shows a web page': toReply(404, 'text/html', '<html>Not Found</html>'),
+  'denies access': toReply(403, 'application/json', '{"errors":[{"code":"DENIED"}]}'),
+}
+
+/** Signing takes longer than most requests, and many histories have the same signatures. */
+const signatures = new Map<string, Promise<PushedLayer>>()
+
+/** All registries of a history, in memory, and what the rules know of them. */
+export class Registries {
+  known: Registry = { tags: {}, evidence: [] }
+  readonly #clock: Clock
+  readonly #repositories = new Map<string, StoredRepository>()
+  readonly #gate = new RegistryGate(undefined, () => '')
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  async take(step: RegistryStep): Promise<void> {
+    const { repository, tag, digest: build = 'b1' } = parseName(step.image)
+    const { evidence, tags } = this.known
+    const now = this.#clock.getHours()
+    if (step.do === 'tag') return this.#setTag(repository, tag!, step.build)
+    if (step.do === 'copy') {
+      const [copy, copied] = [repository.replace(ORIGIN, CACHE), tags[`${repository}:${tag}`]]
+      this.#setTag(copy, tag!, copied)
+      if (!step.withSignatures || copied === undefined) return
+      // A copy replaces the tags that hold the signatures and attestations.
+      const isOfBuild = (each: Evidence) => each.build.startsWith(copied)
+      const own = evidence.filter((each) => each.repository === repository && isOfBuild(each))
+      const others = evidence.filter((each) => each.repository !== copy || !isOfBuild(each))
+      return this.#setEvidence([...others, ...own.map((each) => ({ ...each, repository: copy }))])
+    }
+    const about = { repository, build, by: step.by }
+    if (step.do === 'attest') {
+      const { claim, hasFailed, daysOld = 0 } = step
+      const time = claim === 'test' ? now : now - daysOld * 24
+      return this.#setEvidence([
+        ...evidence,
+        { ...about, claim, time, ...(hasFailed && { hasFailed }) },
+      ])
+    }
+    const others = evidence.filter(
+      (each) =>
+        each.claim || each.repository !== repository || each.build !== build || each.by !== step.by,
+    )
+    return this.#setEvidence(step.do === 'sign' ? [...others, { ...about, time: 0 }] : others)
+  }
+
+  /** Undefined stands for a connection that is refused. */
+  answer(url: URL, method: string, outage: Outage | undefined): RegistryReply | undefined {
+    const host = url.hostname.replace(/^.*\.docker\.io$/, 'docker.io')
+    const { pathname, searchParams: params } = url
+    const isOfSignatures = /\/(referrers\/|manifests\/sha256-)/.test(pathname)
+    if (
+      outage?.of === 'registry' &&
+      outage.host === host &&
+      (isOfSignatures || !outage.onlySignatures)
+    )
+      return outage.how && FAULTS[outage.how]
+    const name = /^\/v2\/(.+)\/\w+\/[^/]+$/.exec(pathname)?.[1] ?? ''
+    const repositories = new Map([[name, this.#open(`${host}/${name}`)]])
+    const settings = { gate: this.#gate, repositories, referrersApi: true, referrersPageSize: 100 }
+    return route(
+      { method, pathname, params, headers: {}, body: Buffer.alloc(0) },
+      settings,
+      undefined,
+    )
+  }
+
+  /** Every repository has every build. */
+  #open(name: string): StoredRepository {
+    let stored = this.#repositories.get(name)
+    if (stored !== undefined) return stored
+    stored = new StoredRepository()
+    for (const { descriptor, bytes } of CONFIGS) stored.blobs.set(descriptor.digest, bytes)
+    for (const { descriptor, ...manifest } of Object.values(BUILDS))
+      stored.manifests.set(descriptor.digest, { ...manifest, digest: descriptor.digest })
+    this.#repositories.set(name, stored)
+    return stored
+  }
+
+  #setTag(repository: string, tag: string, build: Build | undefined): void {
+    const { tags } = this.#open(repository)
+    if (build === undefined) tags.delete(tag)
+    else tags.set(tag, getDigest(build))
+    this.known = { ...this.known, tags: { ...this.known.tags, [`${repository}:${tag}`]: build } }
+  }
+
+  /** Writes again the tags of signatures and attestations that have gained or lost a layer. */
+  async #setEvidence(evidence: readonly Evidence[]): Promise<void> {
+    const before = this.known.evidence
+    this.known = { ...this.known, evidence }
+    const getTag = ({ claim, build }: Evidence) =>
+      (claim ? attestationTag : signatureTag)(getDigest(build), '')
+    const changed = [...before, ...evidence].filter(
+      (each) => before.includes(each) !== evidence.includes(each),
+    )
+    for (const one of changed) {
+      const stored = this.#open(one.repository)
+      const same = evidence.filter(
+        (each) => each.repository === one.repository && getTag(each) === getTag(one),
+      )
+      const layers = (await Promise.all(same.map((each) => this.#sign(each)))).map((layer) => {
+        const { descriptor, bytes } = toBlob(layer.mediaType, layer.bytes)
+        stored.blobs.set(descriptor.digest, bytes)
+        return { ...descriptor, annotations: layer.annotations }
+      })
+      const manifest = {
+        schemaVersion: 2,
+        mediaType: OCI_MANIFEST,
+        config: CONFIGS[0]!.descriptor,
+        layers,
+      }
+      if (layers.length === 0) stored.tags.delete(getTag(one))
+      else stored.putManifest(getTag(one), OCI_MANIFEST, Buffer.from(JSON.stringify(manifest)))
+    }
+  }
+
+  #sign({ build, by, claim, hasFailed, time }: Evidence): Promise<PushedLayer> {
+    const image = { descriptor: BUILDS[build].descriptor, reference: 'example.com/image' }
+    const at = this.#clock.start + Math.round(time * HOUR_MS)
+    const key = JSON.stringify([build, by, claim && [claim, hasFailed, at]])
+    const attested = claim && {
+      predicateType: CLAIMS[claim].type,
+      predicate: CLAIMS[claim].write(at, hasFailed === true),
+    }
+    const layer =
+      signatures.get(key) ??
+      (attested
+        ? createAttestationLayer(image, KEYS[by].signer, attested)
+        : tagLayer(image, KEYS[by].signer))
+    signatures.set(key, layer)
+    return layer
+  }
+}

@@ -1,0 +1,309 @@
+import { objectAt, objectsAt, stringAt, withMetadata } from '#shared/json/fields.ts'
+import type { JsonObject } from '#shared/json.ts'
+import type {
+  Attempt,
+  Build,
+  Image,
+  Registry,
+  Request,
+  Workload,
+  WorkloadStep,
+} from '../history.ts'
+import { parseName, resolveTag } from '../rules.ts'
+import type { ApiServer, Reply } from './api-server.ts'
+import { getDigest, withBuilds, withDigests } from './images.ts'
+import {
+  getCollection,
+  getPath,
+  getTemplate,
+  readImages,
+  writeJob,
+  writeManifest,
+  writePod,
+  writeReplicaSet,
+} from './objects.ts'
+
+/** A request about a workload, and its answer. */
+export type Answered = Pick<Attempt, 'title' | 'request' | 'code' | 'message' | 'admitted'> & {
+  workload: string
+}
+
+interface Running {
+  /** As it was last applied. */
+  written: Workload
+  stored: JsonObject
+  /** The ReplicaSet or Job that owns the Pod, and its next one if that has no Pod yet. */
+  owners: JsonObject[]
+  pod?: { stored: JsonObject; images: Image[] } | undefined
+}
+
+interface Ports {
+  api: ApiServer
+  getRegistry(): Registry
+  record(answered: Answered): void
+}
+
+/** Plays the users, the controllers and the kubelet. */
+export class Workloads {
+  readonly #ports: Ports
+  readonly #all = new Map<string, Running>()
+  #jobs = 0
+
+  constructor(ports: Ports) {
+    this.#ports = ports
+  }
+
+  async take(step: WorkloadStep): Promise<void> {
+    const running = this.#all.get(step.name)
+    if (step.do === 'apply') {
+      const { do: _, ...workload } = step
+      return this.#apply(workload, running)
+    }
+    if (running === undefined) return
+    if (step.do === 'debug') return this.#debug(running, step.image)
+    if (step.do === 'forge') return this.#forge(running, step)
+    if (step.do === 'replace Pod' || !['Deployment', 'CronJob'].includes(running.written.kind))
+      return this.#createPod(running, 'a new Pod', false)
+    const restarted = structuredClone(running.stored)
+    const metadata = objectAt(getTemplate(restarted), 'metadata')
+    const annotations = {
+      ...objectAt(metadata, 'annotations'),
+      'kubectl.kubernetes.io/restartedAt': new Date(Date.now()).toISOString(),
+    }
+    Object.assign(metadata, { annotations })
+    await this.#write(running.written, restarted, running, 'the restart')
+  }
+
+  /** Has each workload ask for its next Pod, as a dry run. */
+  async askForPods(occasion = ''): Promise<void> {
+    for (const each of this.#all.values())
+      await this.#createPod(each, `the next Pod${occasion}`, true)
+  }
+
+  async #apply(workload: Workload, running: Running | undefined): Promise<void> {
+    if (running === undefined)
+      return this.#write(workload, writeManifest(workload), undefined, 'the creation')
+    // Only the images change. A Job's cannot, and a Pod keeps its number of containers.
+    const { kind, containers } = running.written
+    const updated = {
+      ...running.written,
+      containers: containers.map((each, at) => workload.containers[at] ?? each),
+    }
+    if (kind === 'Job') return
+    const object = structuredClone(running.stored)
+    for (const [at, image] of updated.containers.entries())
+      Object.assign(objectsAt(getTemplate(object), 'spec', 'containers')[at]!, {
+        image: withDigests(image),
+      })
+    return this.#write(updated, object, running, 'the update')
+  }
+
+  async #write(
+    written: Workload,
+    object: JsonObject,
+    running: Running | undefined,
+    what: string,
+  ): Promise<void> {
+    let stored = object
+    if (written.kind !== 'Database') {
+      const isPod = written.kind === 'Pod'
+      const reply = await this.#ports.api.send(
+        running ? 'PUT' : 'POST',
+        running ? getPath(object) : getCollection(object),
+        object,
+      )
+      const sent = listImages(written, object)
+      const images = running
+        ? compareImages(sent, running, reply)
+        : isPod
+          ? withSidecar(written, sent)
+          : sent
+      this.#record(
+        written,
+        what,
+        { ...describe(written), kind: isPod ? 'Pod' : 'workload', isUpdate: !!running, images },
+        reply,
+      )
+      if (reply.code >= 300) return
+      stored = reply.body
+    }
+    const next = { owners: [], ...running, written, stored }
+    this.#all.set(written.name, next)
+    if (written.kind !== 'Pod') return this.#createPod(next, 'the first Pod', false)
+    next.stored = await this.#start(next, stored, listImages(written, stored))
+  }
+
+  async #createPod(running: Running, what: string, isDry: boolean): Promise<void> {
+    const { written, stored } = running
+    const { api } = this.#ports
+    if (written.kind === 'Pod' || written.containers.includes(' ')) return
+    const create = (object: JsonObject, dryRun = isDry) =>
+      api.send('POST', getCollection(object) + (dryRun ? '?dryRun=All' : ''), object)
+    let owner: Reply = { code: 200, body: stored }
+    if (written.kind === 'CronJob')
+      owner = await create(writeJob(stored, Math.floor(Date.now() / 60_000) + this.#jobs++))
+    if (written.kind === 'Deployment') {
+      const wanted = writeReplicaSet(stored)
+      const found = running.owners.find((each) => getPath(each) === getPath(wanted))
+      owner = found ? { code: 200, body: found } : await create(wanted, false)
+    }
+    const isNewOwner = owner.code === 201 && (written.kind === 'Deployment' || !isDry)
+    if (isNewOwner) running.owners.push(owner.body)
+    const images = withSidecar(written, listImages(written, owner.code < 300 ? owner.body : stored))
+    const reply = owner.code < 300 ? await create(writePod(owner.body)) : owner
+    this.#record(
+      written,
+      what,
+      { ...describe(written), kind: 'Pod', owner: written.kind, images },
+      reply,
+    )
+    if (isDry || reply.code >= 300) return
+    const ended = [
+      ...running.owners.filter((each) => each !== owner.body),
+      ...(running.pod ? [running.pod.stored] : []),
+    ]
+    for (const each of ended)
+      await api.send('DELETE', `${getPath(each)}?gracePeriodSeconds=0&propagationPolicy=Background`)
+    running.owners = running.owners.filter((each) => each === owner.body)
+    await this.#start(running, reply.body, images)
+  }
+
+  /** Reports the digests that the node has pulled. */
+  async #start(running: Running, pod: JsonObject, images: Image[]): Promise<JsonObject> {
+    const toStatus = ({ name, image }: JsonObject) => {
+      const named = withBuilds(String(image))
+      const { repository, digest = resolveTag(named, this.#ports.getRegistry()) } = parseName(named)
+      const imageID = digest ? `${repository}@${getDigest(digest)}` : ''
+      return { name: name!, image: image!, imageID, ready: true, restartCount: 0 }
+    }
+    const status = {
+      ...objectAt(pod, 'status'),
+      phase: 'Running',
+      containerStatuses: objectsAt(pod, 'spec', 'containers').map(toStatus),
+      initContainerStatuses: objectsAt(pod, 'spec', 'initContainers').map(toStatus),
+    }
+    const { body } = await this.#ports.api.send('PUT', `${getPath(pod)}/status`, { ...pod, status })
+    running.pod = { stored: body, images: keepWritten(images, body) }
+    return body
+  }
+
+  async #debug({ written, pod }: Running, name: string): Promise<void> {
+    if (pod === undefined) return
+    const spec = {
+      ...objectAt(pod.stored, 'spec'),
+      ephemeralContainers: [{ name: 'debug', image: withDigests(name) }],
+    }
+    const reply = await this.#ports.api.send(
+      'PUT',
+      `${getPath(pod.stored)}/ephemeralcontainers?dryRun=All`,
+      { ...pod.stored, spec },
+    )
+    const images: Image[] = [...pod.images, { name, place: 'debug' }]
+    const owner = written.kind === 'Pod' ? undefined : written.kind
+    this.#record(
+      written,
+      'the debugging',
+      { ...describe(written), kind: 'debug', owner, images },
+      reply,
+    )
+  }
+
+  async #forge(
+    { written, pod }: Running,
+    { image, inLab, isStrict }: Extract<WorkloadStep, { do: 'forge' }>,
+  ): Promise<void> {
+    if (pod === undefined) return
+    const forged: Workload = {
+      name: written.name,
+      kind: 'Pod',
+      containers: [image],
+      ...(inLab && { inLab }),
+      ...(isStrict && { isStrict }),
+    }
+    const {
+      annotations,
+      ownerReferences,
+      generateName = 'forged-',
+    } = objectAt(pod.stored, 'metadata')
+    const manifest = writeManifest(forged)
+    const hash = stringAt(pod.stored, 'metadata', 'labels', 'pod-template-hash')
+    const labels = {
+      ...objectAt(manifest, 'metadata', 'labels'),
+      ...(hash && { 'pod-template-hash': hash }),
+    }
+    const object = withMetadata(manifest, {
+      name: undefined,
+      generateName,
+      labels,
+      annotations,
+      ownerReferences,
+    })
+    const reply = await this.#ports.api.send('POST', `${getCollection(object)}?dryRun=All`, object)
+    const owner = written.kind === 'Pod' ? undefined : written.kind
+    this.#record(
+      written,
+      'a forged Pod',
+      {
+        ...describe(forged),
+        kind: 'Pod',
+        owner,
+        isForged: true,
+        images: listImages(forged, object),
+      },
+      reply,
+    )
+  }
+
+  #record({ name }: Workload, what: string, request: Request, { code, body }: Reply): void {
+    const admitted = code < 300 ? readNames(body) : undefined
+    const message = admitted ? '' : withBuilds(stringAt(body, 'message'))
+    this.#ports.record({
+      workload: name,
+      title: `${what} of ${name}`,
+      request,
+      code,
+      message,
+      admitted,
+    })
+  }
+}
+
+const readNames = (object: JsonObject) => readImages(object).map(({ name }) => name)
+
+function describe({ inLab, isStrict }: Workload) {
+  return { namespace: inLab ? ('lab' as const) : ('shop' as const), isStrict: isStrict === true }
+}
+
+/** The images of an object, each without a digest that its user did not write. */
+function keepWritten(written: readonly { name: string }[], object: JsonObject): Image[] {
+  return readImages(object).map(({ name, place }, at) => {
+    const [tagged = '', stored] = name.split('@') as [string, Build | undefined]
+    return written[at]?.name.includes('@') ? { name, place } : { name: tagged, place, stored }
+  })
+}
+
+function listImages({ containers, init, volume, sidecar }: Workload, object: JsonObject): Image[] {
+  const names = [...containers, init, volume, sidecar].filter((name) => name !== undefined)
+  return keepWritten(
+    names.map((name) => ({ name })),
+    object,
+  )
+}
+
+function withSidecar({ sidecar, isInjectedLate }: Workload, images: Image[]): Image[] {
+  return sidecar
+    ? [...images, { name: sidecar, place: isInjectedLate ? 'late sidecar' : 'sidecar' }]
+    : images
+}
+
+/** Adds to the images of an update what the object has had. */
+function compareImages(sent: Image[], { written, stored }: Running, reply: Reply): Image[] {
+  const before = listImages(written, stored)
+  const [old, now] = [readNames(stored), readNames(reply.body)]
+  return sent.map((image, at) => {
+    const isSameTag =
+      parseName(old[at]!).tag === parseName(image.name).tag && !image.name.includes('@')
+    const kept = isSameTag ? (before[at]!.stored ?? parseName(old[at]!).digest) : undefined
+    return { ...image, stored: image.stored ?? kept, isRunning: old[at] === now[at] }
+  })
+}

@@ -1,0 +1,3 @@
+import { suiteConfig } from '../runner/config.ts'
+
+export default suiteConfig('test/histories')
