@@ -3,6 +3,8 @@ import { isDefaultDeny } from '../policy/default-deny.ts'
 import { getPinScopeOf } from '../policy/pin-scope.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { RequestView } from '../policy/request-view.ts'
+import { isOnTrial } from '../policy/trial.ts'
+import type { CompiledPolicy } from '../policy/types.ts'
 import type { FactSet } from '../seal/facts.ts'
 import type { IncomingSeal } from '../seal/incoming.ts'
 import { type Applied, applyPolicies, type CachedRun } from './apply-policies.ts'
@@ -147,7 +149,12 @@ async function planPinsOfOtherWebhooks(
   const tags = new Set(pins.map(({ image }) => image).filter((image) => !resolved.has(image)))
   if (tags.size === 0) return []
   const all = await ofAllWebhooks(view.request, run)
-  const pinning = all.filter(({ policy }) => policy.mutateDigest)
+  // A trial's digest will not be in the Pods, so only another trial may count on it.
+  const isForTrials = pins.every(({ policy }) => isOnTrial(policy, run.call))
+  const isLeft = (policy: CompiledPolicy) => run.call.trialKeepsTags && isOnTrial(policy, run.call)
+  const pinning = all.filter(
+    ({ policy }) => policy.mutateDigest && (isForTrials || !isLeft(policy)),
+  )
   const applied = await applyPolicies(pinning, view, run)
   return listPins(applied, view, applied.policies, run.call).filter(({ image }) => tags.has(image))
 }
