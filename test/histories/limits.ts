@@ -8,6 +8,7 @@ import {
   CACHE,
   covers,
   isAllowedByAll,
+  isExempt,
   isInStep,
   isSignerOf,
   listDeciding,
@@ -17,6 +18,7 @@ import {
   type Objection,
   PROMISES,
   parseName,
+  passes,
   type Question,
   type Running,
   resolveTag,
@@ -60,14 +62,29 @@ function mayBePinned(image: Running, question: Question): boolean {
   return image.stored !== undefined || listPolicies(question.files).some(pins)
 }
 
-const withDigests = (question: Question): Question => ({
-  ...question,
-  images: question.images.map((image) =>
-    mayBePinned(image, question) && !image.name.includes('@')
+/** The question as a policy would see it that reads the pinned names. */
+function withDigests(question: Question, isWanted = (_: Running) => true): Question {
+  const images = question.images.map((image) =>
+    isWanted(image) && mayBePinned(image, question) && !image.name.includes('@')
       ? { ...image, name: `${image.name}@${image.build}` }
       : image,
-  ),
-})
+  )
+  return { ...question, images }
+}
+
+function isVouchedByAttestation(image: Running, question: Question): boolean {
+  const isOld = ['none', '0.8'].includes(question.files.config.defaults ?? '')
+  return (
+    isOld &&
+    listDeciding(image, question).some(
+      (policy) =>
+        policy.kind === 'image policy' &&
+        policy.inShop !== 'namespaced' &&
+        policy.checks.some((check) => 'passed' in check) &&
+        passes(policy, image, question),
+    )
+  )
+}
 
 const isRuleAboutNames = (policy: Policy, { files }: Question) =>
   policy.kind === 'rule' &&
@@ -142,6 +159,98 @@ export const LIMITS: Record<string, Limit> = {
         listPolicies(question.files).some((policy) => isSignerOf(policy, image, asTags))
       )
     },
+  },
+  'a condition sees a digest that the object has already': {
+    says: ['guides/pinning.md', 'A condition sees a digest that the object has already'],
+    admits: ({ policy, image, question }) => {
+      const { request } = question
+      const isAddedLater = request.kind === 'debug' || image.place === 'late sidecar'
+      const had = withDigests(
+        question,
+        (each) => each.stored !== undefined || (isAddedLater && each.place === 'container'),
+      )
+      return !listDeciding(had.images[question.images.indexOf(image)]!, had).includes(policy)
+    },
+  },
+  'a condition holds only with a late sidecar': {
+    says: [
+      'guides/pinning.md',
+      "So a tag is denied if a policy's match condition holds only with that container.",
+    ],
+    refuses: (_, question) => {
+      const before = {
+        ...question,
+        images: question.images.filter(({ place }) => place !== 'late sidecar'),
+      }
+      return listPolicies(question.files).some(
+        (policy) => applies(policy, question) && !applies(policy, before),
+      )
+    },
+  },
+  'a synced condition sees the digest of the older policy': {
+    says: ['guides/clusters.md', 'no policy sees the requests that the applied webhooks leave out'],
+    admits: ({ policy, question }, { synced, mutate }) =>
+      mutate !== synced &&
+      listPolicies(synced!).some(
+        (each) =>
+          each.name === policy.name && !applies(each, withDigests({ ...question, files: mutate! })),
+      ),
+  },
+  'a block list under onMissing: deny': {
+    says: ['guides/verifying.md', 'A block list does not work with `outcomes.onMissing: deny`.'],
+    refuses: (_, question) =>
+      question.files.config.onMissing &&
+      question.images
+        .flatMap((image) => listDeciding(image, question))
+        .some(
+          (policy) =>
+            policy.kind === 'image policy' && policy.checks.some((check) => 'notSignedBy' in check),
+        ),
+  },
+  'half of a deployment': {
+    says: [
+      'guides/clusters.md',
+      'For the moment in which mutate has other files than validate, a missing digest or seal can also give 403.',
+    ],
+    refuses: ({ mutate, validate, message }) =>
+      mutate !== validate &&
+      /does not have a digest|not evaluated|not present|sealed no result/.test(message),
+  },
+  'a rewritten image had an exception': {
+    says: ['guides/mutating.md', 'The image had an exception.'],
+    // The rewrite asks no registry whether the exempt tag points to the digest behind it.
+    admits: ({ why, policy, image, question }) => {
+      const { repository, tag } = parseName(image.name)
+      const registry = { ...question.registry, tags: { [`${repository}:${tag}`]: image.build } }
+      return why === 'is rewritten out of it' && isExempt(policy, image, { ...question, registry })
+    },
+  },
+  'a further policy pins what another wants a digest of': {
+    says: ['reference/policies.md', 'Require a digest on every new image.'],
+    differs: ({ promise, attempt, other }) => {
+      const objections = listObjections(withDigests(ask(other.validate!, other)))
+      const now = listObjections(withDigests(ask(attempt.validate!, attempt)))
+      return promise === PROMISES.strictness && objections.length > 0 && now.length === 0
+    },
+  },
+  "a trial's stale webhook brings a request to a policy that cannot tell": {
+    says: [
+      'reference/webhooks.md',
+      'Another policy of the cluster denies, and between a deployment and its sync the functions cannot evaluate a request.',
+    ],
+    differs: ({ promise, attempt }) =>
+      promise === PROMISES.trial && !isInStep(attempt) && attempt.code === 503,
+  },
+  'any attestation names a signer under older settings': {
+    says: [
+      'guides/upgrading.md',
+      'Any attestation counts if its policy requires no signature and shares the webhook of the default-deny policy.',
+    ],
+    admits: ({ why, image, question }) =>
+      why === 'has no signer' && isVouchedByAttestation(image, question),
+    differs: ({ promise }, question) =>
+      promise === PROMISES.strictness &&
+      question.images.some((image) => isVouchedByAttestation(image, question)),
   },
   'a digest makes a condition true': {
     says: [

@@ -102,7 +102,8 @@ function matches(pattern: string, { name, build }: Running, registry: Registry):
   if (!pattern.includes(':') && pattern.endsWith('*')) return matchesGlob(pattern, name)
   const wanted = parseName(pattern.replace(':*', ''))
   if (wanted.repository !== repository) return false
-  if (wanted.digest) return wanted.digest === build
+  if (wanted.digest)
+    return wanted.digest === build && (!pattern.includes(':') || wanted.tag === tag)
   // A tag stands for the build that it points to now, whatever digest is written behind it.
   return (pattern.endsWith(':*') || wanted.tag === tag) && resolveTag(name, registry) === build
 }
@@ -378,12 +379,12 @@ export function isAllowed(files: Files | undefined, attempt: Attempt): boolean {
   return [true, !attempt.request.isUpdate].every((keepsStored) => {
     const question = ask(files, attempt, keepsStored)
     // A template's blank image is filled in later, and no Pod can have it.
-    const starting = listStarting(question).filter(({ name }) => name.trim() !== '')
-    const objections = [...listObjections(question), ...listEscapes(question)]
-    return starting.every(
-      (each) =>
-        each.build &&
-        !objections.some(({ image }) => image.place === each.place && image.name.trim() !== ''),
+    const isBlank = ({ name }: Running) => name.trim() === ''
+    return (
+      listStarting(question).every((image) => image.build || isBlank(image)) &&
+      [...listObjections(question), ...listEscapes(question)].every(
+        ({ policy, image }) => policy.kind !== 'rule' && isBlank(image),
+      )
     )
   })
 }
@@ -422,14 +423,16 @@ export function comparePlays(
     // After a verdict that rightly differs, the two clusters may have different workloads.
     if (!other || JSON.stringify(other.request) !== JSON.stringify(attempt.request)) return []
     const isSame = String(attempt.admitted) === String(other.admitted)
-    const last = attempt.refreshes.at(-1)
-    const isCurrent =
-      isSettled(attempt) && attempt.refreshes.length === 1 && last!.registry === attempt.registry
+    // Otherwise a listed Pod may rest on what an earlier refresh has seen.
+    const isCurrent = attempt.refreshes.every(
+      ({ registry, files }) => registry === attempt.registry && files === attempt.validate,
+    )
+    const isMore = attempt.admitted && other.code === 403 && isCurrent
     const broken = [
       of === 'trial' && !isSame && PROMISES.trial,
-      of === 'strictness' && attempt.admitted && other.code === 403 && PROMISES.strictness,
+      of === 'strictness' && isMore && PROMISES.strictness,
       of === 'list' && !attempt.admitted && other.admitted && PROMISES.list,
-      of === 'list' && attempt.admitted && !other.admitted && isCurrent && PROMISES.sameWithList,
+      of === 'list' && isMore && isSettled(attempt) && PROMISES.sameWithList,
     ]
     return broken.flatMap((promise) => (promise ? [{ promise, attempt, other }] : []))
   })
