@@ -63,6 +63,14 @@ test.each<[string, string, SigningRun, SigningRun[], SigningRun[], string?]>([
     [STRANGER, FORK],
     'requires its caller',
   ],
+  [
+    'a reusable workflow at a tag',
+    `^${SHARED.reusable}$`,
+    { ...SHARED, ...MAIN },
+    [{ trigger: 'schedule' }],
+    [STRANGER, PULL_REQUEST],
+    'requires its caller',
+  ],
   ['an organization', OWNER, OWN_SHARED, [NEXT, FORK], [STRANGER, PULL_REQUEST]],
   [
     'an organization, without $',
