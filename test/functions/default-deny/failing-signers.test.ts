@@ -5,7 +5,7 @@ import { useHeldTimers } from '#test/fakes/timers.ts'
 import { createWorld, podWith } from '#test/fakes/world.ts'
 import { AUDIT, by, connect, createDocuments, deploy, exception, start } from './setup.ts'
 
-// A policy that would deny the request is no evidence for default deny.
+// A policy that would deny the request, or that only audits, is no evidence for default deny.
 
 const world = await createWorld()
 const { host } = world.registry
@@ -46,6 +46,17 @@ test("default deny cannot tell while the signer's policy ends in an error", asyn
   const functions = await deploy(world, [signer, defaultDeny()], named)
   const admit = await connect(world, functions, await deploy(world, [defaultDeny()], named))
   expect((await admit(podWith([built.pinned]))).denial).toMatch(/^Policy default-deny error: /)
+})
+
+test.each([
+  ["counts a signer's policy that denies", {}, true],
+  ['does not count one that only audits', AUDIT, false],
+])('default deny %s', async (_, spec, counts) => {
+  const { admit } = await start(world, [shopWith([BOTH], spec), defaultDeny()], settings())
+  const { denial } = await admit(podWith([approved.pinned]))
+  expect(denial).toEqual(
+    counts ? undefined : expect.stringMatching(/^Policy default-deny failed: /),
+  )
 })
 
 test("a sealed signature does not stand for its policy's verdict", async () => {

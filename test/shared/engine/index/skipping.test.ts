@@ -216,6 +216,18 @@ test('a Pod whose images no policy matches gets no annotation, and no seal is mi
   expect([mutated.patch, validated.allowed, validated.record.seal]).toEqual([[], true, 'unused'])
 })
 
+test.each([
+  ['applies to', 'nginx', false],
+  ['applies to', 'library/nginx:1', false],
+  ['applies to', 'index.docker.io/library/nginx:1', false],
+  ['ignores', 'nginx-exporter:1', true],
+])('an indexed policy for docker.io/library/nginx %s %s', async (_, image, allowed) => {
+  // The first skipped policy of a group is evaluated anyway, so this name sorts after the vendors'.
+  const nginx = documents.signer('web-server', 'release', matching('docker.io/library/nginx:*'))
+  const engine = startEngine(world, await compile([...VENDORS, nginx]))
+  expect((await engine.validate(requestFor(podWith([image])), callFor(NEW))).allowed).toBe(allowed)
+})
+
 test("a stranger is told of a skipped vendor's glob that nearly matches", async () => {
   const engine = startEngine(world, await compile([...VENDORS, documents.defaultDeny()]))
   const { status } = await engine.validate(

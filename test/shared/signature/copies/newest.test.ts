@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import {
   createAttestation,
   createAttestationLayer,
@@ -6,26 +6,19 @@ import {
   toBundleReferrer,
   toBytes,
 } from '#cli/emulators/publish/formats.ts'
-import { pushImage } from '#cli/emulators/publish/image.ts'
 import { pushReferrer } from '#cli/emulators/publish/push.ts'
 import { pushAttestationTag, signImage } from '#cli/emulators/publish/sign.ts'
-import { type LocalRegistry, startRegistry } from '#cli/emulators/registry/server.ts'
-import { addCopies } from '#functions/adapters/copies.ts'
 import { toBase64 } from '#shared/bytes.ts'
 import type { Engine } from '#shared/engine/types.ts'
 import { REJECTION_TTL_MS } from '#shared/limits/cache.ts'
 import { MAX_COMPARED_LAYERS } from '#shared/limits/signature.ts'
-import { createRegistryClient } from '#shared/registry/client.ts'
-import { createKmsKeys } from '#shared/signature/keys/kms.ts'
 import { CREATED_ANNOTATION } from '#shared/signature/layouts/referrer.ts'
-import { createVerifier } from '#shared/signature/verify.ts'
 import { mint } from '#test/fakes/pki.ts'
 import { signNotary } from '#test/fakes/publish.ts'
 import {
   admit,
   callFor,
   type KeyName,
-  NO_KMS,
   type PushedImage,
   podWith,
   requestFor,
@@ -35,7 +28,6 @@ import {
 import {
   byKey,
   byNotary,
-  image,
   only,
   policy,
   root,
@@ -44,8 +36,10 @@ import {
   validity,
   world,
 } from '../../engine/attestations/setup.ts'
+import { origin, pushCopy, startEngine, useOrigin } from './setup.ts'
 
 useWorld()
+useOrigin()
 
 const VSA = 'https://slsa.dev/verification_summary/v1'
 const REPORT = 'application/vnd.example.report+json'
@@ -53,14 +47,6 @@ const PASSES = `${VERIFIED} && extractPayload(images.containers[0], attestations
 const [ADMITTED, DENIED] = ['admitted', 'it is false']
 const TIED = 'neither a date nor their order tells which is newer'
 const UNSIGNED_DATE = 'only an unsigned annotation'
-
-/** The copies are in `world.registry`. */
-let origin: LocalRegistry
-beforeAll(async () => {
-  origin = await startRegistry()
-})
-afterAll(() => origin.close())
-beforeEach(() => origin.failures.clear())
 
 /** One attestation. The same object in both registries is copied there, byte for byte. */
 interface Result {
@@ -134,10 +120,7 @@ const pushReferrers =
   }
 
 async function pushBoth(push: Push, atOrigin: readonly Result[], atCopy: readonly Result[]) {
-  const copy = await image()
-  const { repository } = copy.target
-  const original = { ...copy, target: { url: origin.url, repository: `acme/${repository}` } }
-  await pushImage(original.target, { text: repository, tag: '1.0' })
+  const { copy, original } = await pushCopy()
   await push([
     [original, atOrigin],
     [copy, atCopy],
@@ -146,23 +129,8 @@ async function pushBoth(push: Push, atOrigin: readonly Result[], atCopy: readonl
 }
 
 function createEngine(options: object = {}): Promise<Engine> {
-  const now = () => world.clock.now
-  const plainHttpHosts = [world.registry.host, origin.host]
-  const direct = {
-    registry: createRegistryClient({
-      fetch,
-      now,
-      credentials: async () => undefined,
-      plainHttpHosts,
-      callTimeoutMs: 60_000,
-    }),
-    verifier: createVerifier({ now, kms: createKmsKeys({ port: NO_KMS, now }) }),
-  }
-  const copies = [{ prefix: world.registry.host, origin: `${origin.host}/acme` }]
-  const live = addCopies(direct, copies, { log: () => undefined, now, headStartMs: 60_000 })
   const attestations = [{ name: 'slsa', intoto: { type: VSA } }]
-  const text = policy({ attestations, ...only(PASSES), ...options })
-  return world.engine([text], { live: async () => live })
+  return startEngine(policy({ attestations, ...only(PASSES), ...options }))
 }
 
 /** Without a seal, so that only the engine's own search or cache can answer. */

@@ -42,7 +42,6 @@ test.each<[string, string, string?]>([
   ['the hour of the day', 'variables.now.getHours() < 24'],
   ['the hours of an age', `(${AGE}).getHours() < 48`],
   ['an inequality', `time.now() != ${DATE}`],
-  ['the time added twice', `(${AGE}) + (${AGE}) < duration('96h')`],
   ['a conversion in a macro', '[1].map(n, time.now()).all(t, int(t) > 0)'],
   ['a variable that is looked up', `dyn(variables).now > ${DATE}`],
   ['a filtered list of times', `[1].map(n, time.now()).filter(t, true)[0] > ${DATE}`],

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { HOUR_MS } from '#shared/tools/fleet/verified-list/role.ts'
-import { useScannedProject } from './time-setup.ts'
+import { AGE, useScannedProject } from './time-setup.ts'
 
 const project = await useScannedProject()
 const { world, host, shop, defaultDeny, openCluster, pod, web, scannedPod } = project
@@ -15,6 +15,12 @@ test("under the example's policy, a scan is listed for six of its seven days", a
   const exempt = project.exemptingAllOf([`${host}/shop/x`], ['scanned'])
   const { comeBack } = await cluster.deploy([shop(), defaultDeny(), scanned, exempt])
   expect(await comeBack()).toEqual([true, true, false])
+})
+
+test('with the time added twice, a scan passes and is not listed', async () => {
+  const documents = project.requiring(`(${AGE}) + (${AGE}) < duration('96h')`)
+  const { run, comeBack } = await openCluster([await scannedPod(1)]).deploy(documents)
+  expect([await run(), await comeBack()]).toEqual([[true], [false]])
 })
 
 test('a match condition that reads the time needs the functions', async () => {

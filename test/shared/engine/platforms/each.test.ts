@@ -1,0 +1,29 @@
+import { expect, test } from 'vitest'
+import { admit, podWith, said } from '#test/fakes/world.ts'
+import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
+import { useWorld, world } from '../attestations/setup.ts'
+import { type Entry, failOn, GOOD, perPlatform, pushIndex } from './setup.ts'
+
+useWorld()
+
+async function decide({ pinned }: { pinned: string }) {
+  return said((await admit(await world.engine([perPlatform()]), podWith([pinned]))).validated)
+}
+
+test.each<[string, Entry[], Entry, RegExp]>([
+  ['admits an index whose platforms are all attested', [GOOD, GOOD], {}, /^admitted$/],
+  [
+    'denies an attested index whose second platform is not',
+    [GOOD, {}],
+    GOOD,
+    /failed: no provenance \(platform "linux.arm64"\)/,
+  ],
+])('a policy with countersign.dev/platforms %s', async (_, entries, own, expected) => {
+  expect(await decide(await pushIndex(entries, own))).toMatch(expected)
+})
+
+test("it cannot tell while the registry withholds one platform's attestation", async () => {
+  const index = await pushIndex([GOOD, GOOD], GOOD)
+  failOn(index.digests[1])
+  expect(await decide(index)).toContain(ADMISSION_SAYS.couldNotVerify)
+})
