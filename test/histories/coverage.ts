@@ -58,8 +58,6 @@ const NEVER_TOGETHER: [why: string, ...names: Name[]][] = [
   ],
   ['a Pod has one owner', 'a Job', "an operator's Pod"],
   ['they are different requests', 'an update or a restart', 'debugging', 'a forged Pod'],
-  ['the owner creates the next Pod', 'an update or a restart', 'a Job'],
-  ['the owner creates the next Pod', 'an update or a restart', "an operator's Pod"],
   ['a forged Pod has one container', 'a forged Pod', 'a sidecar'],
   ['they are only about Pods and workloads', 'debugging', 'a ValidatingPolicy'],
   ['they are only about Pods and workloads', 'debugging', 'a rewrite'],

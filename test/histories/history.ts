@@ -51,6 +51,10 @@ export interface Config {
   excludes?: Namespace
   /** So many more vendors have a policy, and run nothing. */
   vendors?: number
+  /** No policy has the match condition of `init`, as policies that were written for Kyverno have not. */
+  isPlain?: true
+  /** The registries are caches of such a kind. */
+  cache?: 'fetches on the first pull' | 'changes content types'
 }
 
 export type Document = Policy | Exception
@@ -72,8 +76,8 @@ export interface Scope {
   timeoutSeconds?: number
   /** It is only for the namespace `shop`, in one of these ways. */
   inShop?: 'by name' | 'by label' | 'namespaced'
-  /** It is only for objects with the label `strict`. */
-  ifStrict?: 'by selector' | 'by condition'
+  /** It is only for objects with the label `strict`. The last way ends in an error for the others. */
+  ifStrict?: 'by selector' | 'by condition' | 'by a careless condition'
   /** It is only for objects in which some container passes this test. */
   ifAny?: NameTest
   leavesOut?: 'debug' | 'workloads'
@@ -83,6 +87,8 @@ export type Check =
   /** One of the keys is enough. */
   | { signedBy: Key[] }
   | { notSignedBy: Key }
+  /** The policy looks for the signature, and passes without it too. */
+  | { maybeSignedBy: Key }
   /** The newest such attestation says that the image has passed. */
   | { passed: Claim; maxDays?: number }
 
@@ -93,6 +99,10 @@ export interface ImagePolicy extends Scope {
   /** The annotation `countersign.dev/signer` lists the provenance. */
   namesSigner?: true
   eachPlatform?: true
+  /** Its checks are only for the containers that an extractor selects by this test. */
+  extracts?: NameTest
+  /** Its globs are written as `${REGISTRY}/…`, which nothing fills in. */
+  hasVariable?: true
   /** Without it, the policy pins tags and requires digests. */
   digests?: 'not needed' | 'by the author'
 }
@@ -114,6 +124,8 @@ export interface Rule extends Scope {
   every?: NameTest
   /** It also reads the time, so the API server cannot evaluate it by itself. */
   needsFunctions?: true
+  /** It is too long to share a match condition with another. */
+  isLong?: true
 }
 
 /** A MutatingPolicy that sends the containers of `shop.example.com` to `cache.example.com`. */
@@ -174,9 +186,9 @@ export type WorkloadStep =
   /** It creates the workload, or updates the one with that name. */
   | ({ do: 'apply' } & Workload)
   | { do: 'restart' | 'replace Pod'; name: string }
-  | { do: 'debug'; name: string; image: string }
-  /** Somebody creates a Pod with the owner and the annotations of this workload's Pod. */
-  | { do: 'forge'; name: string; image: string; inLab?: true; isStrict?: true }
+  | { do: 'debug' | 'set image'; name: string; image: string }
+  /** Somebody creates a Pod with the owner and the annotations of this workload's Pod, and by default its containers. */
+  | { do: 'forge'; name: string; image?: string; also?: string; inLab?: true; isStrict?: true }
 
 export type Step =
   | RegistryStep

@@ -44,6 +44,7 @@ const hasTrials = ({ defaults, trialUntilDeny }: Config) =>
   defaults !== 'none' && trialUntilDeny !== false
 const deniesStale = ({ defaults, staleWebhooks }: Config) =>
   defaults === 'none' || staleWebhooks === 'deny'
+const isBefore09 = ({ defaults }: Config) => defaults === 'none' || defaults === '0.8'
 const isSame = (a: unknown, b: unknown) => JSON.stringify(a) === JSON.stringify(b)
 const readsDigest = (test: NameTest | undefined) => test !== undefined && !test.ignoresDigest
 const isDown = ({ outage }: Attempt) =>
@@ -73,9 +74,8 @@ function withDigests(question: Question, isWanted = (_: Running) => true): Quest
 }
 
 function isVouchedByAttestation(image: Running, question: Question): boolean {
-  const isOld = ['none', '0.8'].includes(question.files.config.defaults ?? '')
   return (
-    isOld &&
+    isBefore09(question.files.config) &&
     listDeciding(image, question).some(
       (policy) =>
         policy.kind === 'image policy' &&
@@ -357,6 +357,27 @@ export const LIMITS: Record<string, Limit> = {
       promise !== PROMISES.list &&
       !isInStep(attempt) &&
       (attempt.admitted || !isAllowedByAll(attempt)),
+  },
+  'an emptied exception under older settings': {
+    says: [
+      'guides/upgrading.md',
+      'It skips the whole policy. `lint` warns of an empty list of `images`.',
+    ],
+    admits: ({ policy, question: { files } }) =>
+      isBefore09(files.config) &&
+      files.documents.some(
+        (each) =>
+          each.kind === 'exception' &&
+          each.policies.includes(policy.name) &&
+          each.images?.length === 0,
+      ),
+  },
+  'a variable in a glob under older settings': {
+    says: ['guides/upgrading.md', 'It loads as it is written, with a warning'],
+    admits: ({ policy, question }) =>
+      question.files.config.defaults === 'none' && 'hasVariable' in policy,
+    refuses: (_, { files }) =>
+      files.config.defaults === 'none' && files.documents.some((each) => 'hasVariable' in each),
   },
   'a trial pins under older settings': {
     says: ['guides/upgrading.md', 'It pins the Pods that no operator controls.'],

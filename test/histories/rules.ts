@@ -64,7 +64,13 @@ export interface Objection {
   question: Question
   policy: Policy
   image: Running
-  why: 'fails' | 'has no digest' | 'has no signer' | 'is blocked' | 'is rewritten out of it'
+  why:
+    | 'fails'
+    | 'has no digest'
+    | 'has no signer'
+    | 'is blocked'
+    | 'is rewritten out of it'
+    | 'ends in an error'
 }
 
 const listContainers = ({ images }: Question) =>
@@ -152,6 +158,7 @@ function passesCheck(check: Check, evidence: readonly Evidence[], now: number): 
   const signers = evidence.filter(({ claim }) => !claim).map(({ by }) => by)
   if ('signedBy' in check) return check.signedBy.some((key) => signers.includes(key))
   if ('notSignedBy' in check) return !signers.includes(check.notSignedBy)
+  if ('maybeSignedBy' in check) return true
   const attestor = check.passed === 'provenance' ? 'builder' : 'scanner'
   const newest = evidence
     .filter(({ claim, by }) => claim === check.passed && by === attestor)
@@ -173,7 +180,11 @@ function holdsFor(
   return parts.every((part) => test(listEvidence(name, part, question)))
 }
 
+const isChecked = ({ extracts }: ImagePolicy, image: Running, question: Question) =>
+  !extracts || (listContainers(question).includes(image) && passesTest(extracts, image.name))
+
 export const passes = (policy: ImagePolicy, image: Running, question: Question) =>
+  !isChecked(policy, image, question) ||
   holdsFor(policy, image, question, (evidence) =>
     policy.checks.every((check) => passesCheck(check, evidence, question.now)),
   )
@@ -185,7 +196,8 @@ export const passes = (policy: ImagePolicy, image: Running, question: Question) 
 export function isSignerOf(policy: Policy, image: Running, question: Question): boolean {
   if (policy.kind !== 'image policy' || policy.isOnTrial || policy.inShop === 'namespaced')
     return false
-  if (!applies(policy, question) || !covers(policy, image)) return false
+  if (!applies(policy, question) || !covers(policy, image) || !isChecked(policy, image, question))
+    return false
   const signatures = policy.checks.filter((check) => 'signedBy' in check)
   const provenance = policy.checks.filter(
     (check) => policy.namesSigner && 'passed' in check && check.passed === 'provenance',
@@ -241,11 +253,32 @@ export function listDeciding(image: Running, question: Question): Policy[] {
 }
 
 export function listObjections(question: Question): Objection[] {
-  return listStarting(question).flatMap((image) =>
-    listDeciding(image, question).flatMap((policy) => {
+  return listStarting(question).flatMap((image) => [
+    ...listDeciding(image, question).flatMap((policy) => {
       const why = findFault(policy, image, question)
       return why ? [{ question, policy, image, why }] : []
     }),
+    ...listBroken(question).map((policy) => ({
+      question,
+      policy,
+      image,
+      why: 'ends in an error' as const,
+    })),
+  ])
+}
+
+/** A match condition that ends in an error refuses the request, unless its policy fails open. */
+function listBroken(question: Question): Policy[] {
+  const { files, request } = question
+  const asStrict = { ...question, request: { ...request, isStrict: true } }
+  return listPolicies(files).filter(
+    (policy) =>
+      policy.ifStrict === 'by a careless condition' &&
+      !request.isStrict &&
+      !policy.failsOpen &&
+      !policy.isOnTrial &&
+      files.config.mode !== 'audit' &&
+      applies(policy, asStrict),
   )
 }
 
@@ -292,7 +325,8 @@ function listEscapes(after: Question): Objection[] {
       (each) => !each.isOnTrial && applies(each, after) && covers(each, after.images[at]!),
     )
     const wantsEvidence = (policy: Policy) =>
-      policy.kind === 'image policy' && policy.checks.some((check) => !('notSignedBy' in check))
+      policy.kind === 'image policy' &&
+      policy.checks.some((check) => 'signedBy' in check || 'passed' in check)
     if (covering.some((each) => wantsEvidence(each) && !covers(each, image))) return []
     return listDeciding(image, before)
       .filter((policy) => policy.kind !== 'rule' && !covering.includes(policy))

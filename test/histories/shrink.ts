@@ -5,7 +5,7 @@ import { printFiles, printHistory } from './print.ts'
 
 /** A history makes no sense without these members. */
 const REQUIRED = new Set(
-  'files steps config documents do kind name image by claim hours of host containers checks signedBy notSignedBy passed build repositories policies has add'.split(
+  'files steps config documents do kind name by claim hours of host containers checks signedBy notSignedBy maybeSignedBy passed build repositories policies has add'.split(
     ' ',
   ),
 )
@@ -31,6 +31,7 @@ function listRemovable(value: unknown, path: Path = []): Path[] {
 
 function isRequired(key: string, within: object): boolean {
   if (key === 'images') return !('policies' in within)
+  if (key === 'image') return Object(within).do !== 'forge'
   if (key === 'config') return !('do' in within)
   return REQUIRED.has(key) || (key === 'list' && 'of' in within)
 }

@@ -9,6 +9,7 @@ import type {
   Exception,
   Files,
   ImagePolicy,
+  Key,
   NameTest,
   Policy,
 } from '../history.ts'
@@ -52,13 +53,21 @@ export function maybe<const Members extends object>(
 export const drawBuild = (random: Random): Build => random.pick(['b1', 'b1', 'b2'])
 
 function drawGlobs({ focus }: Draft, random: Random): string[] {
-  return random.pick([
-    [`${focus}:*`],
-    [`${focus.split('/')[0]}/*`],
-    [`${focus.split('/')[0]}/*`],
-    ['*'],
-  ])
+  const registry = `${focus.split('/')[0]}/*`
+  return [random.pick([`${focus}:*`, registry, registry, '*'])]
 }
+
+/** Adds a check to the signer's policy, before or after its own, or else in a policy of its own. */
+function addCheck(name: string, draw: (random: Random) => Check): Feature['draw'] {
+  return (draft, random) => {
+    const check = draw(random)
+    const signer = draft.documents.find((each) => each.kind === 'image policy')
+    if (signer && random.chance(0.35)) signer.checks.splice(random.below(2), 0, check)
+    else draft.documents.push(drawImagePolicy(name, [check], draft, random))
+  }
+}
+
+const drawKey = (random: Random) => random.pick(['release', 'release', 'second'] as const)
 
 function drawTest(random: Random): NameTest {
   const has = random.pick(['latest', 'version', 'version'] as const)
@@ -104,7 +113,7 @@ export function drawRule(name: string, random: Random): Policy {
     kind: 'rule',
     name,
     ...(every && { every }),
-    ...maybe(random, 0.15, { needsFunctions: true }),
+    ...maybe(random, 0.25, { needsFunctions: true }),
   }
 }
 
@@ -149,7 +158,12 @@ function except(
 }
 
 function drawPatterns(repository: string, random: Random): string[] {
-  return [random.pick([`${repository}:*`, `${repository.split('/')[0]}/*`, `${repository}:1.0`])]
+  const pattern = random.pick([
+    `${repository}:*`,
+    `${repository.split('/')[0]}/*`,
+    `${repository}:1.0`,
+  ])
+  return random.chance(0.25) ? [pattern, `${TOOL}:*`] : [pattern]
 }
 
 const checksImages = ({ kind }: Policy) => kind === 'image policy' || kind === 'default deny'
@@ -169,15 +183,29 @@ const hasSetting = (key: keyof Config) => (met: Met) => met.policies.length > 0 
 export const FEATURES = {
   'a signer': {
     weight: 0,
-    draw: add((draft, random) =>
-      drawImagePolicy(
-        'signed',
-        [{ signedBy: [random.pick(['release', 'release', 'second'] as const)] }],
+    draw: add((draft, random) => ({
+      ...drawImagePolicy('signed', [{ signedBy: [drawKey(random)] }], draft, random),
+      ...maybe(random, 0.02, { hasVariable: true }),
+    })),
+    appliesTo: hasCheck((check) => 'signedBy' in check),
+  },
+  'a second signer': {
+    weight: 3,
+    draw(draft, random) {
+      const signer = draft.documents.find((each) => each.kind === 'image policy')
+      const isTaken = (key: Key) => JSON.stringify(signer?.checks ?? []).includes(key)
+      const second = drawImagePolicy(
+        'signed-too',
+        [{ signedBy: [isTaken('second') ? 'release' : 'second'] }],
         draft,
         random,
-      ),
-    ),
-    appliesTo: hasCheck((check) => 'signedBy' in check),
+      )
+      draft.documents.push({
+        ...second,
+        images: random.pick([second.images, signer?.images ?? ['*'], [`${STRANGER}:*`]]),
+      })
+    },
+    appliesTo: hasPolicy(({ name }) => name === 'signed-too'),
   },
   'either or both of two keys': {
     weight: 2,
@@ -202,25 +230,15 @@ export const FEATURES = {
   },
   'a scan or a test': {
     weight: 3,
-    draw(draft, random) {
-      const signer = draft.documents.find((each) => each.kind === 'image policy')
-      if (signer && random.chance(0.25)) signer.checks = [...signer.checks, drawResult(random)]
-      else draft.documents.push(drawImagePolicy('scanned', [drawResult(random)], draft, random))
-    },
+    draw: addCheck('scanned', drawResult),
     appliesTo: hasCheck((check) => 'passed' in check && check.passed !== 'provenance'),
   },
   'a block list': {
     weight: 2,
-    draw(draft, random) {
-      const signer = draft.documents.find((each) => each.kind === 'image policy')
-      if (signer && random.chance(0.25))
-        signer.checks = [...signer.checks, { notSignedBy: 'thief' }]
-      else
-        draft.documents.push(
-          drawImagePolicy('not-stolen', [{ notSignedBy: 'thief' }], draft, random),
-        )
-    },
-    appliesTo: hasCheck((check) => 'notSignedBy' in check),
+    draw: addCheck('not-stolen', (random) =>
+      random.chance(0.8) ? { notSignedBy: 'thief' } : { maybeSignedBy: 'thief' },
+    ),
+    appliesTo: hasCheck((check) => 'notSignedBy' in check || 'maybeSignedBy' in check),
   },
   'a block': {
     weight: 2,
@@ -238,7 +256,14 @@ export const FEATURES = {
   },
   'a ValidatingPolicy': {
     weight: 2,
-    draw: add((_, random) => drawRule('rule', random)),
+    draw({ documents }, random) {
+      documents.push(drawRule('rule', random))
+      if (random.chance(0.3))
+        documents.push({
+          ...drawRule('other-rule', random),
+          ...maybe(random, 0.5, { isLong: true }),
+        })
+    },
     appliesTo: hasKind('rule'),
   },
   'a rewrite': {
@@ -287,7 +312,7 @@ export const FEATURES = {
     appliesTo: hasPolicy(({ isOnTrial }) => isOnTrial),
   },
   failurePolicy: {
-    weight: 2,
+    weight: 3,
     draw: change(always, () => ({ failsOpen: true })),
     appliesTo: hasPolicy(({ failsOpen }) => failsOpen),
   },
@@ -319,13 +344,22 @@ export const FEATURES = {
     appliesTo: hasPolicy(({ inShop }) => inShop === 'namespaced'),
   },
   'a label': {
-    draw: change(always, (random) => ({ ifStrict: random.pick(['by selector', 'by condition']) })),
+    draw: change(always, (random) => ({
+      ifStrict: random.pick(['by selector', 'by condition', 'by a careless condition']),
+    })),
     appliesTo: hasPolicy(({ ifStrict }) => ifStrict),
   },
   'a condition on names': {
     weight: 2,
     draw: change(checksImages, (random) => ({ ifAny: drawTest(random) })),
     appliesTo: hasPolicy(({ ifAny }) => ifAny),
+  },
+  'an extractor': {
+    draw: change<ImagePolicy>(
+      ({ kind }) => kind === 'image policy',
+      (random) => ({ extracts: drawTest(random) }),
+    ),
+    appliesTo: hasImagePolicy(({ extracts }) => extracts),
   },
   'other rules': {
     draw: change(checksImages, (random) => ({ leavesOut: random.pick(['debug', 'workloads']) })),
@@ -415,6 +449,17 @@ export const FEATURES = {
       (['defaults', 'staleWebhooks', 'trialUntilDeny', 'mode'] as const).some((key) =>
         hasSetting(key)(met),
       ),
+  },
+  'no match conditions': {
+    weight: 3,
+    draw: set(() => ({ isPlain: true })),
+    appliesTo: hasSetting('isPlain'),
+  },
+  'a cache': {
+    draw: set((random) => ({
+      cache: random.pick(['fetches on the first pull', 'changes content types']),
+    })),
+    appliesTo: hasSetting('cache'),
   },
   'many vendors': {
     draw: set((random) => ({ vendors: random.chance(0.1) ? 45 : 6 })),

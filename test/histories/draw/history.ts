@@ -37,10 +37,12 @@ export function drawHistory(seed: number): History {
   const workloads = new DrawnWorkloads(random, images)
   const steps: Step[] = [
     ...images.drawFirstPushes(),
-    workloads.drawNew(),
-    ...random.several(2, () => workloads.drawNew()),
+    ...Array.from({ length: 2 + random.below(3) }, () => workloads.drawNew()),
     { do: 'deploy' },
     { do: 'sync' },
+    ...(files.config.list || change?.of === 'list'
+      ? random.several(1, () => ({ do: 'audit' as const }))
+      : []),
   ]
   /** What is under way ends after the next event or the one after it, so that events meet. */
   let ending: Step[] = []
@@ -72,9 +74,11 @@ function drawEvent(
       images.drawPush(),
       [random.pick([workloads.drawStep(), { do: 'refresh' }, { do: 'wait', hours: 1 }])],
     ]
-  if (event === 'workload') return [[workloads.drawStep()], []]
-  if (event === 'outage')
-    return [[{ do: 'outage', ...drawOutage(random, images) }], [{ do: 'recover' }]]
+  if (event === 'workload') return [[workloads.drawStep(), workloads.drawStep()], []]
+  if (event === 'outage') {
+    const during = random.pick<Step[]>([[], [workloads.drawStep()], [{ do: 'refresh' }]])
+    return [[{ do: 'outage', ...drawOutage(random, images) }, ...during], [{ do: 'recover' }]]
+  }
   if (event === 'wait') return [[{ do: 'wait', hours: random.pick([3, 8, 20, 30, 160]) }], []]
   return [[{ do: event }], []]
 }
@@ -175,6 +179,8 @@ class DrawnWorkloads {
       'restart',
       'replace Pod',
       'debug',
+      'set image',
+      'forge',
       'forge',
     ] as const)
     if (what === 'new') return this.drawNew()
@@ -183,10 +189,10 @@ class DrawnWorkloads {
       return {
         do: what,
         name,
-        image,
+        ...random.pick([{ image }, { also: image }, {}]),
         ...maybe(random, 0.2, { inLab: true }),
         ...maybe(random, 0.6, { isStrict: true }),
       }
-    return what === 'debug' ? { do: what, name, image } : { do: what, name }
+    return what === 'debug' || what === 'set image' ? { do: what, name, image } : { do: what, name }
   }
 }

@@ -77,7 +77,7 @@ export class DrawnImages {
       return [
         { do: random.pick(['sign', 'unsign', 'unsign']), image, by: random.pick(check.signedBy) },
       ]
-    if ('notSignedBy' in check) return [{ do: 'sign', image, by: check.notSignedBy }]
+    if (!('passed' in check)) return [{ do: 'sign', image, by: 'thief' }]
     const by = check.passed === 'provenance' ? 'builder' : 'scanner'
     return [
       {
@@ -144,8 +144,8 @@ export class DrawnImages {
       : ['']
     return parts.flatMap((part): RegistryStep[] => {
       const about = { image: image + part }
-      if ('notSignedBy' in check)
-        return isPassed ? [] : [{ do: 'sign', ...about, by: check.notSignedBy }]
+      if ('maybeSignedBy' in check) return [{ do: 'sign', ...about, by: 'thief' }]
+      if ('notSignedBy' in check) return isPassed ? [] : [{ do: 'sign', ...about, by: 'thief' }]
       if ('signedBy' in check)
         return isPassed ? [{ do: 'sign', ...about, by: random.pick(check.signedBy) }] : []
       const by = check.passed === 'provenance' ? 'builder' : 'scanner'

@@ -7,6 +7,7 @@ import { printedBlock } from '#test/fakes/block.ts'
 import type {
   Block,
   Check,
+  Config,
   Exception,
   Files,
   ImagePolicy,
@@ -32,6 +33,8 @@ const OF_POD = 'object.spec.containers'
 const OF_ANY_KIND =
   'object.?spec.containers.or(object.?spec.template.spec.containers).or(object.?spec.jobTemplate.spec.template.spec.containers).orValue([])'
 
+const LONG_RULE_CHARS = 50_000
+
 const IS_STRICT = "object.metadata.?labels.strict.orValue('') == 'yes'"
 
 function writeTest({ has, isNegated, ignoresDigest }: NameTest): string {
@@ -44,8 +47,11 @@ function writeTest({ has, isNegated, ignoresDigest }: NameTest): string {
   return `${isNegated ? '!' : ''}${name}.${tests[has] ?? withDigests(`endsWith('@${has}')`)}`
 }
 
-function writeCheck(check: Check): string {
-  const by = (keys: Key[]) => `[${keys.map((key) => `attestors.${key}`).join(', ')}]`
+/** A policy names its attestors by their order, so two policies have the same name for different keys. */
+function writeCheck(check: Check, attestors: readonly Key[]): string {
+  const by = (keys: Key[]) =>
+    `[${keys.map((key) => `attestors.key${attestors.indexOf(key)}`).join(', ')}]`
+  if ('maybeSignedBy' in check) return `verifyImageSignatures(image, ${by(listKeys(check))}) >= 0`
   if ('signedBy' in check) return `verifyImageSignatures(image, ${by(check.signedBy)}) > 0`
   if ('notSignedBy' in check) return `verifyImageSignatures(image, ${by([check.notSignedBy])}) == 0`
   const { passed: claim, maxDays } = check
@@ -61,46 +67,57 @@ function writeCheck(check: Check): string {
 
 function listKeys(check: Check): Key[] {
   if ('passed' in check) return [check.passed === 'provenance' ? 'builder' : 'scanner']
-  return 'signedBy' in check ? check.signedBy : [check.notSignedBy]
+  return Object.values(check).flat()
 }
 
-function writeImagePolicy({ images, checks, digests }: ImagePolicy) {
-  const attestors = [...new Set(checks.flatMap(listKeys))].map((name) => {
+function writeImagePolicy(policy: ImagePolicy) {
+  const { images, checks, digests, extracts, hasVariable } = policy
+  const keys = [...new Set(checks.flatMap(listKeys))]
+  const attestors = keys.map((name, at) => {
     const key = name === 'release' ? { kms: SIGNING_KEY } : { data: KEYS[name].pem }
-    return { name, cosign: { key, ctlog: { insecureIgnoreTlog: true } } }
+    return { name: `key${at}`, cosign: { key, ctlog: { insecureIgnoreTlog: true } } }
   })
-  const claims = checks.flatMap((check) => ('passed' in check ? [check.passed] : []))
-  const [first, ...others] = checks.map(writeCheck)
-  const unsigned = /^verifyImage.* > 0$/.test(first!)
-    ? first!.replace('> 0', '== 0')
-    : `!(${first})`
+  const claims = new Set(checks.flatMap((check) => ('passed' in check ? [check.passed] : [])))
+  const [first = '', ...others] = checks.map((check) => writeCheck(check, keys))
+  const unsigned = /^verifyImage.* > 0$/.test(first) ? first.replace('> 0', '== 0') : `!(${first})`
+  const all = 'images.map(name, images[name]).flatten()'
+  const checked = extracts ? 'images.chosen' : all
+  const chosen =
+    extracts && `${writeContainers(policy)}.filter(c, ${writeTest(extracts)}).map(c, c.image)`
   return {
     ...SIGNER,
-    matchImageReferences: images.map((glob) => ({ glob })),
-    attestors,
-    attestations: [...new Set(claims)].map((name) => ({
-      name,
-      intoto: { type: CLAIMS[name].type },
+    matchImageReferences: images.map((glob) => ({
+      glob: hasVariable ? glob.replace(/^[^/]*/, '$${REGISTRY}') : glob,
     })),
-    variables: [{ name: 'unsigned', expression: renderUnsigned([unsigned]) }],
+    images: [...SIGNER.images, ...(chosen ? [{ name: 'chosen', expression: chosen }] : [])],
+    attestors,
+    attestations: [...claims].map((name) => ({ name, intoto: { type: CLAIMS[name].type } })),
+    variables: [{ name: 'unsigned', expression: renderUnsigned([unsigned]).replace(all, checked) }],
     validations: [
       ...SIGNER.validations,
-      ...others.map((test) => ({
-        expression: `images.map(name, images[name]).flatten().all(image, ${test})`,
-      })),
+      ...others.map((test) => ({ expression: `${checked}.all(image, ${test})` })),
     ],
     validationConfigurations: {
-      required: checks.some((check) => !('notSignedBy' in check)),
+      required: !extracts && checks.some((check) => 'signedBy' in check || 'passed' in check),
       mutateDigest: digests === undefined,
       verifyDigest: digests !== 'not needed',
     },
   }
 }
 
-function writeRule({ every, needsFunctions }: Rule) {
-  const test = every ? `${OF_POD}.all(c, ${writeTest(every)})` : IS_STRICT
-  const isLater = needsFunctions ? " && time.now() > timestamp('2000-01-01T00:00:00Z')" : ''
-  return { matchConstraints: ONLY_PODS, validations: [{ expression: test + isLater }] }
+function writeContainers({ kind, leavesOut }: Policy): string {
+  return kind === 'rule' || kind === 'rewrite' || leavesOut === 'debug' ? OF_POD : OF_ANY_KIND
+}
+
+function writeRule({ every, needsFunctions, isLong }: Rule) {
+  const tests = [
+    every ? `${OF_POD}.all(c, ${writeTest(every)})` : IS_STRICT,
+    ...(needsFunctions ? ["time.now() > timestamp('2000-01-01T00:00:00Z')"] : []),
+    ...(isLong
+      ? [`object.metadata.?labels.team.orValue('') != '${'x'.repeat(LONG_RULE_CHARS)}'`]
+      : []),
+  ]
+  return { matchConstraints: ONLY_PODS, validations: tests.map((expression) => ({ expression })) }
 }
 
 function writeRewrite(_: Rewrite) {
@@ -133,20 +150,24 @@ function getKind({ kind, inShop }: Policy): string {
   return `${inShop === 'namespaced' ? 'Namespaced' : ''}${kinds[kind] ?? 'ImageValidatingPolicy'}`
 }
 
-function writeScope(policy: Policy, spec: ReturnType<typeof writeSpec>) {
+function writeScope(policy: Policy, spec: ReturnType<typeof writeSpec>, { isPlain }: Config) {
   const { kind, inShop, ifStrict, ifAny, leavesOut, timeoutSeconds } = policy
   const isOfImages = kind !== 'rule' && kind !== 'rewrite'
   const rules = {
     debug: ONLY_PODS,
     workloads: { resourceRules: [{ ...ON_PODS, resources: ['pods', 'pods/ephemeralcontainers'] }] },
   }
-  const containers = isOfImages && leavesOut !== 'debug' ? OF_ANY_KIND : OF_POD
-  const label = inShop === 'by name' ? { 'kubernetes.io/metadata.name': 'shop' } : { zone: 'prod' }
-  const conditions = [
-    ...(spec.matchConditions ?? []),
-    ...(ifStrict === 'by condition' ? [{ name: 'strict', expression: IS_STRICT }] : []),
+  const inShopBy = {
+    'by name': { matchLabels: { 'kubernetes.io/metadata.name': 'shop' } },
+    'by label': { matchExpressions: [{ key: 'zone', operator: 'In', values: ['prod'] }] },
+    namespaced: undefined,
+  }
+  const strict = ifStrict === 'by condition' ? IS_STRICT : "object.metadata.labels.strict == 'yes'"
+  const matchConditions = [
+    ...((!isPlain || kind === 'block') && spec.matchConditions ? spec.matchConditions : []),
+    ...(ifStrict?.endsWith('condition') ? [{ name: 'strict', expression: strict }] : []),
     ...(ifAny
-      ? [{ name: 'names', expression: `${containers}.exists(c, ${writeTest(ifAny)})` }]
+      ? [{ name: 'names', expression: `${writeContainers(policy)}.exists(c, ${writeTest(ifAny)})` }]
       : []),
   ]
   return {
@@ -154,17 +175,17 @@ function writeScope(policy: Policy, spec: ReturnType<typeof writeSpec>) {
     failurePolicy: policy.failsOpen ? 'Ignore' : 'Fail',
     matchConstraints: {
       ...(isOfImages && leavesOut ? rules[leavesOut] : spec.matchConstraints),
-      ...(inShop?.startsWith('by') && { namespaceSelector: { matchLabels: label } }),
+      namespaceSelector: inShop && inShopBy[inShop],
       ...(ifStrict === 'by selector' && { objectSelector: { matchLabels: { strict: 'yes' } } }),
     },
-    ...(conditions.length > 0 && { matchConditions: conditions }),
+    matchConditions,
     ...(!isOfImages &&
       leavesOut === 'workloads' && { autogen: { podControllers: { controllers: [] } } }),
     ...(timeoutSeconds && { webhookConfiguration: { timeoutSeconds } }),
   }
 }
 
-function writePolicy(policy: Policy) {
+function writePolicy(policy: Policy, config: Config) {
   const spec = writeSpec(policy)
   const has = (member: string) => member in policy
   const namesSigner = has('namesSigner') && JSON.stringify(policy).includes('provenance')
@@ -179,7 +200,7 @@ function writePolicy(policy: Policy) {
     apiVersion: 'policies.kyverno.io/v1',
     kind: getKind(policy),
     metadata: { name: policy.name, namespace, annotations },
-    spec: { ...spec, ...writeScope(policy, spec) },
+    spec: { ...spec, ...writeScope(policy, spec, config) },
   }
 }
 
@@ -214,6 +235,8 @@ export function writeDocuments(files: Files, start: number): object[] {
     return { kind: 'image policy', name, images: [`vendors.example.com/${name}/*`], checks }
   })
   return [...files.documents, ...vendors].flatMap((each): object[] =>
-    each.kind === 'exception' ? writeException(each, files, start) : [writePolicy(each)],
+    each.kind === 'exception'
+      ? writeException(each, files, start)
+      : [writePolicy(each, files.config)],
   )
 }

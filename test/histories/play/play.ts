@@ -18,6 +18,23 @@ interface Forecast {
   workloads: string[]
 }
 
+/** The steps that leave a forecast standing. */
+const LASTS_THROUGH = {
+  'outage forecast': [
+    'edit',
+    'sync',
+    'refresh',
+    'audit',
+    'what-if',
+    'outage',
+    'recover',
+    'debug',
+    'forge',
+    'set image',
+  ],
+  others: ['edit', 'sync', 'refresh', 'audit', 'what-if', 'deploy'],
+}
+
 /** What all plays of a process share. */
 export class Stage {
   readonly api: ApiServer
@@ -107,7 +124,7 @@ class Play {
     this.#stage = stage
     this.#files = files
     this.#clock = clock
-    this.#registries = new Registries(clock)
+    this.#registries = new Registries(clock, files.config)
     this.#network = new Network(this.#registries, stage.api)
     stage.commands.network = this.#network
     const getRegistry = () => this.#registries.known
@@ -121,8 +138,9 @@ class Play {
   async take(step: Step, at: number): Promise<void> {
     this.#step = at
     this.#clock.pass(1 / 3600)
-    if (!['edit', 'deploy', 'sync', 'refresh', 'audit', 'what-if'].includes(step.do))
-      this.#forecasts = []
+    this.#forecasts = this.#forecasts.filter(({ by }) =>
+      LASTS_THROUGH[by === 'outage forecast' ? by : 'others'].includes(step.do),
+    )
     switch (step.do) {
       case 'tag':
       case 'sign':
@@ -237,14 +255,14 @@ class Play {
     }
     if (replacements === undefined || replacements.isUpperBound) return
     const blocked = replacements.blocked.flatMap((group) => group.workloads.map(({ name }) => name))
-    const forecasts = this.#forecasts
-    this.#forecasts = [
-      { by: 'outage forecast', files, workloads: seen.filter((name) => !blocked.includes(name)) },
-    ]
+    this.#forecasts.push({
+      by: 'outage forecast',
+      files,
+      workloads: seen.filter((name) => !blocked.includes(name)),
+    })
     this.#network.outage = { of: 'functions', how: 'hang' }
     await this.#workloads.askForPods(' in an outage')
     this.#network.outage = undefined
-    this.#forecasts = forecasts
   }
 
   async #askWhatIf(proposed: Deployment, isInPlace = false): Promise<void> {
@@ -276,11 +294,12 @@ class Play {
 
   #record({ workload, title, ...answered }: Answered): void {
     const { mutate, validate, synced } = this.#state
-    const isInForce = ({ files }: Forecast) =>
-      [mutate, validate, synced].every((each) => each === files)
-    const forecast = this.#forecasts.find(
-      (each) => isInForce(each) && each.workloads.includes(workload),
-    )
+    const { outage } = this.#network
+    const isInForce = ({ files, by }: Forecast) =>
+      [mutate, validate, synced].every((each) => each === files) &&
+      (by === 'outage forecast') === (outage !== undefined)
+    const forecasts = title.startsWith('the next Pod') ? this.#forecasts : []
+    const forecast = forecasts.find((each) => isInForce(each) && each.workloads.includes(workload))
     if (title.startsWith('the next Pod'))
       this.#working[answered.admitted ? 'add' : 'delete'](workload)
     this.attempts.push({
@@ -289,7 +308,7 @@ class Play {
       title: `step ${this.#step}, ${title}`,
       now: this.#clock.getHours(),
       registry: this.#registries.known,
-      outage: this.#network.outage,
+      outage,
       foretoldBy: forecast?.by,
     })
   }

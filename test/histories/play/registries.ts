@@ -8,6 +8,7 @@ import { SCAN, scanOf } from '#test/fakes/scans.ts'
 import type {
   Build,
   Claim,
+  Config,
   Evidence,
   Outage,
   Registry,
@@ -55,6 +56,8 @@ export const CLAIMS: Record<
   },
 }
 
+const DOCKER_MANIFEST = 'application/vnd.docker.distribution.manifest.v2+json'
+
 const toReply = (status: number, type: string, text: string, more = {}): RegistryReply => ({
   status,
   headers: { 'content-type': type, ...more },
@@ -78,8 +81,13 @@ export class Registries {
   readonly #repositories = new Map<string, StoredRepository>()
   readonly #gate = new RegistryGate(undefined, () => '')
 
-  constructor(clock: Clock) {
+  readonly #cache: Config['cache']
+  /** The repositories of which an image has been pulled. */
+  readonly #pulled = new Set<string>()
+
+  constructor(clock: Clock, { cache }: Config) {
     this.#clock = clock
+    this.#cache = cache
   }
 
   async take(step: RegistryStep): Promise<void> {
@@ -125,13 +133,21 @@ export class Registries {
     )
       return outage.how && FAULTS[outage.how]
     const name = /^\/v2\/(.+)\/\w+\/[^/]+$/.exec(pathname)?.[1] ?? ''
-    const repositories = new Map([[name, this.#open(`${host}/${name}`)]])
+    const repository = `${host}/${name}`
+    if (!isOfSignatures) this.#pulled.add(repository)
+    const isEmpty = this.#cache === 'fetches on the first pull' && !this.#pulled.has(repository)
+    const repositories = new Map(isEmpty ? [] : [[name, this.#open(repository)]])
     const settings = { gate: this.#gate, repositories, referrersApi: true, referrersPageSize: 100 }
-    return route(
+    const reply = route(
       { method, pathname, params, headers: {}, body: Buffer.alloc(0) },
       settings,
       undefined,
     )
+    const isRetyped =
+      this.#cache === 'changes content types' && reply.headers['content-type'] === OCI_MANIFEST
+    return isRetyped
+      ? { ...reply, headers: { ...reply.headers, 'content-type': DOCKER_MANIFEST } }
+      : reply
   }
 
   /** Every repository has every build. */

@@ -61,6 +61,7 @@ export class Workloads {
     }
     if (running === undefined) return
     if (step.do === 'debug') return this.#debug(running, step.image)
+    if (step.do === 'set image') return this.#setImage(running, step.image)
     if (step.do === 'forge') return this.#forge(running, step)
     if (step.do === 'replace Pod' || !['Deployment', 'CronJob'].includes(running.written.kind))
       return this.#createPod(running, 'a new Pod', false)
@@ -114,7 +115,11 @@ export class Workloads {
       )
       const sent = listImages(written, object)
       const images = running
-        ? compareImages(sent, running, reply)
+        ? compareImages(
+            sent,
+            { stored: running.stored, images: listImages(running.written, running.stored) },
+            reply,
+          )
         : isPod
           ? withSidecar(written, sent)
           : sent
@@ -208,15 +213,38 @@ export class Workloads {
     )
   }
 
+  /** Changes the first container of the running Pod, as a dry run. */
+  async #setImage({ written, pod }: Running, name: string): Promise<void> {
+    if (pod === undefined) return
+    const object = structuredClone(pod.stored)
+    Object.assign(objectsAt(object, 'spec', 'containers')[0]!, { image: withDigests(name) })
+    const reply = await this.#ports.api.send('PUT', `${getPath(object)}?dryRun=All`, object)
+    const images = compareImages([{ name, place: 'container' }, ...pod.images.slice(1)], pod, reply)
+    const owner = written.kind === 'Pod' ? undefined : written.kind
+    this.#record(
+      written,
+      'the update of the Pod',
+      { ...describe(written), kind: 'Pod', owner, isUpdate: true, images },
+      reply,
+    )
+  }
+
   async #forge(
     { written, pod }: Running,
-    { image, inLab, isStrict }: Extract<WorkloadStep, { do: 'forge' }>,
+    { image, also, inLab, isStrict }: Extract<WorkloadStep, { do: 'forge' }>,
   ): Promise<void> {
     if (pod === undefined) return
     const forged: Workload = {
       name: written.name,
       kind: 'Pod',
-      containers: [image],
+      containers: [
+        ...(image
+          ? [image]
+          : pod.images
+              .filter(({ place }) => place === 'container')
+              .map(({ name, stored }) => (stored ? `${name}@${stored}` : name))),
+        ...(also ? [also] : []),
+      ],
       ...(inLab && { inLab }),
       ...(isStrict && { isStrict }),
     }
@@ -297,8 +325,11 @@ function withSidecar({ sidecar, isInjectedLate }: Workload, images: Image[]): Im
 }
 
 /** Adds to the images of an update what the object has had. */
-function compareImages(sent: Image[], { written, stored }: Running, reply: Reply): Image[] {
-  const before = listImages(written, stored)
+function compareImages(
+  sent: Image[],
+  { images: before, stored }: NonNullable<Running['pod']>,
+  reply: Reply,
+): Image[] {
   const [old, now] = [readNames(stored), readNames(reply.body)]
   return sent.map((image, at) => {
     const isSameTag =
