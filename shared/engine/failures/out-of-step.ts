@@ -9,7 +9,8 @@ import type { EngineCall } from '../types.ts'
 // It is still denied, but with 503, so that nobody takes that for a verdict on the request.
 
 export function toPassingError(finding: Finding, message: string): Finding {
-  return { ...finding, status: 'error', message, summary: undefined, failureCauses: ['outage'] }
+  const cleared = { summary: undefined, failures: undefined }
+  return { ...finding, ...cleared, status: 'error', message, failureCauses: ['outage'] }
 }
 
 /** True if the API server may have come to validate without an answer of mutate for this policy. */
