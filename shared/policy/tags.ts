@@ -19,10 +19,9 @@ export function findTags(prepared: PreparedPolicy, view: RequestView): ImagePlac
   const tags = new Set(images.all.filter((image) => !isPinned(image)))
   if (tags.size === 0) return []
   const containers = view.extraction.found.images.filter(({ image }) => tags.has(image))
-  const extracted = prepared.extractors.flatMap(({ name }) => images.map[name] ?? [])
-  if (extracted.length === 0) return containers
+  if (!prepared.extractors.some(({ name }) => images.map[name]?.length)) return containers
   // Locating runs the extractors again, and an update asks more than once.
-  const locate = () => locateExtracted(prepared, view, extracted)
+  const locate = () => locateExtracted(prepared, view, images.map)
   return [...containers, ...remember(prepared, view, 'tags', locate)]
 }
 
@@ -50,15 +49,16 @@ export function findOldImage(
 /**
  * Finds the fields that the extractors take their tags from, whatever the form of the expressions.
  * Each field with the text of such a tag gets a digest of its own, and the extractors run again:
- * the digests that they return identify the fields. If they now return other images, they do more
- * with those fields than pass them on, and no place is certain.
+ * the digests that they return identify the fields. If one now returns other images, it does more
+ * with those fields than pass them on, and none of its places is certain.
  */
 function locateExtracted(
   prepared: PreparedPolicy,
   view: RequestView,
-  extracted: readonly string[],
+  lists: Readonly<Record<string, readonly string[]>>,
 ): ImagePlace[] {
   const { request } = view
+  const extracted = prepared.extractors.flatMap(({ name }) => lists[name] ?? [])
   const tags = new Set(extracted.filter((image) => !isPinned(image)))
   if (tags.size === 0 || request.object === null) return []
   const candidates = new Map<string, ImagePlace>()
@@ -72,11 +72,14 @@ function locateExtracted(
   if (candidates.size === 0) return []
   const again = getImages(prepared, createView({ ...request, object }, view))
   if (again.status === 'error') return []
-  const found = new Set(prepared.extractors.flatMap(({ name }) => again.map[name] ?? []))
-  const unmarked = new Set([...found].map((text) => candidates.get(text)?.image ?? text))
-  const isSame =
-    unmarked.size === new Set(extracted).size && extracted.every((image) => unmarked.has(image))
-  return isSame ? [...found].flatMap((text) => candidates.get(text) ?? []) : []
+  const found = prepared.extractors.flatMap(({ name }) => {
+    const [before, after] = [new Set(lists[name]), again.map[name] ?? []]
+    const unmarked = new Set(after.map((text) => candidates.get(text)?.image ?? text))
+    return unmarked.size === before.size && [...before].every((image) => unmarked.has(image))
+      ? after
+      : []
+  })
+  return [...new Set(found)].flatMap((text) => candidates.get(text) ?? [])
 }
 
 /** The API server refuses a digest in the value of a label. */

@@ -123,8 +123,11 @@ function losesImage(prepared: PreparedPolicy, { written, pinned }: BothForms): b
   const [before, after] = [getImages(prepared, written), getImages(prepared, pinned)]
   if (after.status === 'error') return false
   if (before.status === 'error') return true
-  const kept = new Set(after.all.map(withoutDigest))
-  return before.all.some((image) => !kept.has(withoutDigest(image)))
+  // A validation may read only one extractor's list, so it does not help that another list has the image.
+  return prepared.extractors.some(({ name }) => {
+    const kept = new Set(after.map[name]?.map(withoutDigest))
+    return before.map[name]?.some((image) => !kept.has(withoutDigest(image)))
+  })
 }
 
 function compareExceptions(

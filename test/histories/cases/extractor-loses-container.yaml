@@ -1,0 +1,10 @@
+# a digest takes no container's image out of an extractor
+files:
+  config: {}
+  documents:
+    - {kind: image policy, name: signed, images: [docker.io/*], checks: [{signedBy: [second]}], extracts: {has: latest}}
+steps:
+  - {do: tag, image: docker.io/library/agent:latest, build: b2}
+  - {do: apply, name: w4, kind: Job, containers: [index.docker.io/library/agent:latest]}
+  - {do: deploy}
+  - {do: sync}
