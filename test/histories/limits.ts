@@ -169,7 +169,12 @@ export const LIMITS: Record<string, Limit> = {
         question,
         (each) => each.stored !== undefined || (isAddedLater && each.place === 'container'),
       )
-      return !listDeciding(had.images[question.images.indexOf(image)]!, had).includes(policy)
+      const seen = had.images[question.images.indexOf(image)]!
+      const isNoLongerChosen =
+        policy.kind === 'image policy' &&
+        !passes(policy, image, question) &&
+        passes(policy, seen, had)
+      return isNoLongerChosen || !listDeciding(seen, had).includes(policy)
     },
   },
   'a condition holds only with a late sidecar': {
@@ -260,10 +265,24 @@ export const LIMITS: Record<string, Limit> = {
     admits: ({ why, image, question }) =>
       why === 'has no signer' &&
       listPolicies(question.files).some((policy) =>
-        isSignerOf(policy, image, withDigests(question)),
+        isSignerOf(
+          policy,
+          withDigests(question).images[question.images.indexOf(image)]!,
+          withDigests(question),
+        ),
       ),
     refuses: (_, question) =>
       listObjections(withDigests(question)).some(({ policy }) => !applies(policy, question)),
+  },
+  'an extractor sees the pinned name': {
+    says: ['guides/pinning.md', 'In all other respects, an extractor sees the pinned name.'],
+    refuses: (_, question) =>
+      listPolicies(question.files).some(
+        (policy) => 'extracts' in policy && readsDigest(policy.extracts),
+      ) &&
+      listObjections(withDigests(question)).some(
+        ({ policy, why }) => 'extracts' in policy || why === 'has no signer',
+      ),
   },
   'a digest that another policy needs ends an exception': {
     says: [
@@ -353,10 +372,7 @@ export const LIMITS: Record<string, Limit> = {
       "Between the two steps, the functions evaluate all of the cluster's policies for each request that the webhooks send",
     ],
     // A further webhook sends more requests. That must not stop one which all of the files allow.
-    differs: ({ promise, attempt }) =>
-      promise !== PROMISES.list &&
-      !isInStep(attempt) &&
-      (attempt.admitted || !isAllowedByAll(attempt)),
+    differs: ({ attempt }) => !isInStep(attempt) && (attempt.admitted || !isAllowedByAll(attempt)),
   },
   'an emptied exception under older settings': {
     says: [
@@ -404,7 +420,12 @@ export function excuse(broken: Broken): string[] | undefined {
   const name = find((limit) =>
     versions.some((files) => {
       const question = ask(files, attempt)
-      if (other) return limit.differs?.({ promise, attempt, other }, question)
+      // Without a limit that has refused it, a good request gets in.
+      const wasLimited =
+        promise === PROMISES.strictness &&
+        isAllowedByAll(other!) &&
+        limit.refuses?.(other!, ask(other!.validate!, other!))
+      if (other) return wasLimited || limit.differs?.({ promise, attempt, other }, question)
       return promise === PROMISES.foretold
         ? limit.surprises?.(attempt, question)
         : limit.refuses?.(attempt, question)

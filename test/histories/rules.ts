@@ -181,7 +181,9 @@ function holdsFor(
 }
 
 const isChecked = ({ extracts }: ImagePolicy, image: Running, question: Question) =>
-  !extracts || (listContainers(question).includes(image) && passesTest(extracts, image.name))
+  !extracts ||
+  (listContainers(question).some(({ name }) => name === image.name) &&
+    passesTest(extracts, image.name))
 
 export const passes = (policy: ImagePolicy, image: Running, question: Question) =>
   !isChecked(policy, image, question) ||

@@ -162,7 +162,10 @@ function writeScope(policy: Policy, spec: ReturnType<typeof writeSpec>, { isPlai
     'by label': { matchExpressions: [{ key: 'zone', operator: 'In', values: ['prod'] }] },
     namespaced: undefined,
   }
-  const strict = ifStrict === 'by condition' ? IS_STRICT : "object.metadata.labels.strict == 'yes'"
+  const strict =
+    ifStrict === 'by condition'
+      ? IS_STRICT
+      : "has(object.metadata.labels) && object.metadata.labels.strict == 'yes'"
   const matchConditions = [
     ...((!isPlain || kind === 'block') && spec.matchConditions ? spec.matchConditions : []),
     ...(ifStrict?.endsWith('condition') ? [{ name: 'strict', expression: strict }] : []),

@@ -49,7 +49,7 @@ export function writeTemplate(workload: Workload) {
 export function writeManifest(workload: Workload): JsonObject {
   const { kind, name, inLab, pin } = workload
   const template = writeTemplate(workload)
-  const labels = { strict: template.metadata.labels.strict }
+  const labels = { app: name, strict: template.metadata.labels.strict }
   const annotations = { 'countersign.dev/pin': pin }
   const metadata = { name, namespace: inLab ? 'lab' : 'shop', labels, annotations }
   if (kind === 'Pod') return create(kind, { ...metadata, ...template.metadata }, template.spec)
