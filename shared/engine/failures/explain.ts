@@ -171,7 +171,8 @@ async function whyUnpinned(
   const isUnsealed =
     (seal.use.status === 'absent' || seal.use.status === 'unavailable') &&
     getAnnotation(request.object, OUTCOMES_ANNOTATION) !== undefined
-  if (!isUnsealed && !isSkipped && !request.subResource) return finding
+  const cannotRecord = isUnsealed || Boolean(request.subResource)
+  if (!cannotRecord && !isSkipped) return finding
   const pins = listPins({ ...known, policies: [prepared] }, view, [], call)
   const { digests, errors } = await resolvePins(pins, resolver)
   const images = errors.filter(({ error }) => error.code !== 'INTERNAL')
@@ -183,7 +184,8 @@ async function whyUnpinned(
   const pinned = { ...known, view: patchView(view, writePins(pins, digests)) }
   const found = withFailingImages(await evaluateAll([prepared], pinned.view, known), pinned)
   const failure = found.find(({ status }) => status !== 'pass')
-  if (failure !== undefined || isSkipped || !call.trialKeepsTags || !isPod(request))
-    return failure ?? unseen
+  // The denial's cause names the image as the request has it, as it does if mutate has recorded the failure.
+  if (failure !== undefined) return cannotRecord ? failure : { ...failure, image, reasons: [] }
+  if (isSkipped || !call.trialKeepsTags || !isPod(request)) return unseen
   return toVersionError(finding, `the mutate function has not pinned image ${image}`)
 }
