@@ -64,6 +64,7 @@ const RUN_ELSEWHERE = [
   'Sign the images that you trust',
   'Sync',
   'Try one run',
+  'Try the digest on other webhooks',
   'Turn it on',
   'Turn it on',
   'When a stored digest is kept',
