@@ -115,6 +115,11 @@ export const LIMITS: Record<string, Limit> = {
         isRuleAboutNames(policy, question),
       ),
   },
+  'an update changes nothing that a ValidatingPolicy reads': {
+    says: ['reference/policies.md', 'An update that changes no field that the policy reads passes'],
+    admits: ({ policy, question: { request } }) =>
+      request.isUpdate && policy.kind === 'rule' && !policy.every && !policy.needsFunctions,
+  },
   'a block sees no digest behind a tag that nothing pins': {
     says: [
       'reference/policies.md',

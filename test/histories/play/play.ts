@@ -248,7 +248,7 @@ class Play {
     if (!this.#isSettled() || this.#state.synced !== files) return
     const { exitCode, clusters } = await this.#stage.commands.audit(deployment)
     const { workloads, replacements } = clusters[0]!
-    const seen = workloads.map(({ name }) => name)
+    const seen = this.#selectSeen(workloads)
     if (exitCode === 0) {
       this.#forecasts.push({ by: 'audit', files, workloads: seen })
       await this.#workloads.askForPods()
@@ -272,7 +272,7 @@ class Play {
     const isBeside = !isInPlace && synced.config === this.#files.config
     const own = isBeside ? (await this.#load(synced))! : proposed
     const { exitCode, clusters } = await this.#stage.commands.audit(own, proposed)
-    const seen = clusters[0]!.workloads.map(({ name }) => name)
+    const seen = this.#selectSeen(clusters[0]!.workloads)
     const working = isBeside ? await this.#listWorking() : seen
     if (exitCode === 0)
       this.#forecasts.push({
@@ -284,7 +284,11 @@ class Play {
 
   async #listWorking(): Promise<string[]> {
     await this.#workloads.askForPods(' before it')
-    return [...this.#working]
+    return [...this.#working].filter((name) => this.#workloads.showsNextPod(name))
+  }
+
+  #selectSeen(reported: readonly { name: string }[]): string[] {
+    return reported.map(({ name }) => name).filter((name) => this.#workloads.showsNextPod(name))
   }
 
   #isSettled(): boolean {
@@ -295,7 +299,10 @@ class Play {
   #record({ workload, title, ...answered }: Answered): void {
     const { mutate, validate, synced } = this.#state
     const { outage } = this.#network
+    // A registry that denies access has answered, so that is no outage of which anything was said.
+    const isDenied = outage?.of === 'registry' && outage.how === 'denies access'
     const isInForce = ({ files, by }: Forecast) =>
+      !isDenied &&
       [mutate, validate, synced].every((each) => each === files) &&
       (by === 'outage forecast') === (outage !== undefined)
     const forecasts = title.startsWith('the next Pod') ? this.#forecasts : []

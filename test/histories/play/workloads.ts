@@ -34,7 +34,7 @@ interface Running {
   stored: JsonObject
   /** The ReplicaSet or Job that owns the Pod, and its next one if that has no Pod yet. */
   owners: JsonObject[]
-  pod?: { stored: JsonObject; images: Image[] } | undefined
+  pod?: { stored: JsonObject; images: Image[]; written: Workload } | undefined
 }
 
 interface Ports {
@@ -79,6 +79,12 @@ export class Workloads {
   async askForPods(occasion = ''): Promise<void> {
     for (const each of this.#all.values())
       await this.#createPod(each, `the next Pod${occasion}`, true)
+  }
+
+  /** An operator has no template, so nothing shows its next Pod while it has only one of an earlier version. */
+  showsNextPod(name: string): boolean {
+    const { written, pod } = this.#all.get(name) ?? {}
+    return written?.kind !== 'Database' || pod?.written === written
   }
 
   async #apply(workload: Workload, running: Running | undefined): Promise<void> {
@@ -188,7 +194,7 @@ export class Workloads {
       initContainerStatuses: objectsAt(pod, 'spec', 'initContainers').map(toStatus),
     }
     const { body } = await this.#ports.api.send('PUT', `${getPath(pod)}/status`, { ...pod, status })
-    running.pod = { stored: body, images: keepWritten(images, body) }
+    running.pod = { stored: body, images: keepWritten(images, body), written: running.written }
     return body
   }
 
@@ -327,7 +333,7 @@ function withSidecar({ sidecar, isInjectedLate }: Workload, images: Image[]): Im
 /** Adds to the images of an update what the object has had. */
 function compareImages(
   sent: Image[],
-  { images: before, stored }: NonNullable<Running['pod']>,
+  { images: before, stored }: Omit<NonNullable<Running['pod']>, 'written'>,
   reply: Reply,
 ): Image[] {
   const [old, now] = [readNames(stored), readNames(reply.body)]
