@@ -1,29 +1,20 @@
 // Everything in a project that bears on a verdict. A history has three to five of these.
 import type { Random } from '#test/generator/random.ts'
-import type {
-  Build,
-  Check,
-  Claim,
-  Config,
-  Document,
-  Exception,
-  Files,
-  ImagePolicy,
-  Key,
-  NameTest,
-  Policy,
-} from '../history.ts'
+import type { Check, Config, Document, Exception, ImagePolicy, Key, Policy } from '../history.ts'
 import { CACHE, listPolicies, ORIGIN } from '../rules.ts'
-
-export const APP = 'shop.example.com/app'
-export const TOOL = 'shop.example.com/tool'
-export const AGENT = 'docker.io/library/agent'
-export const STRANGER = 'stranger.example.com/shell'
-
-/** The files so far, and the repository at which every feature aims. */
-export interface Draft extends Files {
-  focus: string
-}
+import {
+  type Draft,
+  drawBlock,
+  drawBuild,
+  drawImagePolicy,
+  drawKey,
+  drawPatterns,
+  drawResult,
+  drawRule,
+  drawTest,
+  maybe,
+  STRANGER,
+} from './policies.ts'
 
 /** What applied to one request. */
 export interface Met {
@@ -41,22 +32,6 @@ interface Feature {
   weight?: number
 }
 
-/** The member with this value, in that share of the draws. */
-export function maybe<const Members extends object>(
-  random: Random,
-  chance: number,
-  members: Members,
-) {
-  return (random.chance(chance) ? members : {}) as Partial<Members>
-}
-
-export const drawBuild = (random: Random): Build => random.pick(['b1', 'b1', 'b2'])
-
-function drawGlobs({ focus }: Draft, random: Random): string[] {
-  const registry = `${focus.split('/')[0]}/*`
-  return [random.pick([`${focus}:*`, registry, registry, '*'])]
-}
-
 /** Adds a check to the signer's policy, before or after its own, or else in a policy of its own. */
 function addCheck(name: string, draw: (random: Random) => Check): Feature['draw'] {
   return (draft, random) => {
@@ -64,56 +39,6 @@ function addCheck(name: string, draw: (random: Random) => Check): Feature['draw'
     const signer = draft.documents.find((each) => each.kind === 'image policy')
     if (signer && random.chance(0.35)) signer.checks.splice(random.below(2), 0, check)
     else draft.documents.push(drawImagePolicy(name, [check], draft, random))
-  }
-}
-
-const drawKey = (random: Random) => random.pick(['release', 'release', 'second'] as const)
-
-function drawTest(random: Random): NameTest {
-  const has = random.pick(['latest', 'version', 'version'] as const)
-  return {
-    has,
-    ...maybe(random, 0.4, { isNegated: true }),
-    ...maybe(random, 0.25, { ignoresDigest: true }),
-  }
-}
-
-export function drawImagePolicy(
-  name: string,
-  checks: Check[],
-  draft: Draft,
-  random: Random,
-): ImagePolicy {
-  return { kind: 'image policy', name, images: drawGlobs(draft, random), checks }
-}
-
-export function drawResult(random: Random): Check {
-  const passed = random.pick<Claim>(['scan', 'scan', 'review', 'test'])
-  return { passed, ...(passed !== 'test' && maybe(random, 0.6, { maxDays: 7 })) }
-}
-
-export function drawBlock(name: string, { focus }: Draft, random: Random): Policy {
-  return {
-    kind: 'block',
-    name,
-    build: drawBuild(random),
-    repositories: random.pick([[focus], [focus], []]),
-  }
-}
-
-export function drawRule(name: string, random: Random): Policy {
-  const every = random.pick<NameTest | undefined>([
-    undefined,
-    { has: 'latest', isNegated: true, ...maybe(random, 0.5, { ignoresDigest: true }) },
-    { has: 'version', ...maybe(random, 0.5, { ignoresDigest: true }) },
-    { has: 'digest' },
-    { has: drawBuild(random), isNegated: true },
-  ])
-  return {
-    kind: 'rule',
-    name,
-    ...(every && { every }),
-    ...maybe(random, 0.25, { needsFunctions: true }),
   }
 }
 
@@ -155,15 +80,6 @@ function except(
       ...own,
     })
   }
-}
-
-function drawPatterns(repository: string, random: Random): string[] {
-  const pattern = random.pick([
-    `${repository}:*`,
-    `${repository.split('/')[0]}/*`,
-    `${repository}:1.0`,
-  ])
-  return random.chance(0.25) ? [pattern, `${TOOL}:*`] : [pattern]
 }
 
 const checksImages = ({ kind }: Policy) => kind === 'image policy' || kind === 'default deny'

@@ -1,7 +1,7 @@
 import { Random } from '#test/generator/random.ts'
 import type { History, Outage, Step, Workload } from '../history.ts'
-import { maybe } from './features.ts'
 import { DrawnImages } from './images.ts'
+import { maybe } from './policies.ts'
 import { DrawnProject } from './project.ts'
 
 type Event = 'release' | 'push' | 'workload' | 'outage' | 'wait' | 'refresh' | 'audit'

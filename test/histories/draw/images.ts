@@ -1,7 +1,7 @@
 import type { Random } from '#test/generator/random.ts'
 import type { Build, Check, Files, RegistryStep } from '../history.ts'
 import { CACHE, listPolicies, ORIGIN } from '../rules.ts'
-import { AGENT, maybe, STRANGER, TOOL } from './features.ts'
+import { AGENT, maybe, STRANGER, TOOL } from './policies.ts'
 
 const SPELLINGS: Record<string, string[]> = {
   [AGENT]: ['agent', 'agent', 'index.docker.io/library/agent'],

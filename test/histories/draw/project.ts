@@ -1,5 +1,6 @@
 import { Random } from '#test/generator/random.ts'
 import type { Change, Files, Policy, Step } from '../history.ts'
+import { FEATURES, type FeatureName, getWeight } from './features.ts'
 import {
   AGENT,
   APP,
@@ -8,11 +9,8 @@ import {
   drawImagePolicy,
   drawResult,
   drawRule,
-  FEATURES,
-  type FeatureName,
-  getWeight,
   maybe,
-} from './features.ts'
+} from './policies.ts'
 
 const NAMES = Object.keys(FEATURES) as FeatureName[]
 const POOL = NAMES.flatMap((name) => Array<FeatureName>(getWeight(name)).fill(name))

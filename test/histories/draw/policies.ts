@@ -1,0 +1,88 @@
+// Single policies and their parts, all aimed at the same few repositories.
+import type { Random } from '#test/generator/random.ts'
+import type { Build, Check, Claim, Files, ImagePolicy, NameTest, Policy } from '../history.ts'
+
+export const APP = 'shop.example.com/app'
+export const TOOL = 'shop.example.com/tool'
+export const AGENT = 'docker.io/library/agent'
+export const STRANGER = 'stranger.example.com/shell'
+
+/** The files so far, and the repository at which every feature aims. */
+export interface Draft extends Files {
+  focus: string
+}
+
+/** The member with this value, in that share of the draws. */
+export function maybe<const Members extends object>(
+  random: Random,
+  chance: number,
+  members: Members,
+) {
+  return (random.chance(chance) ? members : {}) as Partial<Members>
+}
+
+export const drawBuild = (random: Random): Build => random.pick(['b1', 'b1', 'b2'])
+
+function drawGlobs({ focus }: Draft, random: Random): string[] {
+  const registry = `${focus.split('/')[0]}/*`
+  return [random.pick([`${focus}:*`, registry, registry, '*'])]
+}
+
+export const drawKey = (random: Random) => random.pick(['release', 'release', 'second'] as const)
+
+export function drawTest(random: Random): NameTest {
+  const has = random.pick(['latest', 'version', 'version'] as const)
+  return {
+    has,
+    ...maybe(random, 0.4, { isNegated: true }),
+    ...maybe(random, 0.25, { ignoresDigest: true }),
+  }
+}
+
+export function drawImagePolicy(
+  name: string,
+  checks: Check[],
+  draft: Draft,
+  random: Random,
+): ImagePolicy {
+  return { kind: 'image policy', name, images: drawGlobs(draft, random), checks }
+}
+
+export function drawResult(random: Random): Check {
+  const passed = random.pick<Claim>(['scan', 'scan', 'review', 'test'])
+  return { passed, ...(passed !== 'test' && maybe(random, 0.6, { maxDays: 7 })) }
+}
+
+export function drawBlock(name: string, { focus }: Draft, random: Random): Policy {
+  return {
+    kind: 'block',
+    name,
+    build: drawBuild(random),
+    repositories: random.pick([[focus], [focus], []]),
+  }
+}
+
+export function drawRule(name: string, random: Random): Policy {
+  const every = random.pick<NameTest | undefined>([
+    undefined,
+    { has: 'latest', isNegated: true, ...maybe(random, 0.5, { ignoresDigest: true }) },
+    { has: 'version', ...maybe(random, 0.5, { ignoresDigest: true }) },
+    { has: 'digest' },
+    { has: drawBuild(random), isNegated: true },
+  ])
+  return {
+    kind: 'rule',
+    name,
+    ...(every && { every }),
+    ...maybe(random, 0.25, { needsFunctions: true }),
+  }
+}
+
+export function drawPatterns(repository: string, random: Random): string[] {
+  const pattern = random.pick([
+    `${repository}:*`,
+    `${repository.split('/')[0]}/*`,
+    `${repository}:1.0`,
+  ])
+  return random.chance(0.25) ? [pattern, `${TOOL}:*`] : [pattern]
+}
