@@ -11,7 +11,11 @@ import { listSkips, markEnded } from './exceptions.ts'
 import { type ExemptImage, findExempt, listExempt } from './exempt-images.ts'
 import { type ImageResult, listImageResults, type PolicyResult } from './image-results.ts'
 import { type Pauses, withWorkTimeout } from './pauses.ts'
-import { foretellAdmission, type NextAdmission } from './pinning/image-policies.ts'
+import {
+  createTagValidate,
+  foretellAdmission,
+  type NextAdmission,
+} from './pinning/image-policies.ts'
 import { createPinner, listAdmitting, type Pinner } from './pinning/pinner.ts'
 import {
   dropDebugContainers,
@@ -121,13 +125,21 @@ export function createPodEvaluator(
   { countsImages = false, validate = createPlanValidate(plan, ports), pin }: EvaluatorOptions = {},
 ) {
   const { live } = ports
+  let forTags: Engine['validate'] | undefined
+  const validateTags: Engine['validate'] = (...call) => {
+    forTags ??= createTagValidate(createAuditInstance(listAdmitting(plan), ports))
+    return forTags(...call)
+  }
   return async (pod: RunningPod, replacement: Replacement): Promise<PodVerdict> => {
     const evaluate = async (own: AbortSignal) => {
       const tags = new TagLookup(live, own)
       const listsSigned = countsImages && !pod.isTemplate
       const toRun = (each: RunningPod, next?: NextAdmission) => ({
         pod: each,
-        replay: new Replay(each, plan, validate, own, { listsSigned, next }),
+        replay: new Replay(each, plan, validate, own, {
+          listsSigned,
+          next: next && { ...next, validateTags },
+        }),
         tags,
       })
       const created = dropDebugContainers(pod)

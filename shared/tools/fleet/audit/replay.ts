@@ -19,6 +19,11 @@ import type { PodFinding, RunningImage } from './report.ts'
 /** The results of one request, by policy key. */
 export type Results = ReadonlyMap<string, AppliedPolicy>
 
+/** How admission would treat the next Pod, and the validate phase for the policies of `losing`. */
+export interface NextReplay extends NextAdmission {
+  validateTags: Engine['validate']
+}
+
 /**
  * Sends one Pod through the validate phase, with different images: as its creation or, if it has
  * debug containers, as the request that adds them.
@@ -29,7 +34,7 @@ export class Replay {
   readonly #plan: AuditPlan
   readonly #validate: Engine['validate']
   readonly #signal: AbortSignal
-  readonly #next: NextAdmission | undefined
+  readonly #next: NextReplay | undefined
   /** The results say which images each policy has verified, which costs further evaluations. */
   readonly listsSigned: boolean
 
@@ -38,7 +43,7 @@ export class Replay {
     plan: AuditPlan,
     validate: Engine['validate'],
     signal: AbortSignal,
-    { listsSigned = false, next }: { listsSigned?: boolean; next?: NextAdmission | undefined } = {},
+    { listsSigned = false, next }: { listsSigned?: boolean; next?: NextReplay | undefined } = {},
   ) {
     this.#pod = pod
     this.#plan = plan
@@ -115,7 +120,28 @@ export class Replay {
       if (applied === undefined) throw new AdmissionError('INTERNAL', status?.message ?? '')
       for (const result of applied()) results.set(result.policy, result)
     }
+    if (isNext && next.losing.length > 0)
+      for (const result of await this.#evaluateOnTags(next, plan)) {
+        // The policy has to pass in both phases.
+        const { status = 'pass' } = results.get(result.policy) ?? {}
+        if (status === 'pass' || status === 'skip') results.set(result.policy, result)
+      }
     this.#results.set(key, results)
+    return results
+  }
+
+  /** Gives mutate's results for the policies that find an image only as a tag. */
+  async #evaluateOnTags({ images, losing, validateTags }: NextReplay, plan: AuditPlan) {
+    const request = toCreateRequest(this.#pod, images)
+    const results: AppliedPolicy[] = []
+    for (const call of listCalls(plan, request.namespace, this.#signal)) {
+      const { applied, status } = await validateTags(request, {
+        ...call,
+        forCommand: { listsSigned: this.listsSigned },
+      })
+      if (applied === undefined) throw new AdmissionError('INTERNAL', status?.message ?? '')
+      results.push(...applied().filter(({ policy }) => losing.includes(policy)))
+    }
     return results
   }
 }

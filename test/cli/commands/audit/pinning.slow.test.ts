@@ -68,6 +68,22 @@ test('a running image is verified by a policy whose condition selects its tag', 
   expect(report.clusters[0]?.coverage).toMatchObject({ verified: 1, failing: 1, unchecked: 0 })
 })
 
+test.each([
+  ['a signed image', signed, [0]],
+  ['an unsigned image', unsigned, ['nightly fail', 'web cannot-restart', 1]],
+])('an extractor that selects the tag of %s is evaluated on that tag', async (_, image, found) => {
+  const expression = `object.spec.containers.filter(c, ${VERSION_AT_END}).map(c, c.image)`
+  const spec = `  images: ${JSON.stringify([{ name: 'releases', expression }])}
+  autogen: {podControllers: {controllers: []}}
+  validationConfigurations: {required: false}`
+  const policy = policyText(world.keys, { spec }).replace('images.containers', 'images.releases')
+  const objects = [
+    storedWorkload('CronJob', 'nightly', [image.tagged]),
+    runningPod('web-0', [runs(image)], { owner: ['example.com/v1', 'Database', 'web'] }),
+  ]
+  expect((await audit(objects, { policies: [policy], config })).found).toEqual(found)
+})
+
 test('a rule about names makes the audit ask the registry nothing more', async () => {
   const objects = [
     storedWorkload('CronJob', 'nightly', [signed.tagged]),

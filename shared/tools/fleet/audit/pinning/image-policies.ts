@@ -1,11 +1,16 @@
-import { matchTakenOut, needsWrittenTags } from '../../../../engine/digest-effects/foretell.ts'
-import type { PolicyMatch } from '../../../../engine/types.ts'
+import type { Node } from '../../../../cel/ast.ts'
+import { getChildren } from '../../../../cel/tree.ts'
+import { matchTakenOut } from '../../../../engine/digest-effects/foretell.ts'
+import type { InstanceState } from '../../../../engine/instance.ts'
+import type { Engine, PolicyMatch } from '../../../../engine/types.ts'
+import { createValidate } from '../../../../engine/validate.ts'
 import { isPinned, withoutDigest } from '../../../../image/pin.ts'
 import { objectAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { denies } from '../../../../policy/decide.ts'
 import { withoutDigestsOf } from '../../../../policy/tags.ts'
 import { isOnTrial } from '../../../../policy/trial.ts'
+import { policyKey } from '../../../../policy/types.ts'
 import { mayReadImageNames } from '../../../name-rules.ts'
 import { listImages } from '../../../pod-images.ts'
 import { type RunningPod, toCreateRequest } from '../pod.ts'
@@ -15,12 +20,29 @@ import { listAdmitting, type Pinner } from './pinner.ts'
 // Validate can stand in for mutate: it matches the policies on a Pod's tags, and evaluates them with
 // the tags' digests. That is faster, and gives admission's verdict unless it matters who pins what.
 
-/** True if a match condition of an image policy, or of its exceptions, may read an image's name. */
+/** The functions with which an extractor finds fields and joins lists. None looks into a text. */
+const PASSING_ON = new Set([
+  ...['_?._', '_[_]', '_[?_]', 'or', 'orValue', 'hasValue', 'value'],
+  ...['_+_', 'flatten', '_?_:_', '_&&_', '_||_', '!_'],
+])
+
+/** True if an image policy's extractors or match conditions, or those of its exceptions, may test an image's name. */
 export function matchesByImageName(plan: AuditPlan): boolean {
-  return listAdmitting(plan)
-    .flatMap((policy) => [policy, ...policy.exceptions])
-    .flatMap(({ matchConditions }) => matchConditions)
-    .some(({ expression }) => mayReadImageNames(expression.source))
+  const policies = listAdmitting(plan)
+  return (
+    policies
+      .flatMap(({ images }) => images)
+      .some(({ expression }) => mayTestText(expression.ast)) ||
+    policies
+      .flatMap((policy) => [policy, ...policy.exceptions])
+      .flatMap(({ matchConditions }) => matchConditions)
+      .some(({ expression }) => mayReadImageNames(expression.source))
+  )
+}
+
+/** Nearly every policy has an extractor for image volumes, which only passes their names on. */
+function mayTestText(node: Node): boolean {
+  return (node.k === 'call' && !PASSING_ON.has(node.fn)) || getChildren(node).some(mayTestText)
 }
 
 /** False if validate can stand in for mutate. */
@@ -44,6 +66,15 @@ export interface NextAdmission {
   object: JsonObject
   /** Matches the policies as they would match that Pod, also if the images have their running digests. */
   adjustMatch: (match: PolicyMatch) => PolicyMatch
+  /** The keys of the policies whose extractors lose an image by its digest. Mutate evaluates them on the tags. */
+  losing: readonly string[]
+}
+
+/** A validate phase in which a policy takes tags, as it does when mutate evaluates it on them. */
+export function createTagValidate(instance: InstanceState): Engine['validate'] {
+  const select: InstanceState['select'] = async (...call) =>
+    (await instance.select(...call)).map((each) => ({ ...each, acceptsTags: true }))
+  return createValidate({ ...instance, select })
 }
 
 /** Returns undefined if validate has to stand in for mutate, as it does to report a tag that is gone. */
@@ -59,7 +90,7 @@ export async function foretellAdmission(
   if (pinning?.pin === 'nothing') return undefined
   const sent = objectAt(toCreateRequest(pod, images).object)
   const pinned = await pin(sent, signal, exceptions && { exceptions })
-  if (pinned.failures.length > 0 || needsWrittenTags(pinned)) return undefined
+  if (pinned.failures.length > 0) return undefined
   const tags = listImages(pinned.object).filter((image) => !isPinned(image))
   const adjustMatch = (match: PolicyMatch) => {
     const unseen = listImages(objectAt(match.view.request.object)).filter(
@@ -68,5 +99,8 @@ export async function foretellAdmission(
     const view = unseen.length > 0 ? withoutDigestsOf(unseen, match.view) : match.view
     return matchTakenOut({ ...match, view }, pinned)
   }
-  return { images, object: pinned.object, adjustMatch }
+  const losing = pinned.takenOut
+    .filter(({ losesImage }) => losesImage)
+    .map(({ prepared }) => policyKey(prepared.policy))
+  return { images, object: pinned.object, adjustMatch, losing }
 }
