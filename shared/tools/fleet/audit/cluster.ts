@@ -14,6 +14,7 @@ import { type AuditPlan, whySkipped } from './policies.ts'
 import { listUnusedPolicies } from './policy-coverage.ts'
 import type { ClusterAudit } from './report.ts'
 import { type AuditRun, type ClusterOptions, startRun } from './run.ts'
+import { evaluateCopies } from './templates/copies.ts'
 import { evaluateWorkloads } from './templates/itself.ts'
 import { addWorkloadFindings } from './templates/itself-findings.ts'
 import { UNKNOWN_REVISION } from './templates/revisions.ts'
@@ -40,7 +41,8 @@ export async function auditCluster(
   )
   const objects = contents.objects && (await evaluateObjects(contents.objects, run))
   const next = await evaluateTemplates(contents.templates, run)
-  const templates = next.filter(({ isShown }) => !isShown)
+  const copies = await evaluateCopies(contents, next, run)
+  const templates = [...next.filter(({ isShown }) => !isShown), ...copies]
   const themselves = await evaluateWorkloads(next, run)
   const warnings = await (run.isWhatIf ? warnOfOperators : warnOfMappedPods)(listing, run.ports)
   const lost = (await options.warnOfLost?.(listing, options)) ?? []

@@ -245,6 +245,7 @@ function markImageFailureUnknown(finding: PodFinding): PodFinding {
 async function listTemplates(listing: Listing, run: AuditRun, findStored: FindStored) {
   const pin = createCheckPinner(run)
   const evaluated = await evaluateTemplates(listing.contents.templates, run)
+  const mutate = createPodMutator(listing.shared.mutations, listing.shared, run.ports)
   const pods = evaluated.flatMap(({ template, verdict, validated, next }) => {
     // `next` is absent if a running Pod has the template's images and has passed. `listRunning`
     // returns that Pod.
@@ -265,9 +266,16 @@ async function listTemplates(listing: Listing, run: AuditRun, findStored: FindSt
       verdict,
     }
     const origin = { running: stored, own: listImages(next.pod) }
-    return pin(next.pod, pod.findings, origin).then((asked) => ({ ...pod, ...asked }))
+    const addInjected = async (own: NewPod): Promise<NewPod[]> => {
+      if (!mutate || !template.finished) return [own]
+      const { pod: object, verdict: mutated } = await mutate({ pod: next.pod }, owner.kind)
+      if (hasSameImages(object, next.pod)) return [own]
+      const findings = [...mutated.findings, NOT_EVALUATED]
+      return [own, { ...pod, object, findings, jobFindings: [], verdict: mutated }]
+    }
+    return pin(next.pod, pod.findings, origin).then((asked) => addInjected({ ...pod, ...asked }))
   })
-  return Promise.all(pods)
+  return (await Promise.all(pods)).flat()
 }
 
 /**

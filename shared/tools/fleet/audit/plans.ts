@@ -35,6 +35,8 @@ export interface SharedPlan {
   mutations: { plan: VariantPlan; current: VariantPlan | undefined }
   /** Returns the same key for Pods that the policies cannot tell apart. */
   getKey: (pod: RunningPod) => string
+  /** The same for the MutatingPolicies. It is undefined if there are none. */
+  getMutationKey: SharedPlan['getKey'] | undefined
   /** Reuses another cluster's verdict for this key if it is valid here too, or calls `evaluate`. */
   share(key: string, evaluate: () => Promise<PodVerdict>): Promise<PodVerdict>
 }
@@ -51,8 +53,16 @@ export function createPlanner(
     const enforcing = current && { pinning: getPinning({ ...cluster, mode: 'enforce' }) }
     const plan = { ...audited, ...enforcing }
     const before = current && inMode(await planAudit(current, cluster), cluster)
+    const mutations = {
+      plan: planMutations(policies, cluster),
+      current: current && inMode(planMutations(current, cluster), cluster),
+    }
+    const mutating = [mutations.plan, mutations.current]
+      .flatMap((each) => each?.variants ?? [])
+      .filter(({ autogen }) => !autogen)
     return {
       ...(await sharePlan(plan, before)),
+      getMutationKey: mutating.length > 0 ? await createPodKey(mutating) : undefined,
       objects: {
         plan: planObjectAudit(
           policies,
@@ -61,10 +71,7 @@ export function createPlanner(
         ),
         current: current && inMode(planObjectAudit(current, cluster), cluster),
       },
-      mutations: {
-        plan: planMutations(policies, cluster),
-        current: current && inMode(planMutations(current, cluster), cluster),
-      },
+      mutations,
       owned: {
         plan: planOwned(policies, plan),
         current: current && before && planOwned(current, before),
@@ -93,7 +100,7 @@ function inMode<Plan extends AuditPlan>(plan: Plan, { mode }: AuditedCluster): P
 async function sharePlan(
   plan: AuditPlan,
   current: AuditPlan | undefined,
-): Promise<Omit<SharedPlan, 'objects' | 'owned' | 'mutations'>> {
+): Promise<Omit<SharedPlan, 'objects' | 'owned' | 'mutations' | 'getMutationKey'>> {
   const planned = [...plan.policies.values(), ...(current?.policies.values() ?? [])]
   const policies = planned.map(({ policy }) => policy)
   // Namespace labels and other objects differ between clusters.

@@ -52,6 +52,11 @@ export interface ListedPod extends Owned {
    * the same controller, revision and images share one object.
    */
   owned: JsonObject | undefined
+  /**
+   * The Pod, if there are MutatingPolicies and a controller would replace it, or it is a manifest.
+   * Pods of one controller that no policy can tell apart share one object.
+   */
+  mutable: RunningPod | undefined
 }
 
 export interface ListedCluster extends AuditedCluster {
@@ -62,13 +67,28 @@ export interface ListedCluster extends AuditedCluster {
 export async function listPods(
   { webhooks, needsNextPods }: ListedCluster,
   source: ObjectSource,
-  { getKey, objects, plan, current }: SharedPlan,
+  { getKey, getMutationKey, objects, plan, current }: SharedPlan,
   onFinished: (stored: JsonObject) => void,
 ): Promise<ListedPod[]> {
   const isNeeded = objects.plan.needs.some(needsPods)
   const findBlocked = createBlockFinder({ plan, current })
   const groups = new Map<string, PodGroup>()
   const keepOwned = needsNextPods ? createOwnedKeeper() : undefined
+  const mutable = new Map<string, RunningPod>()
+  const keepMutable = (pod: RunningPod, groupKey: string) => {
+    const controller = findReplacer(pod.object)
+    if (!getMutationKey || !controller) return getMutationKey && pod.isTemplate ? pod : undefined
+    const labels = labelsIn(pod.object)
+    const key = JSON.stringify([
+      getOwnerKey(pod.namespace, controller),
+      groupKey,
+      getMutationKey(pod),
+      // The ValidatingPolicies are in neither key, and operators tell their Pods' roles by labels.
+      isNeeded && hasCustomController(pod.object) && labels,
+    ])
+    if (!mutable.has(key)) mutable.set(key, pod)
+    return mutable.get(key)
+  }
   const listed = await source.list('Pod', (stored): ListedPod | undefined => {
     const read = readPod(stored)
     if (read === undefined) {
@@ -104,6 +124,7 @@ export async function listPods(
       ...readOwned(stored, pod.namespace),
       stored: isNeeded ? readObject(stored, PODS) : undefined,
       owned: keepOwned?.(pod),
+      mutable: keepMutable(pod, key),
     }
   })
   return listed.filter((pod) => pod !== undefined)

@@ -24,7 +24,7 @@ import type { EvaluatedPod } from './workloads.ts'
 const CONCURRENT_TEMPLATES = 8 * CONCURRENT_PODS
 
 /** `verdict` is that of the image policies, and `validated` that of the ValidatingPolicies. */
-async function evaluatePod(
+export async function evaluatePod(
   pod: Pick<ListedPod, 'namespace' | 'group' | 'isSelected' | 'stored'>,
   { isWhatIf, findExclusion, evaluateGroup, evaluateReviewed, evaluateObject }: AuditRun,
   validate = evaluateObject,

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { applying, labelling, rewriting } from '#test/fakes/pod-mutations.ts'
 import { runningPod, storedMetadata } from '#test/fakes/running.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
+import { ownedPod, storedRun } from '#test/fakes/workloads.ts'
 import { type PushedImage, policyText } from '#test/fakes/world.ts'
 import { runs, type Setup, startAudits } from './setup.ts'
 
@@ -27,6 +28,14 @@ const running = (image: PushedImage, labels = {}) => [
   runningPod('web-1', [runs(image)], { owner: ['batch/v1', 'Job', 'web'], labels }),
 ]
 
+const operated = (image: PushedImage, name = 'web-0', labels = {}) =>
+  runningPod(name, [runs(image)], { owner: ['example.com/v1', 'Database', 'web'], labels })
+const sidecar = await world.push('sidecar', ['release'])
+const injected = [
+  job(signed),
+  runningPod('web-1', [runs(signed), runs(sidecar)], { owner: ['batch/v1', 'Job', 'web'] }),
+]
+
 const verify = policyText(world.keys)
 const team = requireTeam('team', ['pods'], {
   spec: { autogen: { podControllers: { controllers: [] } } },
@@ -39,6 +48,19 @@ const JOBS = {
 const teamOfJobs = requireTeam('team', ['jobs'], { spec: { matchConstraints: JOBS } })
 const fix = rewriting(unsigned.tagged, signed.tagged)
 const spoil = rewriting(signed.tagged, unsigned.tagged)
+const spoilSidecar = rewriting(sidecar.tagged, unsigned.tagged)
+const spoilReplicas = {
+  ...spoil,
+  spec: {
+    ...spoil.spec,
+    matchConditions: [{ name: 'role', expression: 'has(object.metadata.labels.replica)' }],
+  },
+}
+const addSidecar = ({ tagged }: PushedImage) =>
+  applying(
+    'add',
+    `Object{spec: Object.spec{containers: [Object.spec.containers{name: 'c1', image: '${tagged}'}]}}`,
+  )
 const verifyOnly = policyText(world.keys, {
   spec: `  matchImageReferences: [{glob: '${signed.reference}*'}]`,
 })
@@ -131,6 +153,97 @@ test.each<[string, object[], Setup, (string | number)[]]>([
     idle(signed),
     { proposed: [verify, onServices] },
     [2],
+  ],
+  [
+    "an operator's next Pod is verified under its new name",
+    [operated(signed)],
+    { policies: [verify, spoil] },
+    ['web cannot-restart', 1],
+  ],
+  [
+    "a proposed rewrite of an operator's Pod is new",
+    [operated(signed)],
+    { proposed: [verify, spoil] },
+    ['web cannot-restart new', 1],
+  ],
+  [
+    "an operator's Pod passes if its new name does",
+    [operated(sidecar)],
+    { proposed: [verify, rewriting(sidecar.tagged, signed.tagged)] },
+    [0],
+  ],
+  [
+    "an operator's Pod must not be rewritten out of its policy",
+    [operated(signed)],
+    { policies: [verifyOnly, moveOut] },
+    ['web cannot-restart', 1],
+  ],
+  [
+    'one Pod of an operator does not hide the rewrite of another',
+    [operated(signed, 'web-0', { primary: 'yes' }), operated(signed, 'web-1', { replica: 'yes' })],
+    { policies: [verify, spoilReplicas] },
+    ['web cannot-restart', 1],
+  ],
+  [
+    "an error counts for an operator's Pod",
+    [operated(signed)],
+    { proposed: [verify, broken()] },
+    ['web cannot-restart new', 1],
+  ],
+  [
+    "an operator's next Pod is validated with its new label",
+    [operated(signed, 'web-0', { team: 'a' })],
+    {
+      policies: [
+        requireTeam('team', ['pods'], {
+          validation: { expression: "object.metadata.labels.team == 'a'" },
+        }),
+        labelling('move', 'team', "'b'"),
+      ],
+    },
+    ['web cannot-restart', 1],
+  ],
+  [
+    "an operator's image is unknown once its rewrite is removed",
+    [operated(signed)],
+    { policies: [verify, fix], proposed: [verify] },
+    ['web unknown new', 2],
+  ],
+  [
+    "an operator's image is known while its rewrite stays",
+    [operated(signed)],
+    { policies: [verify, fix, addTeam], proposed: [verify, fix] },
+    [0],
+  ],
+  [
+    'an injected sidecar is verified under its new name',
+    injected,
+    { proposed: [verify, spoilSidecar] },
+    ['web cannot-restart new', 1],
+  ],
+  [
+    'so is the sidecar of a finished Pod',
+    storedRun('web', [signed.tagged], [signed.tagged, sidecar.tagged]),
+    { proposed: [verify, spoilSidecar] },
+    ['web fail new', 1],
+  ],
+  [
+    'a sidecar that a MutatingPolicy adds is known after an edit',
+    injected,
+    { policies: [verify, addSidecar(sidecar)], proposed: [verify, addSidecar(signed)] },
+    [0],
+  ],
+  [
+    'the manifest of a Pod is verified under its new name',
+    [{ ...ownedPod('web', [signed.tagged]), metadata: { name: 'web', namespace: 'shop' } }],
+    { policies: [verify, spoil] },
+    ['web cannot-restart', 1],
+  ],
+  [
+    'a bare Pod has no next Pod',
+    [runningPod('web', [runs(signed)])],
+    { policies: [verify, spoil] },
+    [0],
   ],
 ])('%s', async (_, objects, setup, expected) => {
   expect((await audit(objects, setup)).found).toEqual(expected)

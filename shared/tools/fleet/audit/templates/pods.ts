@@ -60,7 +60,7 @@ export function needsJobs(need: ResourceNeed): boolean {
 export function createPodMaker({ getKey, objects }: SharedPlan) {
   const { needs } = objects.plan
   const hasPodPolicy = needs.some(needsPods)
-  const groups = new Map<string, PodGroup>()
+  const toGroup = createGrouper(getKey)
   return async (template: Template, mutate: PodMutator | undefined): Promise<NextPod> => {
     const { object, finished, self } = template
     const { pod: sent, owned } = createNextPod(object)
@@ -79,12 +79,8 @@ export function createPodMaker({ getKey, objects }: SharedPlan) {
       finished ? withInjected(each, finished, [pod, now].flatMap(listNames)) : each
     const first = readNewPod(inject(pod), shown)
     const current = other && readNewPod(inject(other), shown)
-    const key = `template${getKey(first)}${current ? getKey(current) : ''}`
-    const images = toRunningImages(first.containers)
-    const group = groups.get(key) ?? { key, first, current, images, followedTags: [] }
-    groups.set(key, group)
     return {
-      group,
+      group: toGroup(first, current),
       objects: { pod: first.object, current: (current ?? first).object },
       labels: labelsIn(pod),
       mutated: mutated?.verdict,
@@ -94,6 +90,18 @@ export function createPodMaker({ getKey, objects }: SharedPlan) {
         ...(jobNow && !isJsonEqual(jobNow, job ?? null) && { current: readOwned(jobNow) }),
       },
     }
+  }
+}
+
+/** Returns the function that gives one group to the new Pods that policies cannot tell apart. */
+export function createGrouper(getKey: SharedPlan['getKey']) {
+  const groups = new Map<string, PodGroup>()
+  return (first: RunningPod, current: RunningPod | undefined): PodGroup => {
+    const key = `template${getKey(first)}${current ? getKey(current) : ''}`
+    const images = toRunningImages(first.containers)
+    const group = groups.get(key) ?? { key, first, current, images, followedTags: [] }
+    groups.set(key, group)
+    return group
   }
 }
 
@@ -120,7 +128,7 @@ function readOwned(owned: JsonObject): StoredObject {
   return { ...readObject(owned, owned.kind === 'Job' ? JOBS : REPLICA_SETS), controller: undefined }
 }
 
-function readNewPod(pod: JsonObject, shown: readonly ShownImage[] | undefined): RunningPod {
+export function readNewPod(pod: JsonObject, shown?: readonly ShownImage[]): RunningPod {
   const read = readPod(withoutBlankImages(shown ? withReplacedImages(pod, shown) : pod))
   if (read === undefined) throw new TypeError('a new Pod cannot have finished')
   return { ...read, isTemplate: true }
