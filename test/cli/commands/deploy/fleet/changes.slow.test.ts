@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { labelling } from '#test/fakes/pod-mutations.ts'
+import { labelling, rewriting } from '#test/fakes/pod-mutations.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
 import type { Workload } from './cluster.ts'
 import type { Files } from './files.ts'
@@ -126,6 +126,15 @@ describe('a rewrite', () => {
     [
       "stops for an operator's Pod",
       { after: { rewrite: 'cahce' }, workloads: [{ ...WEB, kind: 'Database' }] },
+      1,
+      denied,
+    ],
+    [
+      'stops for the sidecar of a finished Pod',
+      {
+        after: { more: [rewriting('/shop/new', '/cahce/new')] },
+        workloads: [{ ...WEB, kind: 'CronJob', sidecar: 'new', hasRun: true }],
+      },
       1,
       denied,
     ],

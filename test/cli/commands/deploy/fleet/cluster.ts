@@ -11,7 +11,7 @@ import { OUTCOMES_ANNOTATION } from '#shared/seal/annotation.ts'
 import { scriptedReply } from '#shared/tools/apiserver/answers/scripted.ts'
 import type { WebhookClient } from '#shared/tools/apiserver/webhook-client.ts'
 import { runningPod, storedNamespace } from '#test/fakes/running.ts'
-import { storedWorkload } from '#test/fakes/workloads.ts'
+import { storedRun, storedWorkload } from '#test/fakes/workloads.ts'
 import { listen } from '../setup.ts'
 import { digests, type ImageName, locked, world } from './registries.ts'
 
@@ -28,6 +28,8 @@ export interface Workload {
   /** More fields for the spec of its template, and unless `isRollingOut` for that of its Pod. */
   spec?: JsonObject
   isRollingOut?: boolean
+  /** A CronJob in `shop` has a finished Pod. */
+  hasRun?: boolean
   /** Its Pod names the tag, because nothing has pinned it. */
   isUnpinned?: boolean
 }
@@ -77,6 +79,12 @@ export function listObjects({ workloads, folder }: Cluster): JsonObject[] {
         {
           annotations: { [OUTCOMES_ANNOTATION]: '{}' },
         },
+      )
+    if (workload.hasRun)
+      return storedRun(
+        name,
+        images,
+        listImages(workload).map((each) => getImage(each)),
       )
     if (kind === 'CronJob') return [storedWorkload(kind, name, images, options)]
     if (kind === 'Database') return [toPod(['example.com/v1', kind, name])]
