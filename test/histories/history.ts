@@ -230,6 +230,8 @@ export interface Image {
   stored?: Build | undefined
   /** The request updates a Pod, and leaves this container as it is. */
   isRunning?: boolean
+  /** The Pod that this one replaces has the image from another repository. */
+  wasRewritten?: boolean
 }
 
 /** A request for an object with images. */

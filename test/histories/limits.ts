@@ -279,6 +279,17 @@ export const LIMITS: Record<string, Limit> = {
     refuses: (_, question) =>
       listObjections(withDigests(question)).some(({ policy }) => !applies(policy, question)),
   },
+  'a digest makes a condition true under onMissing: deny': {
+    says: [
+      'guides/pinning.md',
+      'Mutate has not been called for it, so under `onMissing: deny` it denies the Pod.',
+    ],
+    refuses: (_, question) =>
+      question.files.config.onMissing &&
+      withDigests(question)
+        .images.flatMap((image) => listDeciding(image, withDigests(question)))
+        .some((policy) => !applies(policy, question)),
+  },
   'an extractor sees the pinned name': {
     says: ['guides/pinning.md', 'In all other respects, an extractor sees the pinned name.'],
     refuses: (_, question) =>
@@ -370,6 +381,19 @@ export const LIMITS: Record<string, Limit> = {
     ],
     surprises: ({ foretoldBy }, question) =>
       foretoldBy === 'deploy' && listObjections(question).some(({ why }) => why === 'is blocked'),
+  },
+  'a rewrite that has hidden what an operator or injector asks for': {
+    says: [
+      'guides/audit.md',
+      'Which image an operator or injector asks for, once a MutatingPolicy has rewritten it.',
+    ],
+    surprises: ({ request }, { images }) =>
+      images.some(
+        ({ wasRewritten, name, place }) =>
+          wasRewritten &&
+          !name.startsWith(CACHE) &&
+          (request.owner === 'Database' || place.endsWith('sidecar')),
+      ),
   },
   'the old or the new files decide until the sync': {
     says: [

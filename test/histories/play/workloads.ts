@@ -9,7 +9,7 @@ import type {
   Workload,
   WorkloadStep,
 } from '../history.ts'
-import { parseName, resolveTag } from '../rules.ts'
+import { CACHE, ORIGIN, parseName, resolveTag } from '../rules.ts'
 import type { ApiServer, Reply } from './api-server.ts'
 import { getDigest, withBuilds, withDigests } from './images.ts'
 import {
@@ -165,7 +165,12 @@ export class Workloads {
     this.#record(
       written,
       what,
-      { ...describe(written), kind: 'Pod', owner: written.kind, images },
+      {
+        ...describe(written),
+        kind: 'Pod',
+        owner: written.kind,
+        images: markRewritten(images, running.pod?.images),
+      },
       reply,
     )
     if (isDry || reply.code >= 300) return
@@ -328,6 +333,14 @@ function withSidecar({ sidecar, isInjectedLate }: Workload, images: Image[]): Im
   return sidecar
     ? [...images, { name: sidecar, place: isInjectedLate ? 'late sidecar' : 'sidecar' }]
     : images
+}
+
+function markRewritten(images: Image[], running: readonly Image[] = []): Image[] {
+  return images.map((image, at) =>
+    running[at]?.name.startsWith(CACHE) && image.name.startsWith(ORIGIN)
+      ? { ...image, wasRewritten: true }
+      : image,
+  )
 }
 
 /** Adds to the images of an update what the object has had. */
