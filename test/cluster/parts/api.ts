@@ -15,13 +15,15 @@ export type Send = (
   path: string,
   body?: object,
   contentType?: string,
+  otherHeaders?: Record<string, string>,
 ) => Promise<{ code: number; text: string; warnings: string[] }>
 
 export function apiSender(server: string, ca: string, token: string): Send {
   const agent = new Agent({ ca, keepAlive: true, timeout: 30_000 })
-  return async (method, path, body, contentType) => {
+  return async (method, path, body, contentType, otherHeaders) => {
     const usual = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json'
     const headers = {
+      ...otherHeaders,
       authorization: `Bearer ${token}`,
       'content-type': contentType ?? usual,
       // Node frames the body of a DELETE only if it is told how.

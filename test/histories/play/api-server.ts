@@ -8,6 +8,7 @@ export interface Reply {
   code: number
   /** The object, or a Status. */
   body: JsonObject
+  warnings?: readonly string[]
 }
 
 /** What a history needs of an API server. The model and the real one both are such. */

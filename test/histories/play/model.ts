@@ -1,6 +1,3 @@
-import { createServer, type Server } from 'node:http'
-import { text } from 'node:stream/consumers'
-import { closeServer, listenLocally } from '#cli/http/loopback.ts'
 import type { KubeTransport } from '#shared/cluster/kube-client.ts'
 import { getName, objectAt, stringAt, withMetadata } from '#shared/json/fields.ts'
 import { type JsonObject, stringifyJson } from '#shared/json.ts'
@@ -20,7 +17,8 @@ import {
   toResource,
   writeInjector,
 } from './api-server.ts'
-import { type Network, toResponse } from './network.ts'
+import type { Network } from './network.ts'
+import { KubeProxy, toKubeResponse } from './proxy.ts'
 
 const PATH =
   /^\/(?:api|apis\/([^/]+))\/(v\w+)(?:\/namespaces\/([^/]+)(?=\/))?\/([^/]+)(?:\/([^/]+))?(?:\/(\w+))?$/
@@ -88,7 +86,13 @@ export class ModelApiServer implements ApiServer {
   #version = 0
   #random = new Random(1)
   #network!: Network
-  #server: Server | undefined
+  readonly #proxy = new KubeProxy(this)
+  readonly #hasTimeouts: boolean
+
+  /** Without timeouts, a call to a function that hangs fails at once. */
+  constructor({ hasTimeouts = true } = {}) {
+    this.#hasTimeouts = hasTimeouts
+  }
 
   async reset(network: Network): Promise<void> {
     this.#network = network
@@ -103,11 +107,7 @@ export class ModelApiServer implements ApiServer {
       this.#store(ADMISSION[0]!, writeInjector(name, { url: 'https://injector.example.com/' }))
   }
 
-  async send(
-    method: string,
-    address: string,
-    body: JsonObject = {},
-  ): Promise<Reply & { warnings?: readonly string[] }> {
+  async send(method: string, address: string, body: JsonObject = {}): Promise<Reply> {
     const [path = '', query = ''] = address.split('?')
     const [, group = '', version = '', namespace = '', resource, name = '', subresource = ''] =
       PATH.exec(path) ?? []
@@ -137,32 +137,17 @@ export class ModelApiServer implements ApiServer {
     )
   }
 
-  readonly transport: KubeTransport = async (path, { method = 'GET', body }) => {
-    const reply = await this.send(method, path, body ? JSON.parse(String(body)) : undefined)
-    const warning = (reply.warnings ?? []).map((each) => `299 - ${JSON.stringify(each)}`).join(', ')
-    return toResponse(
-      reply.code,
-      { 'content-type': 'application/json', warning },
-      stringifyJson(reply.body),
-    )
-  }
+  readonly transport: KubeTransport = async (path, { method = 'GET', body }) =>
+    toKubeResponse(await this.send(method, path, body ? JSON.parse(String(body)) : undefined))
 
-  async viewKubeconfig(): Promise<object> {
-    this.#server = createServer(async (request, response) => {
-      const body = await text(request)
-      const reply = await this.transport(request.url!, { method: request.method!, body })
-      response.writeHead(reply.status, { warning: reply.headers.get('warning')! })
-      response.end((await reply.body!.getReader().read()).value)
-    })
-    return {
-      clusters: [{ cluster: { server: `http://127.0.0.1:${await listenLocally(this.#server)}` } }],
-    }
+  viewKubeconfig(): Promise<object> {
+    return this.#proxy.viewKubeconfig()
   }
 
   async settle(): Promise<void> {}
 
-  async close(): Promise<void> {
-    if (this.#server) await closeServer(this.#server)
+  close(): Promise<void> {
+    return this.#proxy.close()
   }
 
   #list(resource: string): Map<string, JsonObject> {
@@ -235,8 +220,9 @@ export class ModelApiServer implements ApiServer {
     if (call.url.startsWith('https://injector.'))
       return scriptedReply({ http: { body: inject(call.review!) } }, call)
     const reply = await this.#network.callFunction(call.url, stringifyJson(call.review!))
-    if (reply === 'hangs') return scriptedReply({ hang: true }, call)
-    if (reply === 'down') return scriptedReply({ error: 'connect: connection refused' }, call)
+    if (reply === 'hangs' && this.#hasTimeouts) return scriptedReply({ hang: true }, call)
+    if (typeof reply === 'string')
+      return scriptedReply({ error: 'connect: connection refused' }, call)
     return scriptedReply({ http: { status: reply.status, body: reply.body } }, call)
   }
 }
