@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2034,SC2154 # It shares variables with .ci/run and .ci/steps.sh.
 # The job cluster of .ci/run, and its parts: a real control plane, real GitOps tools, signers and registries, and a real node.
 # In a full run, each part has to end within an hour on two cores. A new part also needs its job in .github/workflows/ci.yaml.
-suite_parts=(story story-outages deploy scan fleet admission)
+suite_parts=(story story-outages deploy scan fleet histories admission)
 older_parts=(kubernetes-1.34 kubernetes-1.30)
 cluster_parts=("${suite_parts[@]}" "${older_parts[@]}" gitops clients node)
 
@@ -14,6 +14,7 @@ is_in_part() {
     saved-steps* | deploy* | terraform* | changes* | pipeline* | upgrade*) part=deploy ;;
     scan* | simulate* | kinds* | library* | chart*) part=scan ;;
     sync* | status* | audit* | reports* | controller* | clusters* | logins* | tokens* | verified-list* | digest-map* | not-passing*) part=fleet ;;
+    histories*) part=histories ;;
     *) part=admission ;;
   esac
   [ "$part" = "$2" ]
@@ -37,6 +38,12 @@ job_deploy() { run_part deploy; }
 job_scan() { run_part scan; }
 job_fleet() { run_part fleet; }
 job_admission() { run_part admission; }
+
+job_histories() {
+  run_part histories
+  # In a full run this suite takes half an hour, for which the job check has no room.
+  if [ -n "$TEST_FULL" ]; then suite 1200 test:histories; fi
+}
 
 has_kubernetes() { [ -x "$programs/kubernetes/$1/bin/kube-apiserver" ]; }
 

@@ -28,7 +28,7 @@ jobs:
         job: >-
           ${{ fromJSON(
             (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' || github.ref_type == 'tag')
-            && '["check", "bundles", "story", "story-outages", "deploy", "scan", "fleet", "admission", "kubernetes-1.34", "kubernetes-1.30", "gitops", "clients", "node", "package"]'
+            && '["check", "bundles", "story", "story-outages", "deploy", "scan", "fleet", "histories", "admission", "kubernetes-1.34", "kubernetes-1.30", "gitops", "clients", "node", "package"]'
             || '["check", "bundles", "cluster", "package"]'
           ) }}
     runs-on: ubuntu-24.04

@@ -9,6 +9,9 @@ import type { Played } from './worker.ts'
 
 const HISTORIES = 600
 
+/** For each unit of TEST_SCALE above 1. A full run then takes about half an hour on two cores. */
+const SCALED_HISTORIES = 1500
+
 /** From this many histories on, even the rarest two features have met. */
 const LONG_RUN = 6000
 
@@ -57,7 +60,7 @@ function summarize(all: readonly Played[], seconds: number, unmet: readonly stri
 
 test('random histories keep every promise', { timeout: scale(900_000) }, async () => {
   const began = performance.now()
-  const all = await playAll(listSeeds(HISTORIES))
+  const all = await playAll(listSeeds(SCALED_HISTORIES, HISTORIES))
   const met = new Set(all.flatMap(({ pairs }) => pairs))
   const unmet = listPossiblePairs().filter((pair) => !met.has(pair))
   console.log(summarize(all, (performance.now() - began) / 1000, unmet))

@@ -60,6 +60,13 @@ test('each file of the cluster suite is in exactly one part of a full run', () =
 })
 
 test.each([
+  ['a default run', 'check', defaultJobs, []],
+  ['a full run', 'histories', fullJobs, ['--full']],
+])('%s plays the histories on the model in the job %s', (_, job, jobs, flags) => {
+  expect(jobs.filter((each) => listSteps(...flags, each).includes('test:histories'))).toEqual([job])
+})
+
+test.each([
   ['the whole cluster suite', 'cluster', 'test:cluster'],
   ['the demo', 'check bundles', 'demo'],
   ['an older Kubernetes', 'cluster', 'test:cluster@1.34'],
