@@ -11,9 +11,7 @@ test('a block list under onMissing: deny gets a note, whose advice admits only u
   expect((await lint()).said).not.toContain(ADVICE)
 
   const unlisted = 'images.containers.all(i, verifyImageSignatures(i, [attestors.unused]) == 0)'
-  const policy = imagePolicy('signed-images', unlisted)
-  policy.spec.validationConfigurations.mutateDigest = true
-  write('policies/signed.yaml', [policy])
+  write('policies/signed.yaml', [imagePolicy('signed-images', unlisted, { mutateDigest: true })])
   expect((await lint()).err).toMatch(new RegExp(`^note: .*attestors\\[0\\].*${ADVICE}`, 'm'))
   expect(await admit('unsigned')).toBe(1)
 

@@ -12,12 +12,12 @@ import { scratch } from './scratch.ts'
 export const TOKEN = 'abcd'.repeat(8)
 
 /** An image policy about Pods that needs no registry. */
-export function imagePolicy(name: string, expression: string) {
+export function imagePolicy(name: string, expression: string, { mutateDigest = false } = {}) {
   const rule = { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] }
   return manifest('policies.kyverno.io/v1', 'ImageValidatingPolicy', name, {
     spec: {
       matchConstraints: { resourceRules: [rule] },
-      validationConfigurations: { mutateDigest: false, verifyDigest: false, required: false },
+      validationConfigurations: { mutateDigest, verifyDigest: false, required: false },
       attestors: [
         {
           name: 'unused',
