@@ -1,15 +1,13 @@
 import { denies } from '../../../policy/decide.ts'
-import { isDefaultDeny } from '../../../policy/default-deny.ts'
 import { isOnTrial } from '../../../policy/trial.ts'
 import { groupIntoEntries, type Prepared } from '../entries.ts'
-import { listSharingEvidence } from '../sharing.ts'
 import { checksImages, type PolicySource } from '../sources.ts'
 import type { WebhookOptions } from '../types.ts'
 
 /**
  * With the verified list, takes the trials out of the webhook of an image policy that denies and fails
  * open. That policy stops every unlisted Pod while a registry is down, and an entry has to pass all
- * policies of its webhook. A trial stays if parting could change whether a `required` is satisfied.
+ * policies of its webhook. It loses nothing by that, because a trial gives it no evidence for `required`.
  */
 export async function partTrials(
   policies: readonly Prepared[],
@@ -24,9 +22,7 @@ export async function partTrials(
   for (const { sources } of await groupIntoEntries(open)) {
     const from = sources.find(({ base }) => denies(base))
     if (from === undefined) continue
-    const sharing = listSharingEvidence(sources.filter(({ base }) => !isDefaultDeny(base)))
-    for (const source of sources.filter((each) => isTrial(each) && !sharing.has(each)))
-      parted.set(source, { from, kind: 'trials' })
+    for (const source of sources.filter(isTrial)) parted.set(source, { from, kind: 'trials' })
   }
   return policies.map((each) => ({ ...each, apart: parted.get(each.source) ?? each.apart }))
 }
