@@ -120,6 +120,19 @@ export const LIMITS: Record<string, Limit> = {
     admits: ({ policy, question: { request } }) =>
       request.isUpdate && policy.kind === 'rule' && !policy.every && !policy.needsFunctions,
   },
+  'the list skips a condition that ends in an error': {
+    says: [
+      'reference/verified-list.md',
+      'A listed or exempt Pod skips a webhook even if one of its match conditions would end in an error.',
+    ],
+    admits: ({ why, question }, { request, refreshes }) =>
+      why === 'ends in an error' &&
+      question.files.config.list &&
+      request.owner &&
+      refreshes.length > 0,
+    differs: ({ promise, other }) =>
+      promise === PROMISES.sameWithList && other.message.includes('resulted in error'),
+  },
   'a block sees no digest behind a tag that nothing pins': {
     says: [
       'reference/policies.md',

@@ -1,5 +1,6 @@
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import type { Attempt, Change, Files, History, Situation, Step } from '../history.ts'
+import { isAllowed } from '../rules.ts'
 import type { ApiServer } from './api-server.ts'
 import { type Clock, START, takeClock } from './clock.ts'
 import { type Built, Commands } from './commands.ts'
@@ -307,9 +308,7 @@ class Play {
       (by === 'outage forecast') === (outage !== undefined)
     const forecasts = title.startsWith('the next Pod') ? this.#forecasts : []
     const forecast = forecasts.find((each) => isInForce(each) && each.workloads.includes(workload))
-    if (title.startsWith('the next Pod'))
-      this.#working[answered.admitted ? 'add' : 'delete'](workload)
-    this.attempts.push({
+    const attempt: Attempt = {
       ...answered,
       ...this.#state,
       title: `step ${this.#step}, ${title}`,
@@ -317,6 +316,10 @@ class Play {
       registry: this.#registries.known,
       outage,
       foretoldBy: forecast?.by,
-    })
+    }
+    this.attempts.push(attempt)
+    // A Pod that the files forbid may still be listed, and the next refresh ends that whatever is deployed.
+    const works = attempt.admitted && (!synced?.config.list || isAllowed(synced, attempt))
+    if (title.startsWith('the next Pod')) this.#working[works ? 'add' : 'delete'](workload)
   }
 }
