@@ -174,7 +174,7 @@ export const LIMITS: Record<string, Limit> = {
       const asTags = { ...question, images: question.images.map(asTag) }
       return (
         why === 'has no signer' &&
-        listPolicies(question.files).some((policy) => isSignerOf(policy, image, asTags))
+        listPolicies(question.files).some((policy) => isSignerOf(policy, asTag(image), asTags))
       )
     },
   },
@@ -246,6 +246,26 @@ export const LIMITS: Record<string, Limit> = {
       const { repository, tag } = parseName(image.name)
       const registry = { ...question.registry, tags: { [`${repository}:${tag}`]: image.build } }
       return why === 'is rewritten out of it' && isExempt(policy, image, { ...question, registry })
+    },
+  },
+  'a rewrite knows no digest behind a tag': {
+    says: [
+      'guides/mutating.md',
+      'an exception for a digest counts only if the image names that digest',
+    ],
+    refuses: ({ message, request, registry }, question) => {
+      const images = request.images.map((each) => ({
+        ...each,
+        build: resolveTag(each.name, registry),
+      }))
+      const isExemptByDigest = (image: Running) =>
+        listPolicies(question.files)
+          .flatMap((policy) => listExceptions(policy, image, { ...question, images }))
+          .some((each) => each.images?.[0]?.includes('@'))
+      return (
+        message.includes('the rewritten image') &&
+        images.some((image) => !image.name.includes('@') && isExemptByDigest(image))
+      )
     },
   },
   'a further policy pins what another wants a digest of': {

@@ -279,7 +279,6 @@ function listBroken(question: Question): Policy[] {
       !request.isStrict &&
       !policy.failsOpen &&
       !policy.isOnTrial &&
-      files.config.mode !== 'audit' &&
       applies(policy, asStrict),
   )
 }
@@ -464,11 +463,12 @@ export function comparePlays(
       ({ registry, files }) => registry === attempt.registry && files === attempt.validate,
     )
     const isMore = attempt.admitted && other.code === 403 && isCurrent
+    const starts = attempt.request.kind !== 'workload'
     const broken = [
       of === 'trial' && !isSame && PROMISES.trial,
       of === 'strictness' && isMore && PROMISES.strictness,
       of === 'list' && !attempt.admitted && other.admitted && PROMISES.list,
-      of === 'list' && isMore && isSettled(attempt) && PROMISES.sameWithList,
+      of === 'list' && isMore && isSettled(attempt) && starts && PROMISES.sameWithList,
     ]
     return broken.flatMap((promise) => (promise ? [{ promise, attempt, other }] : []))
   })
