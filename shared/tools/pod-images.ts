@@ -19,10 +19,49 @@ export function listImages(pod: JsonObject): string[] {
   return listImageItems(pod).map(getImage)
 }
 
+/** An image in one container or volume. Two may have the same image, from different senders. */
+export interface PlacedImage {
+  place: string
+  image: string
+}
+
+/** A volume may have the name of a container. */
+function getPlace(item: JsonObject): string {
+  return `${typeof item.image === 'object' ? 'volume' : 'container'} ${stringAt(item, 'name')}`
+}
+
+export function toPlaced(item: JsonObject): PlacedImage {
+  return { place: getPlace(item), image: getImage(item) }
+}
+
+export function listPlacedImages(pod: JsonObject): PlacedImage[] {
+  return listImageItems(pod).map(toPlaced)
+}
+
+export function hasPlaced(all: readonly PlacedImage[], { place, image }: PlacedImage): boolean {
+  return all.some((each) => each.place === place && each.image === image)
+}
+
+/** Returns a copy of the Pod in which `change` has replaced these images, only in their places. */
+export function mapPlaced(
+  pod: JsonObject,
+  some: readonly PlacedImage[],
+  change: (image: string) => string,
+): JsonObject {
+  return mapImages(pod, (image, place) =>
+    hasPlaced(some, { place, image }) ? change(image) : image,
+  )
+}
+
 /** Returns a copy of the Pod in which `change` has replaced each container's and volume's image. */
-export function mapImages(pod: JsonObject, change: (image: string) => string): JsonObject {
+export function mapImages(
+  pod: JsonObject,
+  change: (image: string, place: string) => string,
+): JsonObject {
   return mapLists(pod, (items) =>
-    items.map((item) => (getImage(item) ? withImage(item, change(getImage(item))) : item)),
+    items.map((item) =>
+      getImage(item) ? withImage(item, change(getImage(item), getPlace(item))) : item,
+    ),
   )
 }
 

@@ -6,7 +6,7 @@ import type { Labels } from '../../../policy/selector.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
 import { getAnnotation } from '../../../seal/annotation.ts'
 import { grouped } from '../../grouped.ts'
-import { listImages, readContainerImages } from '../../pod-images.ts'
+import { listPlacedImages, readContainerImages } from '../../pod-images.ts'
 import { openNativePolicies } from '../native/open.ts'
 import { MUTATING_KIND } from '../native/read.ts'
 import { AttestorTally } from './attestors.ts'
@@ -187,7 +187,7 @@ async function listRunning(
         hasSameImages(pod, restarted),
       )
       if (!isKnown) {
-        const origin = { running: stored, own: written.flatMap(listImages) }
+        const origin = { running: stored, own: written.flatMap(listPlacedImages) }
         const next =
           readsNames && validated
             ? (await validateNextPod(readObject(restarted, PODS), origin, run)).findings
@@ -265,7 +265,7 @@ async function listTemplates(listing: Listing, run: AuditRun, findStored: FindSt
       passed: verdict.passed,
       verdict,
     }
-    const origin = { running: stored, own: listImages(next.pod) }
+    const origin = { running: stored, own: listPlacedImages(next.pod) }
     const addInjected = async (own: NewPod): Promise<NewPod[]> => {
       if (!mutate || !template.finished) return [own]
       const { pod: object, verdict: mutated } = await mutate({ pod: next.pod }, owner.kind)

@@ -1,7 +1,7 @@
 import pLimit from 'p-limit'
 import { objectAt } from '../../../json/fields.ts'
 import { labelsIn, matchesLabels } from '../../../policy/selector.ts'
-import { listImages } from '../../pod-images.ts'
+import { listPlacedImages } from '../../pod-images.ts'
 import type { Contents } from './contents.ts'
 import { EXCLUDED_BY_LABELS, type Exclusion, OBJECT_EXCLUDED_BY_LABELS } from './coverage.ts'
 import type { NextImages } from './digests/needed.ts'
@@ -108,7 +108,7 @@ export async function evaluateTemplates(
     const isSelected = sample?.isSelected ?? matchesLabels(selector, labels)
     const validate = (next: StoredObject) => {
       const running = objectAt(sample?.stored?.request.object)
-      return validateNextPod(next, { running, own: listImages(objects.pod) }, run)
+      return validateNextPod(next, { running, own: listPlacedImages(objects.pod) }, run)
     }
     const pod = await evaluatePod(
       { namespace, group, isSelected, stored },

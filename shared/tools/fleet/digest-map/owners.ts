@@ -2,7 +2,13 @@ import { pinnedDigest, withoutDigest } from '../../../image/pin.ts'
 import type { JsonObject } from '../../../json.ts'
 import { type CompiledPolicy, compareTexts } from '../../../policy/types.ts'
 import { grouped } from '../../grouped.ts'
-import { listImages, mapImages } from '../../pod-images.ts'
+import {
+  hasPlaced,
+  listImages,
+  listPlacedImages,
+  mapImages,
+  type PlacedImage,
+} from '../../pod-images.ts'
 import { listOwnerKeys } from '../../webhook/digest-map/format.ts'
 import type { ListedPod } from '../audit/pod-groups.ts'
 import { type ExpectedPod, expectPod } from '../verified-list/expected-pod.ts'
@@ -65,11 +71,12 @@ function toSentPod(
   findTags: (sent: JsonObject) => PinnedTags,
   general: ReadonlySet<CompiledPolicy>,
 ): SentPod {
-  const toSent = (image: string) => (maybeTags.includes(image) ? withoutDigest(image) : image)
+  const toSent = (image: string, place: string) =>
+    hasPlaced(maybeTags, { place, image }) ? withoutDigest(image) : image
   const tags = findTags(mapImages(object, toSent))
   const pin = (digests: Digests) =>
-    mapImages(object, (image) => {
-      const tag = toSent(image)
+    mapImages(object, (image, place) => {
+      const tag = toSent(image, place)
       if (!tags.has(tag)) return image
       return digests.has(tag) ? `${tag}@${digests.get(tag)}` : tag
     })
@@ -87,14 +94,17 @@ function listOlderRevisions(workload: ReplacedWorkload): ExpectedPod[] {
   const known = new Set(next.map(({ ownerKey }) => ownerKey))
   const sent = next.flatMap(({ object, maybeTags }) => [
     ...listImages(object),
-    ...maybeTags.map(withoutDigest),
+    ...maybeTags.map(({ image }) => withoutDigest(image)),
   ])
-  const mayBeTag = (image: string) =>
+  const mayBeTag = ({ image }: PlacedImage) =>
     sent.includes(withoutDigest(image)) || (pinsOnlyPods && !sent.includes(image))
   return running.flatMap((pod) => {
     const [ownerKey] = listOwnerKeys(pod)
     if (known.has(ownerKey)) return []
-    return { ...expectPod(pod, owner.kind, listImages(pod).filter(mayBeTag), running), ownerKey }
+    return {
+      ...expectPod(pod, owner.kind, listPlacedImages(pod).filter(mayBeTag), running),
+      ownerKey,
+    }
   })
 }
 
@@ -110,6 +120,6 @@ function findRunningDigests(pods: readonly ListedPod[], expected: readonly Expec
     for (const image of listImages(owned))
       note(image, group.images.find((each) => each.image === image)?.digest)
   }
-  for (const image of expected.flatMap(({ maybeTags }) => maybeTags)) note(image)
+  for (const { image } of expected.flatMap(({ maybeTags }) => maybeTags)) note(image)
   return found
 }

@@ -3,7 +3,7 @@ import type { JsonObject } from '../../../json.ts'
 import { withoutStandIns } from '../../../policy/digest-reads.ts'
 import { labelsIn, matchesLabels } from '../../../policy/selector.ts'
 import { groupsOf } from '../../grouped.ts'
-import { listImages } from '../../pod-images.ts'
+import { hasPlaced, listPlacedImages } from '../../pod-images.ts'
 import { CONCURRENT_PODS } from '../audit/evaluate-pod.ts'
 import { type Listing, type ListingPorts, toRunPorts } from '../audit/listing.ts'
 import { getOwnerKey } from '../audit/owners.ts'
@@ -86,7 +86,7 @@ function createNextPinner(listing: Listing, ports: ListingPorts & FormPorts) {
       const isSent =
         (!exclusion || isEvaluatedAnyway(exclusion, shared.current !== undefined)) &&
         matchesLabels(cluster.webhooks?.objectSelector ?? {}, labelsIn(sample ?? object))
-      const own = listImages(object).filter((image) => !foreign.includes(image))
+      const own = listPlacedImages(object).filter((each) => !hasPlaced(foreign, each))
       const shown = origin ? (sample ?? running.at(-1)) : object
       return { pod, forms: await findForms(object, { running: shown, own, isExcluded: !isSent }) }
     }

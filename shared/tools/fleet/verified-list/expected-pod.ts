@@ -3,7 +3,16 @@ import { objectAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { compareTexts } from '../../../policy/types.ts'
 import { grouped } from '../../grouped.ts'
-import { getImage, getRepository, listImageItems, listImages, mapImages } from '../../pod-images.ts'
+import {
+  getImage,
+  getRepository,
+  hasPlaced,
+  listImageItems,
+  listPlacedImages,
+  mapPlaced,
+  type PlacedImage,
+  toPlaced,
+} from '../../pod-images.ts'
 import { mayHaveAddedDigests } from '../audit/added-digests.ts'
 import type { Origin } from '../native/next-pod.ts'
 
@@ -15,9 +24,9 @@ export interface ExpectedPod {
   /**
    * The images that are known only from running Pods, and may have been plain tags before pinning.
    */
-  maybeTags: readonly string[]
+  maybeTags: readonly PlacedImage[]
   /** The images that another webhook or an operator writes. */
-  foreign: readonly string[]
+  foreign: readonly PlacedImage[]
   /** The names of the containers and volumes that another webhook adds to a template's Pod. */
   injected?: readonly string[]
   /**
@@ -49,13 +58,13 @@ export interface ExpectedPod {
 export function expectPod(
   object: JsonObject,
   sender: string,
-  foreign: readonly string[],
+  foreign: readonly PlacedImage[],
   running: readonly JsonObject[],
 ): ExpectedPod {
   const unpinned = running.filter((pod) => !mayHaveAddedDigests(pod))
-  const asWritten = unpinned.flatMap(listImages)
+  const asWritten = unpinned.flatMap(listPlacedImages)
   const maybeTags = foreign.filter(
-    (image) => isPinned(image) && /:[^/]*@/.test(image) && !asWritten.includes(image),
+    (each) => isPinned(each.image) && /:[^/]*@/.test(each.image) && !hasPlaced(asWritten, each),
   )
   return { object, sender, foreign, maybeTags }
 }
@@ -88,7 +97,7 @@ export function withNewestSidecars<Each extends Workload>(workloads: readonly Ea
       const seen = listImageItems(pod.object)
         .filter(
           (item) =>
-            pod.foreign.includes(getImage(item)) &&
+            hasPlaced(pod.foreign, toPlaced(item)) &&
             !isNamedInAnnotations(pod.sample ?? pod.object, item),
         )
         .flatMap((item) => {
@@ -102,8 +111,9 @@ export function withNewestSidecars<Each extends Workload>(workloads: readonly Ea
         ...workload.running,
         ...seen.flatMap(([, same]) => same.map((each) => each.pod)),
       ]
-      const updated = mapImages(pod.object, update)
-      return { ...pod, ...expectPod(updated, pod.sender, pod.foreign.map(update), evidence) }
+      const updated = mapPlaced(pod.object, pod.foreign, update)
+      const foreign = pod.foreign.map(({ place, image }) => ({ place, image: update(image) }))
+      return { ...pod, ...expectPod(updated, pod.sender, foreign, evidence) }
     })
     return { ...workload, next }
   })

@@ -4,7 +4,7 @@ import { fieldAt, objectAt, stringAt } from '../../../json/fields.ts'
 import { isJsonEqual, type JsonObject } from '../../../json.ts'
 import { compareTexts } from '../../../policy/types.ts'
 import { grouped, groupsOf } from '../../grouped.ts'
-import { listImageItems, listImages } from '../../pod-images.ts'
+import { hasPlaced, listImageItems, listImages, listPlacedImages } from '../../pod-images.ts'
 import { listOwnerKeys } from '../../webhook/digest-map/format.ts'
 import { toEntryName } from '../../webhook/verified-list/names.ts'
 import { CONCURRENT_PODS } from '../audit/evaluate-pod.ts'
@@ -94,7 +94,7 @@ export async function listReplacedWorkloads(
         next: hasTemplate
           ? made.flatMap(({ pods }) => pods)
           : running.map((pod) => ({
-              ...expectPod(pod, owner.kind, listImages(pod), running),
+              ...expectPod(pod, owner.kind, listPlacedImages(pod), running),
               ownerKey: listOwnerKeys(pod)[0],
             })),
         jobs: made.flatMap(({ job }) => (job ? [job] : [])),
@@ -145,11 +145,11 @@ async function listTemplatePods(
     }
     const plain: ExpectedPod = { ...expectPod(pod, sender, [], []), ...known }
     if (example === undefined) return { ...plain, isUnseen: !template.hasRun }
-    const [merged, own] = [addInjected(pod, example), listImages(pod)]
+    const [merged, own] = [addInjected(pod, example), listPlacedImages(pod)]
     // A policy that is reinvoked also sees the containers that other webhooks have added.
-    const isInjected = native !== undefined && !isJsonEqual(listImages(merged), own)
+    const isInjected = native !== undefined && !isJsonEqual(listImages(merged), listImages(pod))
     const whole = isInjected ? native.mutate(origin.pod, sender).finish(merged).object : merged
-    const foreign = listImages(whole).filter((image) => !own.includes(image))
+    const foreign = listPlacedImages(whole).filter((each) => !hasPlaced(own, each))
     const added = listItemNames(whole).filter((name) => !listItemNames(pod).includes(name))
     const injected = {
       ...expectPod(whole, sender, foreign, members.running),

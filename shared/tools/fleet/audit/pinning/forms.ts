@@ -5,7 +5,14 @@ import { once } from '../../../../lazy.ts'
 import { STAND_IN_DIGEST } from '../../../../policy/digest-reads.ts'
 import { groupsOf } from '../../../grouped.ts'
 import { blameAddedDigests, blameMissingDigests, listPinnedTags } from '../../../name-rules.ts'
-import { listImages, mapImages } from '../../../pod-images.ts'
+import {
+  hasPlaced,
+  listImages,
+  listPlacedImages,
+  mapImages,
+  mapPlaced,
+  type PlacedImage,
+} from '../../../pod-images.ts'
 import { mayHaveAddedDigests } from '../added-digests.ts'
 import {
   CONCURRENT_PODS,
@@ -34,7 +41,7 @@ export interface PodOrigin {
   /** A running Pod of the workload. */
   running?: JsonObject | undefined
   /** The images of its template. An operator or injector may write digests itself into the others. */
-  own?: readonly string[]
+  own?: readonly PlacedImage[]
   /** The webhooks leave the Pod out, so nothing of ours pins it. */
   isExcluded?: boolean
 }
@@ -69,36 +76,39 @@ export function createFormFinder({ plan, current }: SharedPlan, ports: FormPorts
   const known = inForce === undefined && current ? createPlanPinner(current, ports) : undefined
   const limit = pLimit(CONCURRENT_PODS)
   return async (pod, { running = {}, own = [], isExcluded = false } = {}) => {
-    const ran = new Map(
-      listImages(running)
-        .filter((image) => /:[^/]*@/.test(image) && !own.includes(image))
-        .map((image) => [withoutDigest(image), image]),
+    const mayBeAdded = listPlacedImages(running).filter(
+      (each) => /:[^/]*@/.test(each.image) && !hasPlaced(own, each),
     )
+    const ran = new Map(mayBeAdded.map(({ image }) => [withoutDigest(image), image]))
     const guess = (tag: string) => ran.get(tag) ?? `${tag}@${STAND_IN_DIGEST}`
     const pin = async (object: JsonObject, pinner: Pinner, other?: Parameters<Pinner>[2]) =>
       isExcluded
         ? { object, isTakenOut: false }
         : limit(() => pinOrGuess(object, (...call) => pinner(...call, other), guess, ports))
-    const bare = mapImages(pod, (image) =>
-      ran.get(withoutDigest(image)) === image ? withoutDigest(image) : image,
-    )
+    const bare = mapPlaced(pod, mayBeAdded, withoutDigest)
     const pinAll = once(async () => (await pin(bare, proposed, PIN_ALL)).object)
 
     // A running Pod does not record who has added a digest, so it counts as ours if we could have.
-    const isOurs = async (tag: string) => {
+    const isOurs = async (tag: PlacedImage) => {
       if (isExcluded || !mayHaveAddedDigests(running)) return false
-      const isPinnedIn = (object: JsonObject) => !listImages(object).includes(tag)
+      const isPinnedIn = (object: JsonObject) => !hasPlaced(listPlacedImages(object), tag)
       if (known && isPinnedIn((await pin(bare, known)).object)) return true
       const mayBeLost = inForce?.mayAlsoPin === 'any'
-      return own.includes(tag)
+      return hasPlaced(own, tag)
         ? mayBeLost || isPinnedIn(await pinAll())
         : mayBeLost && isPinnedIn(await pinAll())
     }
-    const foreign = new Map(ran)
-    for (const tag of ran.keys()) if (await isOurs(tag)) foreign.delete(tag)
+    // Another's digest holds only for its container, even if a second one has the same tag.
+    const foreign = new Map<string, string>()
+    for (const { place, image } of mayBeAdded)
+      if (!(await isOurs({ place, image: withoutDigest(image) }))) foreign.set(place, image)
+    const findForeign = (tag: string, place: string) => {
+      const image = foreign.get(place)
+      return image && withoutDigest(image) === tag ? image : undefined
+    }
     const withForeign = (object: JsonObject) =>
-      mapImages(object, (image) => foreign.get(withoutDigest(image)) ?? image)
-    const written = mapImages(bare, (image) => foreign.get(image) ?? image)
+      mapImages(object, (image, place) => findForeign(withoutDigest(image), place) ?? image)
+    const written = mapImages(bare, (image, place) => findForeign(image, place) ?? image)
     const { object: pinned, isTakenOut } = await pin(written, proposed)
 
     async function listInForce(): Promise<JsonObject[]> {

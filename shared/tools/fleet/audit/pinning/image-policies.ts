@@ -8,11 +8,11 @@ import { isPinned, withoutDigest } from '../../../../image/pin.ts'
 import { objectAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { denies } from '../../../../policy/decide.ts'
-import { withoutDigestsOf } from '../../../../policy/tags.ts'
+import { createView } from '../../../../policy/request-view.ts'
 import { isOnTrial } from '../../../../policy/trial.ts'
 import { policyKey } from '../../../../policy/types.ts'
 import { mayReadImageNames } from '../../../name-rules.ts'
-import { listImages } from '../../../pod-images.ts'
+import { hasPlaced, listPlacedImages, mapPlaced } from '../../../pod-images.ts'
 import { type RunningPod, toCreateRequest } from '../pod.ts'
 import type { AuditPlan } from '../policies.ts'
 import { listAdmitting, type Pinner } from './pinner.ts'
@@ -91,12 +91,15 @@ export async function foretellAdmission(
   const sent = objectAt(toCreateRequest(pod, images).object)
   const pinned = await pin(sent, signal, exceptions && { exceptions })
   if (pinned.failures.length > 0) return undefined
-  const tags = listImages(pinned.object).filter((image) => !isPinned(image))
+  const tags = listPlacedImages(pinned.object).filter(({ image }) => !isPinned(image))
   const adjustMatch = (match: PolicyMatch) => {
-    const unseen = listImages(objectAt(match.view.request.object)).filter(
-      (image) => isPinned(image) && tags.includes(withoutDigest(image)),
+    const { request } = match.view
+    const unseen = listPlacedImages(objectAt(request.object)).filter(
+      ({ place, image }) =>
+        isPinned(image) && hasPlaced(tags, { place, image: withoutDigest(image) }),
     )
-    const view = unseen.length > 0 ? withoutDigestsOf(unseen, match.view) : match.view
+    const object = unseen.length > 0 && mapPlaced(objectAt(request.object), unseen, withoutDigest)
+    const view = object ? createView({ ...request, object }, match.view) : match.view
     return matchTakenOut({ ...match, view }, pinned)
   }
   const losing = pinned.takenOut

@@ -3,6 +3,7 @@ import { objectAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { withoutStandIns } from '../../../../policy/digest-reads.ts'
 import { isAboutImageNames } from '../../../name-rules.ts'
+import { listPlacedImages } from '../../../pod-images.ts'
 import { needsPods } from '../../needs.ts'
 import type { PodVerdict } from '../evaluate-pod.ts'
 import { PODS, readObject, type StoredObject } from '../objects/stored.ts'
@@ -59,11 +60,12 @@ export async function validateReplacedPod(
   const verdict = await run.evaluateObject(stored)
   if (hasTemplate && !verdict.findings.some(isFailure)) return verdict
   const running = objectAt(stored.request.object)
-  const own = group.hasCustomController ? [] : group.followedTags.map(withoutDigest)
-  const written = group.images.flatMap(({ image }) =>
-    hasTemplate && !group.followedTags.includes(image) ? image : [],
-  )
-  const forms = await run.findForms(running, { running, own: [...own, ...written] })
+  const own = listPlacedImages(running).flatMap(({ place, image }) => {
+    if (group.followedTags.includes(image))
+      return group.hasCustomController ? [] : { place, image: withoutDigest(image) }
+    return hasTemplate && group.images.some((each) => each.image === image) ? { place, image } : []
+  })
+  const forms = await run.findForms(running, { running, own })
   if (hasSameImages(forms.pinned, running) && !verdict.findings.some(isFailure)) return verdict
   const next = await validateForms(forms, forms, run)
   const ofRunning = verdict.findings.map((finding): PodFinding => {

@@ -4,7 +4,7 @@ import { objectAt } from '../../../../json/fields.ts'
 import { isJsonEqual, type JsonObject } from '../../../../json.ts'
 import { labelsIn, matchesLabels } from '../../../../policy/selector.ts'
 import { grouped } from '../../../grouped.ts'
-import { listImages, readContainerImages } from '../../../pod-images.ts'
+import { listImages, listPlacedImages, readContainerImages } from '../../../pod-images.ts'
 import { needsPods } from '../../needs.ts'
 import type { Contents } from '../contents.ts'
 import { CONCURRENT_PODS, type PodVerdict } from '../evaluate-pod.ts'
@@ -141,7 +141,8 @@ function createCopyEvaluator(run: AuditRun) {
     const stored = hasRules
       ? { ...readObject(pod, PODS), ...(other && { current: readObject(other, PODS) }) }
       : undefined
-    const validate = (next: StoredObject) => validateNextPod(next, { own: listImages(pod) }, run)
+    const validate = (next: StoredObject) =>
+      validateNextPod(next, { own: listPlacedImages(pod) }, run)
     const next = { namespace, group, isSelected: true, stored }
     return evaluatePod(next, run, readsNames ? validate : undefined)
   }

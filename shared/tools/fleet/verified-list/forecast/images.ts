@@ -243,7 +243,7 @@ async function explainUnsignedTag(tag: string, policy: string | undefined, each:
 
 function adviseOnDigest(tag: string, policy: string | undefined, each: ImageExplainRun): Block {
   const { cluster, list, pod, workload } = each
-  if (pod.foreign.some((image) => withoutDigest(image) === tag)) {
+  if (pod.foreign.some(({ image }) => withoutDigest(image) === tag)) {
     const isMutated = listExemptTags(list, pod.object, each.now).length > 0
     return toBlock('foreign-tag', cluster.name, { policy, detail: tag, isMutated })
   }

@@ -7,10 +7,11 @@ import { createView } from '../../../../policy/request-view.ts'
 import { findTags } from '../../../../policy/tags.ts'
 import { type CompiledPolicy, isImagePolicy } from '../../../../policy/types.ts'
 import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '../../../../seal/annotation.ts'
-import { mapImages } from '../../../pod-images.ts'
+import { mapPlaced, type PlacedImage } from '../../../pod-images.ts'
 import { mayCoverAny } from '../../../webhook/verified-list/filter/overlap.ts'
 import type { ImageList } from '../../../webhook/verified-list/lists.ts'
 import type { Listing, ListingPorts } from '../../audit/listing.ts'
+import { matchesByImageName } from '../../audit/pinning/image-policies.ts'
 import { toPodCreation } from '../../audit/pod.ts'
 import { createTagFinder } from '../../digest-map/pinned-tags.ts'
 import { createImageResolver, type Resolution } from '../../digest-map/resolve.ts'
@@ -39,8 +40,8 @@ interface Options {
 }
 
 /**
- * Returns a function that lists the forms in which a next Pod may reach mutate. There are two if a
- * digest is known only from a running Pod: mutate may have added it, or it was sent like that.
+ * Returns a function that lists the forms in which a next Pod may reach mutate. There are several
+ * if a digest is known only from a running Pod: mutate may have added it, or it was sent like that.
  */
 export async function createSentPodFinder(
   listing: Listing,
@@ -53,23 +54,25 @@ export async function createSentPodFinder(
       .filter((policy) => isImagePolicy(policy) && policy.mutateDigest && !policy.autogen)
       .map(async (policy) => preparePolicy(policy, await loadRuntime(policy))),
   )
+  const isMatchedByName = matchesByImageName(listing.shared.plan)
   return async (expected) => {
     const { maybeTags, sender, origin } = expected
     const written = origin ? expected.object : asCreated(expected.object)
     const namespace = stringAt(written, 'metadata', 'namespace')
-    const unpin = (some: readonly string[]) =>
-      mapImages(written, (image) => (some.includes(image) ? withoutDigest(image) : image))
+    const unpin = (some: readonly PlacedImage[]) => mapPlaced(written, some, withoutDigest)
     const listPinned = () => {
       const view = createView(toPodCreation({ name: '', namespace, object: unpin(maybeTags) }))
-      const mayCover = mayCoverAny(maybeTags)
+      const mayCover = mayCoverAny(maybeTags.map(({ image }) => image))
       const tags = pinning
         .filter(({ policy }) => mayCover(policy))
         .flatMap((each) => findTags(each, view).map(({ image }) => image))
-      return maybeTags.filter((image) => tags.includes(withoutDigest(image)))
+      return maybeTags.filter(({ image }) => tags.includes(withoutDigest(image)))
     }
     const pinned = maybeTags.length > 0 ? listPinned() : []
+    // A policy that tests names may leave out the Pod with all tags, and match it with only one.
+    const mixed = isMatchedByName && pinned.length > 1 ? pinned.map((one) => unpin([one])) : []
     const sent: SentPod[] = []
-    for (const object of pinned.length > 0 ? [unpin(pinned), written] : [written]) {
+    for (const object of pinned.length > 0 ? [unpin(pinned), ...mixed, written] : [written]) {
       const tags: SentTag[] = []
       for (const [tag, policies] of findMapped(namespace, object, sender))
         tags.push({ tag, policies, current: await resolve?.(tag, policies) })
