@@ -1,3 +1,4 @@
+import { isPinned } from '../image/pin.ts'
 import { lazy } from '../lazy.ts'
 import { isDefaultDeny } from '../policy/default-deny.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
@@ -151,8 +152,15 @@ async function gatherFromSigners(
   const isAdded = ({ prepared }: Finding) => signers?.added.includes(prepared)
   const findings = all.findings.filter((each) => !isAdded(each))
   const ofSigners = all.findings.filter(isAdded)
-  const excepted = selectExceptedSigners([...findings, ...ofSigners], findings, scope)
-  const ofExempt = await steps.evaluateWithoutExceptions(excepted, scope.view)
+  const ofExempt: Finding[] = []
+  // Default deny may have got a tag whose digest was resolved only for a trial.
+  const hasTag = findings.some(
+    ({ prepared, images }) => isDefaultDeny(prepared.policy) && !images.every(isPinned),
+  )
+  for (const view of new Set(hasTag ? [scope.view, scope.sent] : [scope.view])) {
+    const excepted = selectExceptedSigners([...findings, ...ofSigners], findings, scope)
+    ofExempt.push(...(await steps.evaluateWithoutExceptions(excepted, view)))
+  }
   await lookUpWhatSealsSkipped(findings, scope, run)
   return { findings, scope, ofSigners, ofExempt, exemptions: applied.exemptions }
 }
