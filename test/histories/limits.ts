@@ -284,6 +284,14 @@ export const LIMITS: Record<string, Limit> = {
     differs: ({ promise, attempt }) =>
       promise === PROMISES.trial && !isInStep(attempt) && attempt.code === 503,
   },
+  'the timeouts of trials add up': {
+    says: [
+      'reference/webhooks.md',
+      "of several webhooks add up to the API server's own limit of 34 seconds",
+    ],
+    differs: ({ promise, attempt }, { files }) =>
+      promise === PROMISES.trial && attempt.code === 504 && !files.config.list,
+  },
   'any attestation names a signer under older settings': {
     says: [
       'guides/upgrading.md',
@@ -484,8 +492,8 @@ export function excuse(broken: Broken): string[] | undefined {
       const question = ask(files, attempt)
       // Without a limit that has refused it, a good request gets in.
       const wasLimited =
-        promise === PROMISES.strictness &&
-        isAllowedByAll(other!) &&
+        (promise === PROMISES.sameWithList ||
+          (promise === PROMISES.strictness && isAllowedByAll(other!))) &&
         limit.refuses?.(other!, ask(other!.validate!, other!))
       if (other) return wasLimited || limit.differs?.({ promise, attempt, other }, question)
       return promise === PROMISES.foretold

@@ -17,6 +17,8 @@ interface Forecast {
   by: NonNullable<Attempt['foretoldBy']>
   files: Files
   workloads: string[]
+  /** The audit has found a fault, so the next refresh may remove entries. */
+  endsWithRefresh?: boolean
 }
 
 /** The steps that leave a forecast standing. */
@@ -216,6 +218,7 @@ class Play {
   async #sync(deployment: Deployment, job: 'sync' | 'refresh'): Promise<void> {
     const { commands, api } = this.#stage
     const files = this.#files
+    this.#forecasts = this.#forecasts.filter(({ endsWithRefresh }) => !endsWithRefresh)
     await commands.addList(deployment)
     const result = await commands.sync(deployment, job)
     await api.settle()
@@ -260,6 +263,7 @@ class Play {
       by: 'outage forecast',
       files,
       workloads: seen.filter((name) => !blocked.includes(name)),
+      endsWithRefresh: exitCode !== 0,
     })
     this.#network.outage = { of: 'functions', how: 'hang' }
     await this.#workloads.askForPods(' in an outage')
