@@ -155,7 +155,12 @@ export type Outage =
   | { of: 'registry'; host: string; how?: RegistryFault; onlySignatures?: true }
 
 /** Without one, the registry refuses connections. */
-export type RegistryFault = 'answers 503' | 'answers 429' | 'shows a web page' | 'denies access'
+export type RegistryFault =
+  | 'answers 503'
+  | 'answers 429'
+  | 'shows a web page'
+  | 'denies access'
+  | 'hides all'
 
 export interface Workload {
   name: string

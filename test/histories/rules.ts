@@ -432,15 +432,17 @@ export const isInStep = ({ mutate, validate, synced }: Situation) =>
 
 export const isSettled = (situation: Situation) => isInStep(situation) && !situation.outage
 
+/** A registry that shuts Countersign out has answered, so that is no passing fault. */
+export const isLockedOut = ({ outage }: Pick<Situation, 'outage'>) =>
+  ['denies access', 'hides all'].includes(Object(outage).how)
+
 function checkRefusal(attempt: Attempt): Broken | undefined {
   const { admitted, code, foretoldBy } = attempt
   if (admitted) return undefined
   if (foretoldBy) return { promise: PROMISES.foretold, attempt }
   if (!isAllowedByAll(attempt)) return undefined
   if (isSettled(attempt)) return { promise: PROMISES.allowed, attempt }
-  // A registry that denies access has answered.
-  const isPassing = Object(attempt.outage).how !== 'denies access'
-  return code === 403 && isPassing ? { promise: PROMISES.passing, attempt } : undefined
+  return code === 403 && !isLockedOut(attempt) ? { promise: PROMISES.passing, attempt } : undefined
 }
 
 export function checkPlay(attempts: readonly Attempt[]): Broken[] {

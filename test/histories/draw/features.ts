@@ -174,7 +174,7 @@ export const FEATURES = {
     weight: 2,
     draw({ documents }, random) {
       documents.push(drawRule('rule', random))
-      if (random.chance(0.3))
+      if (random.chance(0.5))
         documents.push({
           ...drawRule('other-rule', random),
           ...maybe(random, 0.5, { isLong: true }),
@@ -191,7 +191,7 @@ export const FEATURES = {
         name,
         ...maybe(random, 0.15, { allowsUnverified: true }),
         ...maybe(random, 0.3, { leavesOut: 'workloads' }),
-        ...maybe(random, 0.25, { failsOpen: true }),
+        ...maybe(random, 0.3, { failsOpen: true }),
       })
       coverCopies(draft, random)
     },
@@ -261,7 +261,12 @@ export const FEATURES = {
   },
   'a label': {
     draw: change(always, (random) => ({
-      ifStrict: random.pick(['by selector', 'by condition', 'by a careless condition']),
+      ifStrict: random.pick([
+        'by selector',
+        'by selector',
+        'by condition',
+        'by a careless condition',
+      ]),
     })),
     appliesTo: hasPolicy(({ ifStrict }) => ifStrict),
   },
@@ -385,11 +390,12 @@ export const FEATURES = {
 
 export type FeatureName = keyof typeof FEATURES
 
-/** Most policies get the cache's name too, as the guides say. */
+/** Most policies get both names, as the guides say, and the others one of them. */
 function coverCopies({ documents }: Draft, random: Random): void {
   for (const each of documents.filter((document) => document.kind === 'image policy'))
-    if (random.chance(0.8))
-      each.images = [...new Set(each.images.flatMap((glob) => [glob, glob.replace(ORIGIN, CACHE)]))]
+    each.images = random.chance(0.3)
+      ? each.images.map((glob) => random.pick([glob, glob.replace(ORIGIN, CACHE)]))
+      : [...new Set(each.images.flatMap((glob) => [glob, glob.replace(ORIGIN, CACHE)]))]
 }
 
 export const getWeight = (name: FeatureName) => (FEATURES[name] as Feature).weight ?? 1

@@ -53,6 +53,12 @@ export function drawHistory(seed: number): History {
     ending = [...ending, ...later]
   }
   if (ending.length > 0) steps.push(workloads.drawStep(), ...ending)
+  // The list shows what it holds only while the functions are not asked.
+  if (project.files.config.list || change?.of === 'list')
+    steps.push({ do: 'outage', ...drawOutage(random, images) }, workloads.drawStep(), {
+      do: 'wait',
+      hours: random.pick([8, 20]),
+    })
   return { files, steps, ...(change && { change }) }
 }
 
@@ -71,7 +77,7 @@ function drawEvent(
   if (event === 'release') return drawRelease(edits.shift()!, random)
   if (event === 'push')
     return [
-      images.drawPush(),
+      [...images.drawPush(), ...random.several(1, () => ({ do: 'wait' as const, hours: 0 }))],
       [random.pick([workloads.drawStep(), { do: 'refresh' }, { do: 'wait', hours: 1 }])],
     ]
   if (event === 'workload') return [[workloads.drawStep(), workloads.drawStep()], []]
@@ -96,6 +102,7 @@ function drawRelease(edit: Step, random: Random): [now: Step[], later: Step[]] {
     [[deploy, { do: 'refresh' }], [sync]],
     [[sync], [deploy, sync]],
     [[half], [deploy, sync]],
+    [[half], [deploy, sync]],
   ])
   return [[edit, ...now], later]
 }
@@ -119,6 +126,7 @@ function drawOutage(random: Random, { hosts }: DrawnImages): Outage {
     'answers 429',
     'shows a web page',
     'denies access',
+    'hides all',
   ] as const)
   return {
     of,
@@ -155,7 +163,11 @@ class DrawnWorkloads {
     const workload: Workload = {
       name: `w${this.#all.length + 1}`,
       kind,
-      containers: isBlank ? [' '] : random.chance(0.2) ? [name(), name()] : [name()],
+      containers: isBlank
+        ? [' ']
+        : random.chance(0.25)
+          ? [name(), this.#images.drawName(0.4)]
+          : [name()],
       ...maybe(random, 0.07, { init: name() }),
       ...maybe(random, 0.07, { volume: name() }),
       ...maybe(random, 0.12, { sidecar: name(), ...maybe(random, 0.5, { isInjectedLate: true }) }),

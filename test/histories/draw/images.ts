@@ -55,7 +55,11 @@ export class DrawnImages {
         const build = at === 0 && random.chance(0.8) ? this.#builds[0]! : random.pick(this.#builds)
         return { do: 'tag', image: `${repository}:${tag}`, build }
       })
-      return [...evidence, ...tags, ...tags.flatMap(({ image }) => this.#drawCopy(image))]
+      const copies = tags.flatMap(({ image }) => this.#drawCopy(image))
+      // Then a copy and its origin each have a past of their own.
+      const later =
+        this.#hasCopies && copies.length > 0 ? random.several(2, () => this.drawPush()) : []
+      return [...evidence, ...tags, ...copies, ...later.flat()]
     })
   }
 
@@ -65,7 +69,7 @@ export class DrawnImages {
     if (this.#checks.length === 0 || random.chance(0.4)) {
       const image = `${this.#focus}:${random.pick(['1.0', '1.0', 'latest'])}`
       return [
-        { do: 'tag', image, ...maybe(random, 0.9, { build: random.pick(this.#builds) }) },
+        { do: 'tag', image, ...maybe(random, 0.85, { build: random.pick(this.#builds) }) },
         ...this.#drawCopy(image),
       ]
     }
@@ -85,17 +89,18 @@ export class DrawnImages {
         image,
         claim: check.passed,
         by,
-        ...maybe(random, 0.6, { hasFailed: true }),
+        ...maybe(random, 0.5, { hasFailed: true }),
         ...maybe(random, 0.3, { daysOld: 3 }),
       },
     ]
   }
 
-  drawName(): string {
+  /** `share` is that of the names in the repository at which the features aim. */
+  drawName(share = 0.8): string {
     const random = this.#random
     const isCopy = this.#hasCopies && random.chance(0.7)
     const own = isCopy ? this.#focus.replace(ORIGIN, CACHE) : this.#focus
-    const repository = random.chance(0.8) ? own : this.#other
+    const repository = random.chance(share) ? own : this.#other
     const others = SPELLINGS[repository] ?? [
       repository.replace('/', ':0443/'),
       repository.replace('example', 'EXAMPLE'),

@@ -15,6 +15,72 @@ import {
 const NAMES = Object.keys(FEATURES) as FeatureName[]
 const POOL = NAMES.flatMap((name) => Array<FeatureName>(getWeight(name)).fill(name))
 
+/** Features that bear on each other. Most projects take most of theirs from one row. */
+const THEMES: FeatureName[][] = [
+  [
+    'default deny',
+    'default deny',
+    'either or both of two keys',
+    'a second signer',
+    'a scan or a test',
+    'failurePolicy',
+    'timeouts',
+    'a label',
+    'an exception for a whole policy',
+    'the verified list',
+  ],
+  [
+    'the verified list',
+    'the verified list',
+    'default deny',
+    'a trial',
+    'failurePolicy',
+    'no match conditions',
+    'a scan or a test',
+    'an exception for some images',
+    'an exception that expires',
+  ],
+  [
+    'the verified list',
+    'the verified list',
+    'a ValidatingPolicy',
+    'a ValidatingPolicy',
+    'a rewrite',
+    'a rewrite',
+    'failurePolicy',
+    'a block',
+  ],
+  [
+    'a condition on names',
+    'an exception with a condition on names',
+    'an exception with a condition on names',
+    'an extractor',
+    'a second signer',
+    'a ValidatingPolicy',
+    'a block',
+    'timeouts',
+  ],
+  [
+    'copies',
+    'copies',
+    'a scan or a test',
+    'a scan or a test',
+    'a block list',
+    'a cache',
+    'a rewrite',
+    'platforms',
+  ],
+  [
+    'a trial',
+    'a trial',
+    'onMissing',
+    'older settings',
+    'pinned workloads',
+    'many vendors',
+    'a second signer',
+  ],
+]
+
 /** The guide to turning it off has steps of its own. */
 const STAYS: FeatureName = 'the verified list'
 
@@ -25,13 +91,15 @@ export class DrawnProject {
   readonly versions: Files[] = []
   readonly #seeds = new Map<FeatureName, number>()
   readonly #random: Random
+  readonly #theme: FeatureName[]
 
   constructor(random: Random) {
     this.#random = random
     this.focus = random.chance(0.12) ? AGENT : APP
+    this.#theme = random.chance(0.7) ? random.pick(THEMES) : POOL
     if (random.chance(0.9)) this.#redraw('a signer')
     const count = this.#seeds.size + 3 + random.below(3)
-    while (this.#seeds.size < count || !this.#hasPolicy()) this.#redraw(random.pick(POOL))
+    while (this.#seeds.size < count || !this.#hasPolicy()) this.#redraw(this.#drawName())
     this.versions.push(this.#build())
   }
 
@@ -45,7 +113,7 @@ export class DrawnProject {
     const before = this.files
     for (let tries = 0; ; tries++) {
       const own = random.pick([...this.#seeds.keys()])
-      const name = tries > 10 || random.chance(0.35) ? random.pick(POOL) : own
+      const name = tries > 10 || random.chance(0.35) ? this.#drawName() : own
       if (name === STAYS && this.#seeds.has(name)) continue
       if (name === own && random.chance(0.5)) this.#seeds.delete(name)
       else this.#redraw(name)
@@ -102,6 +170,10 @@ export class DrawnProject {
     ])
     const timeout = maybe(random, 0.3, { timeoutSeconds: random.pick([5, 25]) })
     return of && { of, add: { ...trial, ...timeout } }
+  }
+
+  #drawName(): FeatureName {
+    return this.#random.pick(this.#random.chance(0.8) ? this.#theme : POOL)
   }
 
   #redraw(name: FeatureName): void {

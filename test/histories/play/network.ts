@@ -100,7 +100,7 @@ export class Network {
       const reply = await this.callFunction(address, String(body))
       if (typeof reply !== 'string') return toResponse(reply.status, JSON_TYPE, reply.body)
     } else {
-      const reply = this.#registries.answer(url, method, this.outage)
+      const reply = await this.#registries.answer(url, method, this.outage)
       if (reply) return toResponse(reply.status, reply.headers, method === 'HEAD' ? '' : reply.body)
     }
     throw new Error('connect ECONNREFUSED')

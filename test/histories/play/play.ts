@@ -1,6 +1,6 @@
 import type { Deployment } from '#shared/deployment/deployment.ts'
-import type { Attempt, Change, Files, History, Situation, Step } from '../history.ts'
-import { isAllowed } from '../rules.ts'
+import type { Attempt, Change, Files, History, RegistryStep, Situation, Step } from '../history.ts'
+import { isAllowed, isLockedOut } from '../rules.ts'
 import type { ApiServer } from './api-server.ts'
 import { type Clock, START, takeClock } from './clock.ts'
 import { type Built, Commands } from './commands.ts'
@@ -11,6 +11,10 @@ import { type Answered, Workloads } from './workloads.ts'
 
 /** What the functions have cached about a registry or a key lasts 15 minutes at most. */
 const CACHES_LAST_HOURS = 16 / 60
+
+/** A denial that rests on an old attestation ends within seconds of a good one. */
+const getWaitHours = (step: RegistryStep) =>
+  step.do === 'attest' && !step.hasFailed ? 1 / 60 : CACHES_LAST_HOURS
 
 /** What a command has said of some files: these workloads get their next Pod once those are in force. */
 interface Forecast {
@@ -151,7 +155,7 @@ class Play {
       case 'attest':
       case 'copy':
         await this.#registries.take(step)
-        return this.#clock.pass(this.#serving ? CACHES_LAST_HOURS : 0)
+        return this.#clock.pass(this.#serving ? getWaitHours(step) : 0)
       case 'edit':
         this.#files = applyEdit(this.#files, step)
         return
@@ -304,10 +308,8 @@ class Play {
   #record({ workload, title, ...answered }: Answered): void {
     const { mutate, validate, synced } = this.#state
     const { outage } = this.#network
-    // A registry that denies access has answered, so that is no outage of which anything was said.
-    const isDenied = outage?.of === 'registry' && outage.how === 'denies access'
     const isInForce = ({ files, by }: Forecast) =>
-      !isDenied &&
+      !isLockedOut({ outage }) &&
       [mutate, validate, synced].every((each) => each === files) &&
       (by === 'outage forecast') === (outage !== undefined)
     const forecasts = title.startsWith('the next Pod') ? this.#forecasts : []

@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises'
 import { createAttestationLayer, tagLayer } from '#cli/emulators/publish/formats.ts'
 import { OCI_MANIFEST, type PushedLayer } from '#cli/emulators/publish/push.ts'
 import { RegistryGate } from '#cli/emulators/registry/auth.ts'
@@ -69,7 +70,10 @@ const FAULTS: Record<RegistryFault, RegistryReply> = {
   'answers 429': toReply(429, 'text/plain', 'slow down'),
   'shows a web page': toReply(404, 'text/html', '<html>Not Found</html>'),
   'denies access': toReply(403, 'application/json', '{"errors":[{"code":"DENIED"}]}'),
+  'hides all': toReply(404, 'application/json', '{"errors":[{"code":"NAME_UNKNOWN"}]}'),
 }
+
+const CHALLENGE = toReply(401, 'text/plain', 'log in', { 'www-authenticate': 'Basic realm="all"' })
 
 /** Signing takes longer than most requests, and many histories have the same signatures. */
 const signatures = new Map<string, Promise<PushedLayer>>()
@@ -82,7 +86,7 @@ export class Registries {
   readonly #gate = new RegistryGate(undefined, () => '')
 
   readonly #cache: Config['cache']
-  /** The repositories of which an image has been pulled. */
+  /** The repositories of which an image has been pulled since the last push. */
   readonly #pulled = new Set<string>()
 
   constructor(clock: Clock, { cache }: Config) {
@@ -94,6 +98,7 @@ export class Registries {
     const { repository, tag, digest: build = 'b1' } = parseName(step.image)
     const { evidence, tags } = this.known
     const now = this.#clock.getHours()
+    this.#pulled.clear()
     if (step.do === 'tag') return this.#setTag(repository, tag!, step.build)
     if (step.do === 'copy') {
       const [copy, copied] = [repository.replace(ORIGIN, CACHE), tags[`${repository}:${tag}`]]
@@ -122,7 +127,11 @@ export class Registries {
   }
 
   /** Undefined stands for a connection that is refused. */
-  answer(url: URL, method: string, outage: Outage | undefined): RegistryReply | undefined {
+  async answer(
+    url: URL,
+    method: string,
+    outage: Outage | undefined,
+  ): Promise<RegistryReply | undefined> {
     const host = url.hostname.replace(/^.*\.docker\.io$/, 'docker.io')
     const { pathname, searchParams: params } = url
     const isOfSignatures = /\/(referrers\/|manifests\/sha256-)/.test(pathname)
@@ -131,11 +140,18 @@ export class Registries {
       outage.host === host &&
       (isOfSignatures || !outage.onlySignatures)
     )
-      return outage.how && FAULTS[outage.how]
+      return outage.how === 'hides all' && pathname === '/v2/'
+        ? CHALLENGE
+        : outage.how && FAULTS[outage.how]
     const name = /^\/v2\/(.+)\/\w+\/[^/]+$/.exec(pathname)?.[1] ?? ''
     const repository = `${host}/${name}`
-    if (!isOfSignatures) this.#pulled.add(repository)
-    const isEmpty = this.#cache === 'fetches on the first pull' && !this.#pulled.has(repository)
+    const isMissing = this.#cache === 'fetches on the first pull' && !this.#pulled.has(repository)
+    const isEmpty = isMissing && isOfSignatures
+    if (isMissing && !isOfSignatures) {
+      // Meanwhile, a request for signatures finds none.
+      await setImmediate()
+      this.#pulled.add(repository)
+    }
     const repositories = new Map(isEmpty ? [] : [[name, this.#open(repository)]])
     const settings = { gate: this.#gate, repositories, referrersApi: true, referrersPageSize: 100 }
     const reply = route(
