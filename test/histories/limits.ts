@@ -96,6 +96,19 @@ const isRuleAboutNames = (policy: Policy, { files }: Question) =>
         readsDigest(each.ifEvery),
     ))
 
+function needsLateSidecar(question: Question): boolean {
+  const images = question.images.filter(({ place }) => place !== 'late sidecar')
+  const before = { ...question, images }
+  const appliesBefore = (policy: Policy) =>
+    applies(policy, before) && applies(policy, withDigests(before))
+  return (
+    images.length < question.images.length &&
+    listPolicies(question.files).some(
+      (policy) => applies(policy, question) && !appliesBefore(policy),
+    )
+  )
+}
+
 export const LIMITS: Record<string, Limit> = {
   'a policy that fails open, while the functions are down': {
     says: [
@@ -200,15 +213,8 @@ export const LIMITS: Record<string, Limit> = {
       'guides/pinning.md',
       "So a tag is denied if a policy's match condition holds only with that container.",
     ],
-    refuses: (_, question) => {
-      const before = {
-        ...question,
-        images: question.images.filter(({ place }) => place !== 'late sidecar'),
-      }
-      return listPolicies(question.files).some(
-        (policy) => applies(policy, question) && !applies(policy, before),
-      )
-    },
+    refuses: (_, question) => needsLateSidecar(question),
+    surprises: (_, question) => needsLateSidecar(question),
   },
   'a synced condition sees the digest of the older policy': {
     says: ['guides/clusters.md', 'no policy sees the requests that the applied webhooks leave out'],
@@ -218,6 +224,19 @@ export const LIMITS: Record<string, Limit> = {
         (each) =>
           each.name === policy.name && !applies(each, withDigests({ ...question, files: mutate! })),
       ),
+  },
+  'a rule sees the digest of another version': {
+    says: [
+      'guides/pinning.md',
+      'During a deployment, a rule also sees the digests that the other version of the policies adds.',
+    ],
+    admits: ({ policy, question }, attempt) => {
+      const images = question.images.map((each, at) => ({ ...each, name: attempt.admitted![at]! }))
+      return (
+        (policy.kind === 'rule' ? !isInStep(attempt) : attempt.mutate !== attempt.validate) &&
+        !listObjections({ ...question, images }).some((each) => each.policy === policy)
+      )
+    },
   },
   'a block list under onMissing: deny': {
     says: ['guides/verifying.md', 'A block list does not work with `outcomes.onMissing: deny`.'],
@@ -327,9 +346,10 @@ export const LIMITS: Record<string, Limit> = {
     ],
     refuses: (_, question) =>
       question.files.config.onMissing &&
-      withDigests(question)
-        .images.flatMap((image) => listDeciding(image, withDigests(question)))
-        .some((policy) => !applies(policy, question)),
+      listPolicies(question.files).some(
+        (policy) =>
+          !policy.isOnTrial && applies(policy, withDigests(question)) && !applies(policy, question),
+      ),
   },
   'an extractor sees the pinned name': {
     says: ['guides/pinning.md', 'In all other respects, an extractor sees the pinned name.'],
