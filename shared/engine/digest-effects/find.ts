@@ -1,4 +1,5 @@
 import { pinnedDigest, withoutDigest } from '../../image/pin.ts'
+import { mayTestText } from '../../policy/analysis/extractors.ts'
 import { denies } from '../../policy/decide.ts'
 import { listDigests, readsObject } from '../../policy/digest-reads.ts'
 import { getImages } from '../../policy/images.ts'
@@ -119,12 +120,13 @@ function compare(
 }
 
 function losesImage(prepared: PreparedPolicy, { written, pinned }: BothForms): boolean {
-  if (prepared.extractors.length === 0) return false
+  const testing = prepared.policy.images.filter(({ expression }) => mayTestText(expression.ast))
+  if (testing.length === 0) return false
   const [before, after] = [getImages(prepared, written), getImages(prepared, pinned)]
   if (after.status === 'error') return false
   if (before.status === 'error') return true
   // A validation may read only one extractor's list, so it does not help that another list has the image.
-  return prepared.extractors.some(({ name }) => {
+  return testing.some(({ name }) => {
     const kept = new Set(after.map[name]?.map(withoutDigest))
     return before.map[name]?.some((image) => !kept.has(withoutDigest(image)))
   })

@@ -1,5 +1,3 @@
-import type { Node } from '../../../../cel/ast.ts'
-import { getChildren } from '../../../../cel/tree.ts'
 import { matchTakenOut } from '../../../../engine/digest-effects/foretell.ts'
 import type { InstanceState } from '../../../../engine/instance.ts'
 import type { Engine, PolicyMatch } from '../../../../engine/types.ts'
@@ -7,6 +5,7 @@ import { createValidate } from '../../../../engine/validate.ts'
 import { isPinned, withoutDigest } from '../../../../image/pin.ts'
 import { objectAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
+import { mayTestText } from '../../../../policy/analysis/extractors.ts'
 import { denies } from '../../../../policy/decide.ts'
 import { createView } from '../../../../policy/request-view.ts'
 import { isOnTrial } from '../../../../policy/trial.ts'
@@ -20,12 +19,6 @@ import { listAdmitting, type Pinner } from './pinner.ts'
 // Validate can stand in for mutate: it matches the policies on a Pod's tags, and evaluates them with
 // the tags' digests. That is faster, and gives admission's verdict unless it matters who pins what.
 
-/** The functions with which an extractor finds fields and joins lists. None looks into a text. */
-const PASSING_ON = new Set([
-  ...['_?._', '_[_]', '_[?_]', 'or', 'orValue', 'hasValue', 'value'],
-  ...['_+_', 'flatten', '_?_:_', '_&&_', '_||_', '!_'],
-])
-
 /** True if an image policy's extractors or match conditions, or those of its exceptions, may test an image's name. */
 export function matchesByImageName(plan: AuditPlan): boolean {
   const policies = listAdmitting(plan)
@@ -38,11 +31,6 @@ export function matchesByImageName(plan: AuditPlan): boolean {
       .flatMap(({ matchConditions }) => matchConditions)
       .some(({ expression }) => mayReadImageNames(expression.source))
   )
-}
-
-/** Nearly every policy has an extractor for image volumes, which only passes their names on. */
-function mayTestText(node: Node): boolean {
-  return (node.k === 'call' && !PASSING_ON.has(node.fn)) || getChildren(node).some(mayTestText)
 }
 
 /** False if validate can stand in for mutate. */
