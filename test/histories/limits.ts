@@ -12,6 +12,7 @@ import {
   isInStep,
   isSignerOf,
   listDeciding,
+  listEvidence,
   listExceptions,
   listObjections,
   listPolicies,
@@ -107,6 +108,15 @@ function needsLateSidecar(question: Question): boolean {
       (policy) => applies(policy, question) && !appliesBefore(policy),
     )
   )
+}
+
+/** True if a copy and its origin each have a result without a date that the other lacks. */
+function hasUnorderedTests({ name, build }: Running, question: Question): boolean {
+  const tests = listEvidence(name, build, question).filter(({ claim }) => claim === 'test')
+  const own = tests.filter((one) =>
+    tests.every((other) => other === one || other.time !== one.time),
+  )
+  return new Set(own.map(({ repository }) => repository)).size > 1
 }
 
 export const LIMITS: Record<string, Limit> = {
@@ -248,6 +258,10 @@ export const LIMITS: Record<string, Limit> = {
           (policy) =>
             policy.kind === 'image policy' && policy.checks.some((check) => 'notSignedBy' in check),
         ),
+  },
+  'nothing orders the attestations of a copy and its origin': {
+    says: ['guides/copies.md', '| Any other | Is inconclusive |'],
+    refuses: (_, question) => question.images.some((image) => hasUnorderedTests(image, question)),
   },
   'half of a deployment': {
     says: [
