@@ -108,12 +108,15 @@ test.each(Object.entries(LIMITS))(
   },
 )
 
-test.each(['rules', 'limits', 'history'])('%s.ts imports nothing of the product', async (name) => {
-  const imported = (await importsOf(`test/histories/${name}.ts`)).map(({ to }) => to)
-  expect(imported.filter((file) => !/^test\/histories\/(history|rules)\.ts$/.test(file))).toEqual(
-    [],
-  )
-})
+test.each(['rules', 'limits', 'limit-terms', 'history'])(
+  '%s.ts imports nothing of the product',
+  async (name) => {
+    const imported = (await importsOf(`test/histories/${name}.ts`)).map(({ to }) => to)
+    expect(
+      imported.filter((file) => !/^test\/histories\/(history|rules|limit-terms)\.ts$/.test(file)),
+    ).toEqual([])
+  },
+)
 
 test('the same seed gives the same history', () => {
   expect(drawHistory(7)).toEqual(HISTORIES[7])

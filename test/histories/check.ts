@@ -1,5 +1,5 @@
+import { excuse } from './excuse.ts'
 import type { Attempt, History } from './history.ts'
-import { excuse } from './limits.ts'
 import { applyChange, type Stage } from './play/play.ts'
 import { describeBroken } from './print.ts'
 import { checkPlay, comparePlays } from './rules.ts'

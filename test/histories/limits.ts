@@ -1,6 +1,22 @@
 // The cases in which the manual says that a promise of `rules.ts` does not hold. A row that is too
 // wide hides a fault, so each asks for all that its sentence says.
-import type { Attempt, Config, Files, NameTest, Policy } from './history.ts'
+
+import type { Attempt } from './history.ts'
+import {
+  deniesStale,
+  hasTrials,
+  hasUnorderedTests,
+  isBefore09,
+  isDown,
+  isRuleAboutNames,
+  isSame,
+  isSignedAsTag,
+  isVouchedByAttestation,
+  mayBePinned,
+  needsLateSidecar,
+  readsDigest,
+  withDigests,
+} from './limit-terms.ts'
 import {
   applies,
   ask,
@@ -12,7 +28,6 @@ import {
   isInStep,
   isSignerOf,
   listDeciding,
-  listEvidence,
   listExceptions,
   listObjections,
   listPolicies,
@@ -25,7 +40,7 @@ import {
   resolveTag,
 } from './rules.ts'
 
-interface Limit {
+export interface Limit {
   /** A page below `docs/`, and a sentence of it. */
   says: [page: string, sentence: string]
   /** The image may start in spite of this objection. */
@@ -39,84 +54,6 @@ interface Limit {
     broken: Required<Pick<Broken, 'promise' | 'attempt' | 'other'>>,
     question: Question,
   ): unknown
-}
-
-const hasTrials = ({ defaults, trialUntilDeny }: Config) =>
-  defaults !== 'none' && trialUntilDeny !== false
-const deniesStale = ({ defaults, staleWebhooks }: Config) =>
-  defaults === 'none' || staleWebhooks === 'deny'
-const isBefore09 = ({ defaults }: Config) => defaults === 'none' || defaults === '0.8'
-const isSame = (a: unknown, b: unknown) => JSON.stringify(a) === JSON.stringify(b)
-const readsDigest = (test: NameTest | undefined) => test !== undefined && !test.ignoresDigest
-const isDown = ({ outage }: Attempt) =>
-  ['functions', 'mutate', 'validate'].includes(outage?.of ?? '')
-
-/** True if a policy of the files may give the image a digest, or has done so earlier. */
-function mayBePinned(image: Running, question: Question): boolean {
-  const { config } = question.files
-  const pins = (policy: Policy) =>
-    (policy.kind === 'image policy'
-      ? !policy.digests
-      : policy.kind === 'block' || 'pins' in policy) &&
-    (!policy.isOnTrial || config.defaults !== undefined || !hasTrials(config)) &&
-    applies(policy, question) &&
-    covers(policy, image)
-  return image.stored !== undefined || listPolicies(question.files).some(pins)
-}
-
-/** The question as a policy would see it that reads the pinned names. */
-function withDigests(question: Question, isWanted = (_: Running) => true): Question {
-  const images = question.images.map((image) =>
-    isWanted(image) && mayBePinned(image, question) && !image.name.includes('@')
-      ? { ...image, name: `${image.name}@${image.build}` }
-      : image,
-  )
-  return { ...question, images }
-}
-
-function isVouchedByAttestation(image: Running, question: Question): boolean {
-  return (
-    isBefore09(question.files.config) &&
-    listDeciding(image, question).some(
-      (policy) =>
-        policy.kind === 'image policy' &&
-        policy.inShop !== 'namespaced' &&
-        policy.checks.some((check) => 'passed' in check) &&
-        passes(policy, image, question),
-    )
-  )
-}
-
-const isRuleAboutNames = (policy: Policy, { files }: Question) =>
-  policy.kind === 'rule' &&
-  (readsDigest(policy.every) ||
-    files.documents.some(
-      (each) =>
-        each.kind === 'exception' &&
-        each.policies.includes(policy.name) &&
-        readsDigest(each.ifEvery),
-    ))
-
-function needsLateSidecar(question: Question): boolean {
-  const images = question.images.filter(({ place }) => place !== 'late sidecar')
-  const before = { ...question, images }
-  const appliesBefore = (policy: Policy) =>
-    applies(policy, before) && applies(policy, withDigests(before))
-  return (
-    images.length < question.images.length &&
-    listPolicies(question.files).some(
-      (policy) => applies(policy, question) && !appliesBefore(policy),
-    )
-  )
-}
-
-/** True if a copy and its origin each have a result without a date that the other lacks. */
-function hasUnorderedTests({ name, build }: Running, question: Question): boolean {
-  const tests = listEvidence(name, build, question).filter(({ claim }) => claim === 'test')
-  const own = tests.filter((one) =>
-    tests.every((other) => other === one || other.time !== one.time),
-  )
-  return new Set(own.map(({ repository }) => repository)).size > 1
 }
 
 export const LIMITS: Record<string, Limit> = {
@@ -189,15 +126,11 @@ export const LIMITS: Record<string, Limit> = {
       'guides/pinning.md',
       "For default deny, a signer's policy also counts if its condition holds for the tag, and the tag points to the digest.",
     ],
-    admits: ({ why, image, question }) => {
-      const asTag = (each: Running) =>
-        resolveTag(each.name, question.registry) === each.build
-          ? { ...each, name: each.name.split('@')[0]! }
-          : each
-      const asTags = { ...question, images: question.images.map(asTag) }
+    admits: isSignedAsTag,
+    differs: ({ promise, other }) => {
+      const objections = listObjections(ask(other.validate!, other))
       return (
-        why === 'has no signer' &&
-        listPolicies(question.files).some((policy) => isSignerOf(policy, asTag(image), asTags))
+        promise === PROMISES.strictness && objections.length > 0 && objections.every(isSignedAsTag)
       )
     },
   },
@@ -300,6 +233,20 @@ export const LIMITS: Record<string, Limit> = {
         images.some((image) => !image.name.includes('@') && isExemptByDigest(image))
       )
     },
+  },
+  'a rewrite cannot tell what a payload requires of two images': {
+    says: [
+      'guides/mutating.md',
+      "A policy that reads an attestation's payload may not count if it covers a second image of the object.",
+    ],
+    refuses: ({ message }, question) =>
+      message.includes('the rewritten image') &&
+      listPolicies(question.files).some(
+        (policy) =>
+          policy.kind === 'image policy' &&
+          policy.checks.some((check) => 'passed' in check) &&
+          question.images.filter((image) => covers(policy, image)).length > 1,
+      ),
   },
   'a further policy pins what another wants a digest of': {
     says: ['reference/policies.md', 'Require a digest on every new image.'],
@@ -505,35 +452,4 @@ export const LIMITS: Record<string, Limit> = {
       promise === PROMISES.trial &&
       (files.config.defaults !== undefined || !hasTrials(files.config)),
   },
-}
-
-/** The names of the limits that excuse a broken promise. Undefined if they do not. */
-export function excuse(broken: Broken): string[] | undefined {
-  const { promise, attempt, other, objections } = broken
-  const find = (holds: (limit: Limit) => unknown) =>
-    Object.keys(LIMITS).find((name) => holds(LIMITS[name]!))
-  if (objections) {
-    const excuses = objections.map((all) =>
-      all.map((each) => find((limit) => limit.admits?.(each, attempt))),
-    )
-    return excuses.find((names): names is string[] => !names.includes(undefined))
-  }
-  const versions = [...new Set([attempt.validate, attempt.mutate, attempt.synced])].filter(
-    (each): each is Files => each !== undefined,
-  )
-  const name = find((limit) =>
-    versions.some((files) => {
-      const question = ask(files, attempt)
-      // Without a limit that has refused it, a good request gets in.
-      const wasLimited =
-        (promise === PROMISES.sameWithList ||
-          (promise === PROMISES.strictness && isAllowedByAll(other!))) &&
-        limit.refuses?.(other!, ask(other!.validate!, other!))
-      if (other) return wasLimited || limit.differs?.({ promise, attempt, other }, question)
-      return promise === PROMISES.foretold
-        ? limit.surprises?.(attempt, question)
-        : limit.refuses?.(attempt, question)
-    }),
-  )
-  return name === undefined ? undefined : [name]
 }

@@ -1,0 +1,36 @@
+import type { Files } from './history.ts'
+import { LIMITS, type Limit } from './limits.ts'
+import { ask, type Broken, isAllowedByAll, PROMISES } from './rules.ts'
+
+/** The names of the limits that excuse a broken promise. Undefined if they do not. */
+export function excuse(broken: Broken): string[] | undefined {
+  const { promise, attempt, other, objections } = broken
+  const find = (holds: (limit: Limit) => unknown) =>
+    Object.keys(LIMITS).find((name) => holds(LIMITS[name]!))
+  if (objections) {
+    const excuses = objections.map((all) =>
+      all.map((each) => find((limit) => limit.admits?.(each, attempt))),
+    )
+    return excuses.find((names): names is string[] => !names.includes(undefined))
+  }
+  const versions = [...new Set([attempt.validate, attempt.mutate, attempt.synced])].filter(
+    (each): each is Files => each !== undefined,
+  )
+  const questions = versions.flatMap((files) =>
+    [true, !attempt.request.isUpdate].map((keepsStored) => ask(files, attempt, keepsStored)),
+  )
+  const name = find((limit) =>
+    questions.some((question) => {
+      // Without a limit that has refused it, a good request gets in.
+      const wasLimited =
+        (promise === PROMISES.sameWithList ||
+          (promise === PROMISES.strictness && isAllowedByAll(other!))) &&
+        limit.refuses?.(other!, ask(other!.validate!, other!))
+      if (other) return wasLimited || limit.differs?.({ promise, attempt, other }, question)
+      return promise === PROMISES.foretold
+        ? limit.surprises?.(attempt, question)
+        : limit.refuses?.(attempt, question)
+    }),
+  )
+  return name === undefined ? undefined : [name]
+}

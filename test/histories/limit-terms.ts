@@ -1,0 +1,105 @@
+// The terms in which `limits.ts` says when a limit applies.
+import type { Attempt, Config, NameTest, Policy } from './history.ts'
+import {
+  applies,
+  covers,
+  isSignerOf,
+  listDeciding,
+  listEvidence,
+  listPolicies,
+  type Objection,
+  passes,
+  type Question,
+  type Running,
+  resolveTag,
+} from './rules.ts'
+
+export const hasTrials = ({ defaults, trialUntilDeny }: Config) =>
+  defaults !== 'none' && trialUntilDeny !== false
+export const deniesStale = ({ defaults, staleWebhooks }: Config) =>
+  defaults === 'none' || staleWebhooks === 'deny'
+export const isBefore09 = ({ defaults }: Config) => defaults === 'none' || defaults === '0.8'
+export const isSame = (a: unknown, b: unknown) => JSON.stringify(a) === JSON.stringify(b)
+export const readsDigest = (test: NameTest | undefined) => test !== undefined && !test.ignoresDigest
+export const isDown = ({ outage }: Attempt) =>
+  ['functions', 'mutate', 'validate'].includes(outage?.of ?? '')
+
+/** True if a policy of the files may give the image a digest, or has done so earlier. */
+export function mayBePinned(image: Running, question: Question): boolean {
+  const { config } = question.files
+  const pins = (policy: Policy) =>
+    (policy.kind === 'image policy'
+      ? !policy.digests
+      : policy.kind === 'block' || 'pins' in policy) &&
+    (!policy.isOnTrial || config.defaults !== undefined || !hasTrials(config)) &&
+    applies(policy, question) &&
+    covers(policy, image)
+  return image.stored !== undefined || listPolicies(question.files).some(pins)
+}
+
+/** The question as a policy would see it that reads the pinned names. */
+export function withDigests(question: Question, isWanted = (_: Running) => true): Question {
+  const images = question.images.map((image) =>
+    isWanted(image) && mayBePinned(image, question) && !image.name.includes('@')
+      ? { ...image, name: `${image.name}@${image.build}` }
+      : image,
+  )
+  return { ...question, images }
+}
+
+export function isVouchedByAttestation(image: Running, question: Question): boolean {
+  return (
+    isBefore09(question.files.config) &&
+    listDeciding(image, question).some(
+      (policy) =>
+        policy.kind === 'image policy' &&
+        policy.inShop !== 'namespaced' &&
+        policy.checks.some((check) => 'passed' in check) &&
+        passes(policy, image, question),
+    )
+  )
+}
+
+export const isRuleAboutNames = (policy: Policy, { files }: Question) =>
+  policy.kind === 'rule' &&
+  (readsDigest(policy.every) ||
+    files.documents.some(
+      (each) =>
+        each.kind === 'exception' &&
+        each.policies.includes(policy.name) &&
+        readsDigest(each.ifEvery),
+    ))
+
+export function needsLateSidecar(question: Question): boolean {
+  const images = question.images.filter(({ place }) => place !== 'late sidecar')
+  const before = { ...question, images }
+  const appliesBefore = (policy: Policy) =>
+    applies(policy, before) && applies(policy, withDigests(before))
+  return (
+    images.length < question.images.length &&
+    listPolicies(question.files).some(
+      (policy) => applies(policy, question) && !appliesBefore(policy),
+    )
+  )
+}
+
+/** True if a copy and its origin each have a result without a date that the other lacks. */
+export function hasUnorderedTests({ name, build }: Running, question: Question): boolean {
+  const tests = listEvidence(name, build, question).filter(({ claim }) => claim === 'test')
+  const own = tests.filter((one) =>
+    tests.every((other) => other === one || other.time !== one.time),
+  )
+  return new Set(own.map(({ repository }) => repository)).size > 1
+}
+
+export function isSignedAsTag({ why, image, question }: Objection): boolean {
+  const asTag = (each: Running) =>
+    resolveTag(each.name, question.registry) === each.build
+      ? { ...each, name: each.name.split('@')[0]! }
+      : each
+  const asTags = { ...question, images: question.images.map(asTag) }
+  return (
+    why === 'has no signer' &&
+    listPolicies(question.files).some((policy) => isSignerOf(policy, asTag(image), asTags))
+  )
+}
