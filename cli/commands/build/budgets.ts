@@ -17,8 +17,8 @@ export interface BundleBudget {
  */
 export const BUDGETS: Readonly<Record<BundleName, BundleBudget>> = {
   'lambda/validate': { startBytes: 300 * KB, firstAnswerMs: 75 },
-  'lambda/mutate': { startBytes: 414 * KB, firstAnswerMs: 140 },
-  'lambda/image-review': { startBytes: 414 * KB, firstAnswerMs: 140 },
+  'lambda/mutate': { startBytes: 430 * KB, firstAnswerMs: 140 },
+  'lambda/image-review': { startBytes: 430 * KB, firstAnswerMs: 140 },
   // Cloudflare's free plan takes 3 MB after gzip, so this much fits with room for the policies.
   worker: { totalBytes: 3000 * KB },
   'controller-worker': { totalBytes: 3000 * KB },

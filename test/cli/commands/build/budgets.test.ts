@@ -22,8 +22,8 @@ describe('compare', () => {
     [{ ...fits, aheadBytes: 151_000 }, ['301 KB loaded at the start, at most 300 KB']],
     [{ ...fits, firstAnswerMs: 75.04 }, ['75.0 ms to the first answer, at most 75 ms']],
     [
-      { ...fits, name: 'lambda/mutate', eagerBytes: 394_001, firstAnswerMs: 140 },
-      ['414 KB loaded at the start, at most 414 KB'],
+      { ...fits, name: 'lambda/mutate', eagerBytes: 410_001, firstAnswerMs: 140 },
+      ['430 KB loaded at the start, at most 430 KB'],
     ],
     [{ ...fits, name: 'worker', totalBytes: 3_000_000 }, []],
     [{ ...fits, name: 'worker', totalBytes: 3_001_000 }, ['3001 KB in all, at most 3000 KB']],
