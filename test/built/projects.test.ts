@@ -122,14 +122,14 @@ describeVariants(
     })
 
     test.each([
-      { name: 'pinned, and admitted by its seal', by: 'tagged', mutating: true },
+      { name: 'admitted by its seal, and pinned unless on trial', by: 'tagged', mutating: true },
       { name: 'verified by validate where there is no seal', by: 'pinned', mutating: false },
     ] as const)('a signed image is $name', async ({ by, mutating }) => {
       const image = await newImage(project.signers)
       const admission = await create(image[by], { mutating })
       expect(admission).toMatchObject({ allowed: true, message: '', warnings: [] })
       expect(auditOf(admission)).not.toMatch(/fail|error/)
-      expect(listImages(admission.object)).toEqual([image.pinned])
+      expect(listImages(admission.object)).toEqual([denies ? image.pinned : image[by]])
       // Not counted at the registry: mutate's search of the other layout may still be on its way.
       const { seal, calls } = await recordOf(admission)
       expect([seal, calls.registry === 0]).toEqual([mutating ? 'open' : 'absent', mutating])
