@@ -196,6 +196,14 @@ export const LIMITS: Record<string, Limit> = {
     says: ['guides/copies.md', '| Any other | Is inconclusive |'],
     refuses: (_, question) => question.images.some((image) => hasUnorderedTests(image, question)),
   },
+  'another version of mutate has left a signed tag': {
+    says: [
+      'reference/webhooks.md',
+      'So it does if mutate has resolved and left the tag under another version of the policy.',
+    ],
+    admits: ({ why, question: { files } }, { mutate, validate, outage }) =>
+      why === 'has no digest' && files === validate && mutate !== validate && !outage,
+  },
   'half of a deployment': {
     says: [
       'guides/clusters.md',
@@ -270,7 +278,9 @@ export const LIMITS: Record<string, Limit> = {
       "of several webhooks add up to the API server's own limit of 34 seconds",
     ],
     differs: ({ promise, attempt }, { files }) =>
-      promise === PROMISES.trial && attempt.code === 504 && !files.config.list,
+      promise === PROMISES.trial &&
+      attempt.code === 504 &&
+      (!files.config.list || listPolicies(files).some((each) => each.failsOpen && !each.isOnTrial)),
   },
   'any attestation names a signer under older settings': {
     says: [
@@ -315,12 +325,18 @@ export const LIMITS: Record<string, Limit> = {
   'an extractor sees the pinned name': {
     says: ['guides/pinning.md', 'In all other respects, an extractor sees the pinned name.'],
     refuses: (_, question) =>
-      listPolicies(question.files).some(
-        (policy) => 'extracts' in policy && readsDigest(policy.extracts),
-      ) &&
-      listObjections(withDigests(question)).some(
-        ({ policy, why }) => 'extracts' in policy || why === 'has no signer',
-      ),
+      listPolicies(question.files).some((policy) => {
+        if (policy.kind !== 'image policy' || !readsDigest(policy.extracts)) return false
+        const pinned = withDigests(question)
+        const fails = (image: Running) =>
+          listDeciding(image, question).includes(policy) && !passes(policy, image, pinned)
+        return (
+          pinned.images.some(fails) ||
+          listObjections(pinned).some(
+            (each) => each.policy === policy || each.why === 'has no signer',
+          )
+        )
+      }),
   },
   'a digest that another policy needs ends an exception': {
     says: [
@@ -403,6 +419,16 @@ export const LIMITS: Record<string, Limit> = {
     ],
     surprises: ({ foretoldBy }, question) =>
       foretoldBy === 'deploy' && listObjections(question).some(({ why }) => why === 'is blocked'),
+  },
+  'a what-if counts no blocked image that runs already': {
+    says: ['guides/audit.md', 'In a what-if, only new findings count.'],
+    surprises: ({ foretoldBy }, question) =>
+      foretoldBy === 'what-if' &&
+      listObjections(question).some(
+        ({ policy, image }) =>
+          policy.kind === 'block' &&
+          !policy.repositories.includes(parseName(image.name).repository),
+      ),
   },
   'a rewrite that has hidden what an operator or injector asks for': {
     says: [
