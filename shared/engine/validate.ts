@@ -22,6 +22,7 @@ import {
 import { type Selection, selectImagePolicies } from './policies-to-evaluate.ts'
 import { isLeftOut, listReported } from './reported.ts'
 import { isSignedFor } from './required.ts'
+import { keepsTagsOnTrial } from './trial-tags.ts'
 import type { Engine, EngineDecision } from './types.ts'
 import { needsNoSeal } from './unsealed-workloads.ts'
 import { toDecision, unvalidated } from './verdict.ts'
@@ -117,8 +118,11 @@ async function evaluateMatched(
   seal: IncomingSeal,
   run: EngineRun,
 ): Promise<readonly Finding[]> {
+  // A trial seals no result for the other policies, which get the tag as it is written.
+  const listPinning = () =>
+    matched.policies.filter(({ policy }) => !keepsTagsOnTrial(policy, view, run.call))
   const callCache = new CallCache(seal.facts, {
-    isSealed: (image) => matched.needsSeal && canBeSealed(image, view, matched.policies),
+    isSealed: (image) => matched.needsSeal && canBeSealed(image, view, listPinning()),
   })
   const cached = { callCache, ...run }
   const evaluation = withSigned(await evaluatePolicies(matched, view, seal, cached), cached)
