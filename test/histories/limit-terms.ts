@@ -103,3 +103,15 @@ export function isSignedAsTag({ why, image, question }: Objection): boolean {
     listPolicies(question.files).some((policy) => isSignerOf(policy, asTag(image), asTags))
   )
 }
+
+export const listRewrites = (files: Files | undefined) =>
+  files?.documents.filter(({ kind }) => kind === 'rewrite')
+
+/** Starting or ending a trial has promises of its own. */
+export function differBeyondTrials(one: Files | undefined, other: Files | undefined): boolean {
+  const [first, second] = [one, other].map((files) => [
+    files?.config,
+    files?.documents.map((each) => JSON.stringify({ ...each, isOnTrial: undefined })).sort(),
+  ])
+  return !isSame(first, second)
+}

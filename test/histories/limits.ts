@@ -4,6 +4,7 @@
 import type { Attempt } from './history.ts'
 import {
   deniesStale,
+  differBeyondTrials,
   hasTrials,
   hasUnorderedTests,
   isBefore09,
@@ -12,6 +13,7 @@ import {
   isSame,
   isSignedAsTag,
   isVouchedByAttestation,
+  listRewrites,
   mayBePinned,
   needsLateSidecar,
   readsDigest,
@@ -26,6 +28,7 @@ import {
   isAllowedByAll,
   isExempt,
   isInStep,
+  isLockedOut,
   isSignerOf,
   listDeciding,
   listExceptions,
@@ -207,11 +210,14 @@ export const LIMITS: Record<string, Limit> = {
   'half of a deployment': {
     says: [
       'guides/clusters.md',
-      'For the moment in which mutate has other files than validate, a missing digest or seal can also give 403.',
+      'For the moment in which mutate has other files than validate, a rewrite, or a missing digest or seal, can also give 403.',
     ],
     refuses: ({ mutate, validate, message }) =>
-      mutate !== validate &&
-      /does not have a digest|not evaluated|not present|sealed no result/.test(message),
+      differBeyondTrials(mutate, validate) &&
+      (/does not have a digest|not evaluated|not present|sealed no result/.test(message) ||
+        !isSame(listRewrites(mutate), listRewrites(validate))),
+    differs: ({ attempt: { mutate, validate } }) =>
+      !isSame(listRewrites(mutate), listRewrites(validate)),
   },
   'a rewritten image had an exception': {
     says: ['guides/mutating.md', 'The image had an exception.'],
@@ -270,7 +276,9 @@ export const LIMITS: Record<string, Limit> = {
       'Another policy of the cluster denies, and between a deployment and its sync the functions cannot evaluate a request.',
     ],
     differs: ({ promise, attempt }) =>
-      promise === PROMISES.trial && !isInStep(attempt) && attempt.code === 503,
+      promise === PROMISES.trial &&
+      !isInStep(attempt) &&
+      (attempt.code === 503 || isLockedOut(attempt)),
   },
   'the timeouts of trials add up': {
     says: [
@@ -428,6 +436,19 @@ export const LIMITS: Record<string, Limit> = {
         ({ policy, image }) =>
           policy.kind === 'block' &&
           !policy.repositories.includes(parseName(image.name).repository),
+      ),
+  },
+  'only validate is down, and mutate pins an exempt tag': {
+    says: [
+      'reference/verified-list.md',
+      'A Pod with an exempt tag that no listed Pod has with its digest, while only validate is down.',
+    ],
+    surprises: ({ outage }, question) =>
+      outage?.of === 'validate' &&
+      question.images.some(
+        (image) =>
+          !image.name.includes('@') &&
+          listPolicies(question.files).some((policy) => isExempt(policy, image, question)),
       ),
   },
   'a rewrite that has hidden what an operator or injector asks for': {

@@ -173,12 +173,9 @@ export const FEATURES = {
   'a ValidatingPolicy': {
     weight: 2,
     draw({ documents }, random) {
-      documents.push(drawRule('rule', random))
-      if (random.chance(0.5))
-        documents.push({
-          ...drawRule('other-rule', random),
-          ...maybe(random, 0.5, { isLong: true }),
-        })
+      const names = ['rule', 'other-rule', 'third-rule'].slice(0, 1 + random.below(3))
+      for (const name of names)
+        documents.push({ ...drawRule(name, random), ...maybe(random, 0.3, { isLong: true }) })
     },
     appliesTo: hasKind('rule'),
   },
@@ -315,7 +312,7 @@ export const FEATURES = {
   'an exception that expires': {
     draw(draft, random) {
       except('for-now', (repository) => ({
-        endsAfterHours: random.pick([6.5, 30, 100]),
+        endsAfterHours: random.pick([6.5, 6.5, 15, 100]),
         ...maybe(random, 0.7, { images: drawPatterns(repository, random) }),
       }))(draft, random)
       Object.assign(

@@ -40,6 +40,7 @@ export function drawHistory(seed: number): History {
     ...Array.from({ length: 2 + random.below(3) }, () => workloads.drawNew()),
     { do: 'deploy' },
     { do: 'sync' },
+    ...(random.chance(0.3) ? workloads.replaceAll() : []),
     ...(files.config.list || change?.of === 'list'
       ? random.several(1, () => ({ do: 'audit' as const }))
       : []),
@@ -74,7 +75,10 @@ function drawEvent(
   event: Event,
   { random, images, workloads, edits }: Supply,
 ): [now: Step[], later: Step[]] {
-  if (event === 'release') return drawRelease(edits.shift()!, random)
+  if (event === 'release') {
+    const [now, later] = drawRelease(edits.shift()!, random)
+    return [later.length > 0 ? [...now, workloads.drawStep()] : now, later]
+  }
   if (event === 'push')
     return [
       [...images.drawPush(), ...random.several(1, () => ({ do: 'wait' as const, hours: 0 }))],
@@ -120,7 +124,7 @@ function drawOutage(random: Random, { hosts }: DrawnImages): Outage {
     'registry',
   ] as const)
   if (of === 'KMS') return { of }
-  if (of !== 'registry') return { of, ...maybe(random, 0.4, { how: 'hang' }) }
+  if (of !== 'registry') return { of, ...maybe(random, 0.6, { how: 'hang' }) }
   const how = random.pick([
     'answers 503',
     'answers 429',
@@ -179,6 +183,11 @@ class DrawnWorkloads {
     return { do: 'apply', ...workload }
   }
 
+  /** Then the Pods are such as Countersign has admitted, and the list has their entries. */
+  replaceAll(): Step[] {
+    return [...this.#all.map(({ name }): Step => ({ do: 'replace Pod', name })), { do: 'refresh' }]
+  }
+
   drawStep(): Step {
     const random = this.#random
     const { name, kind } = random.pick(this.#all)
@@ -190,6 +199,7 @@ class DrawnWorkloads {
       'apply',
       'restart',
       'replace Pod',
+      'debug',
       'debug',
       'set image',
       'forge',

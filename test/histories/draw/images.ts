@@ -58,7 +58,7 @@ export class DrawnImages {
       const copies = tags.flatMap(({ image }) => this.#drawCopy(image))
       // Then a copy and its origin each have a past of their own.
       const later =
-        this.#hasCopies && copies.length > 0 ? random.several(2, () => this.drawPush()) : []
+        this.#hasCopies && copies.length > 0 ? random.several(4, () => this.#drawNews()) : []
       return [...evidence, ...tags, ...copies, ...later.flat()]
     })
   }
@@ -73,10 +73,17 @@ export class DrawnImages {
         ...this.#drawCopy(image),
       ]
     }
+    return this.#drawNews()
+  }
+
+  #drawNews(): RegistryStep[] {
+    const random = this.#random
+    if (this.#checks.length === 0) return []
     const repository =
       this.#hasCache && random.chance(0.5) ? this.#focus.replace(ORIGIN, CACHE) : this.#focus
     const image = `${repository}@${random.pick([this.#builds[0], ...this.#builds])}`
-    const check = random.pick(this.#checks)
+    const attested = this.#checks.filter((each) => 'passed' in each)
+    const check = random.pick([...this.#checks, ...attested])
     if ('signedBy' in check)
       return [
         { do: random.pick(['sign', 'unsign', 'unsign']), image, by: random.pick(check.signedBy) },

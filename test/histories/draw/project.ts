@@ -75,6 +75,7 @@ const THEMES: FeatureName[][] = [
     'a trial',
     'onMissing',
     'older settings',
+    'default deny',
     'pinned workloads',
     'many vendors',
     'a second signer',
@@ -144,7 +145,13 @@ export class DrawnProject {
     const exceptions = this.versions.flatMap(({ documents }) =>
       documents.filter(({ kind }) => kind === 'exception'),
     )
-    const of = random.pick(['trial', 'strictness', 'list', undefined, undefined] as const)
+    const of = random.pick([
+      'trial',
+      'strictness',
+      this.files.config.list ? 'trial' : 'list',
+      undefined,
+      undefined,
+    ] as const)
     if (of === 'list') {
       const isRefused = this.versions.some(({ config }) => config.list || config.onMissing)
       return isRefused ? undefined : { of, list: random.pick(['digests', 'tags']) }

@@ -21,8 +21,8 @@ interface Forecast {
   by: NonNullable<Attempt['foretoldBy']>
   files: Files
   workloads: string[]
-  /** The audit has found a fault, so the next refresh may remove entries. */
-  endsWithRefresh?: boolean
+  /** The audit has found a fault. So the functions may deny a Pod, and the next refresh remove its entry. */
+  hasFindings?: boolean
 }
 
 /** The steps that leave a forecast standing. */
@@ -222,7 +222,7 @@ class Play {
   async #sync(deployment: Deployment, job: 'sync' | 'refresh'): Promise<void> {
     const { commands, api } = this.#stage
     const files = this.#files
-    this.#forecasts = this.#forecasts.filter(({ endsWithRefresh }) => !endsWithRefresh)
+    this.#forecasts = this.#forecasts.filter(({ hasFindings }) => !hasFindings)
     await commands.addList(deployment)
     const result = await commands.sync(deployment, job)
     await api.settle()
@@ -267,7 +267,7 @@ class Play {
       by: 'outage forecast',
       files,
       workloads: seen.filter((name) => !blocked.includes(name)),
-      endsWithRefresh: exitCode !== 0,
+      hasFindings: exitCode !== 0,
     })
     this.#network.outage = { of: 'functions', how: 'hang' }
     await this.#workloads.askForPods(' in an outage')
@@ -308,7 +308,8 @@ class Play {
   #record({ workload, title, ...answered }: Answered): void {
     const { mutate, validate, synced } = this.#state
     const { outage } = this.#network
-    const isInForce = ({ files, by }: Forecast) =>
+    const isInForce = ({ files, by, hasFindings }: Forecast) =>
+      (!hasFindings || outage?.of === 'functions') &&
       !isLockedOut({ outage }) &&
       [mutate, validate, synced].every((each) => each === files) &&
       (by === 'outage forecast') === (outage !== undefined)
