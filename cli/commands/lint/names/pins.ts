@@ -10,7 +10,7 @@ import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
 import { toPodCreation } from '#shared/tools/fleet/audit/pod.ts'
 import { groupsOf } from '#shared/tools/grouped.ts'
 import { maySelectBoth } from '#shared/tools/webhook/selectors.ts'
-import { fillGlob } from './suggest.ts'
+import { fillGlob, splitTag } from './suggest.ts'
 
 /** A project may have a thousand vendors, so a rule is tried on the images of only this many globs. */
 const MAX_GLOBS = 8
@@ -109,11 +109,15 @@ function toPinner(policy: CompiledPolicy, cluster: Cluster): Pinner {
 }
 
 function listExamples(pinners: readonly Pinner[], texts: readonly string[]): string[] {
-  const images = pinners
+  const globs = pinners
     .flatMap(({ policy }) => policy.matchImageReferences)
-    .flatMap((each) => ('glob' in each ? fillGlob(each.glob) : []))
-  // Every image contains a text such as a slash.
-  const telling = texts.filter((text) => /\w{3}/.test(text))
-  const named = images.filter((image) => telling.some((text) => image.includes(text)))
-  return [...new Set([...named, ...images])].slice(0, MAX_GLOBS)
+    .flatMap((each) => ('glob' in each ? each.glob : []))
+  const images = globs.map(fillGlob)
+  // An example has a tag of its own. Every image contains a text such as a slash.
+  const telling = texts.map((text) => splitTag(text)[0]).filter((name) => /\w{3}/.test(name))
+  const named = images.filter((image) => telling.some((name) => image.includes(name)))
+  // A glob for a whole folder also covers a name of which the rule gives only the end.
+  const ofFolder = globs.filter((glob) => /(^|\/)\*+$/.test(splitTag(glob)[0])).slice(0, 1)
+  const first = named.slice(0, MAX_GLOBS - 1)
+  return [...new Set([...first, ...ofFolder.map(fillGlob), ...images])].slice(0, MAX_GLOBS)
 }

@@ -34,7 +34,9 @@ export function listTexts(rule: Rule): string[] {
 /** Returns a name that the glob matches, with plain words for its wildcards. */
 export function fillGlob(glob: string): string {
   const [name, tag] = splitTag(withoutDigest(glob.replaceAll(/\{([^,}]*)[^}]*\}/g, '$1')))
-  return toExample(name.replaceAll(/\*+/g, TEST_NAME) + tag.replaceAll(/\*+/g, TEST_TAG))
+  // A wildcard that ends a word, as in `web*`, is meant for the tag.
+  const repository = name.replace(/(?<=[a-z\d])\*+$/, '').replaceAll(/\*+/g, TEST_NAME)
+  return toExample(repository + tag.replaceAll(/\*+/g, TEST_TAG))
 }
 
 /**
@@ -75,8 +77,9 @@ export function splitTag(text: string): [name: string, tag: string] {
   return [text.slice(0, text.length - tag.length), tag]
 }
 
-/** A text may be a repository, a registry or the start of a path. */
+/** A text may be a repository, a registry, or the start, the middle or the end of a path. */
 function completeRepository(text: string): string[] {
+  if (text.startsWith('/')) return completeRepository(TEST_NAME + text)
   if (text.endsWith('/')) return [text + TEST_NAME]
   return /^[^/]+\.[a-z]+$/.test(text) ? [`${text}/${TEST_NAME}`] : [text]
 }

@@ -40,6 +40,7 @@ test.each<[string, object[], RegExp]>([
   ['selects versions in a project that pins nothing', policyIf(RELEASES, UNPINNING), GETS_PAST],
   ['selects a commit', policyIf(anyContainer("c.image.matches(':git-[0-9a-f]{40}$')")), GETS_PAST],
   ['selects the end of a tag', policyIf(anyContainer("c.image.endsWith('-prod')")), GETS_PAST],
+  ['selects the end of a path', policyIf(anyContainer("c.image.endsWith('/web:stable')")), GETS_PAST],
   ['reads the parsed tag', policyIf(anyContainer("image(c.image).tag() == 'stable'")), GETS_PAST],
   ['wants a registry and a tag', policyIf(anyContainer("c.image.startsWith('quay.test/') && c.image.endsWith(':stable')")), GETS_PAST],
   ['reads only a template', policyIf(`has(object.spec.template) && ${RELEASES.replace('spec', 'spec.template.spec')}`), GETS_PAST],

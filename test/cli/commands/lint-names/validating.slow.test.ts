@@ -99,3 +99,18 @@ test.each<[string, object[], Settings, RegExp | undefined]>([
 ])('whether the project pins: %s', async (_, documents, settings, says) => {
   expect(await lintNames(documents, settings)).toEqual(says ? [expect.stringMatching(says)] : [])
 })
+
+// biome-ignore format: one row per line
+test.each<[string, string, object[], string]>([
+  ['/web:latest', '*', [], 'app/web:latest'],
+  ['/shop/web:latest', '*', [], 'app/shop/web:latest'],
+  ['/shop/web:latest', `${SHOP}/web*`, [], `${SHOP}/web:latest`],
+  ['/web:latest', `${SHOP}/*`, OTHERS, `${SHOP}/web:latest`],
+  ['/web:latest', `${SHOP}/web:*`, OTHERS, `${SHOP}/web:latest`],
+])('lint names a ban of the ending %s where %s is pinned', async (ending, glob, others, image) => {
+  const ban = rule(everyContainer(`!c.image.endsWith('${ending}')`))
+  const own = pinning({ matchImageReferences: [{ glob }] }, 'web')
+  expect(await lintNames([...others, own, ban])).toEqual([
+    expect.stringContaining(`can pass with ${image}@sha256:… and fail with ${image},`),
+  ])
+})
