@@ -2,6 +2,7 @@ import { expect, test, vi } from 'vitest'
 import { blockUnder, readPage } from '#test/docs/pages.ts'
 import { openTerminal } from '#test/docs/terminal.ts'
 import { DEV_SAYS } from '#test/sentences/status.ts'
+import { idOf } from './parts/audit/setup.ts'
 import { freePort } from './parts/ports.ts'
 import { describeCluster, stage } from './parts/suite.ts'
 
@@ -9,7 +10,8 @@ describeCluster('the page on getting started', () => {
   test('leads from a new project through a trial to Deny, and to a cluster without webhooks', async () => {
     const { registry, workspace, neighbours, plane } = stage
     // The stage has what the page starts with kind and Docker. Only the two addresses are changed.
-    for (const name of ['api', 'test']) await registry.push(`shop/${name}`)
+    const api = await registry.push('shop/api')
+    await registry.push('shop/test')
     const page = readPage('docs/start/getting-started.md')
       .replaceAll('8443', String(await freePort()))
       .replaceAll('localhost:5001', registry.host)
@@ -27,7 +29,14 @@ describeCluster('the page on getting started', () => {
     await vi.waitFor(() => paste(step('Connect the cluster', 1)), 60_000)
     await neighbours.inForce()
     await paste(step('See what would be denied'))
-    await paste(step('See what would be denied', 1), 1)
+    const audit = step('See what would be denied', 1)
+    await paste(audit, 2)
+    // The page also says what the audit finds once a node runs the image.
+    const running = { name: 'legacy', image: api.tag, imageID: idOf(api), ready: true }
+    await plane.api('PATCH', '/api/v1/namespaces/default/pods/legacy/status', {
+      status: { phase: 'Running', containerStatuses: [running] },
+    })
+    await paste({ ...audit, output: /fail +default\/Pod\/legacy +policy signed-images/ }, 1)
 
     await paste(step('Sign an image'))
     await paste(step('Sign an image', 2))
