@@ -71,8 +71,13 @@ export async function startTrial(story: Story): Promise<void> {
   // The other Pods stay older than Countersign, so that the what-if has to go by their status.
   await story.replacePods(story.pick('api', 'checkout', 'report', 'auth', 'postgres'))
   const started = story.starts.flatMap(({ containers }) => containers.map(({ image }) => image))
-  expect(started).toContain(story.builds.find(story.find('api').image).pinned)
-  expect(started).toContain(story.find('postgres').image)
+  expect(started).toEqual(
+    expect.arrayContaining(story.pick('api', 'postgres').map(({ image }) => image)),
+  )
+  expect(
+    started.filter((image) => image.includes('@')),
+    'what the trial has pinned',
+  ).toEqual([])
   await story.stage.functions.while(DOWN, async () => {
     await story.replacePods(story.pick('mailer', 'ingress'))
     const unsigned = workload('Deployment', nameIntruder(story), { name: 'intruder' })
