@@ -41,6 +41,21 @@ test.each([
   expect(workloads[0]?.findings[0]?.message).toContain(`${DIGEST_SAYS.added} ${signed.tagged}`)
 })
 
+test.each([
+  ['both images', VERSION_AT_END, true],
+  ['only the sidecar', `!c.image.startsWith('mesh.') || ${VERSION_AT_END}`, false],
+])(
+  "beside a sidecar's digest, ours is blamed only if it breaks a rule: %s",
+  async (_, test, is) => {
+    const sidecar = `mesh.test/proxy:1@sha256:${'a'.repeat(64)}`
+    const objects = [storedWorkload('CronJob', 'nightly', [signed.tagged, sidecar])]
+    const policies = [policyText(world.keys), rule(test)]
+    const { workloads } = await audit(objects, { policies, config })
+    const finding = workloads[0]?.findings.find(({ policy }) => policy === 'names')
+    expect(finding?.message.includes(`${DIGEST_SAYS.added} ${signed.tagged}`)).toBe(is)
+  },
+)
+
 test('a cluster in audit mode pins nothing, but its what-if does', async () => {
   const policies = [policyText(world.keys), rule(VERSION_AT_END)]
   const objects = [

@@ -126,7 +126,8 @@ export function createFormFinder({ plan, current }: SharedPlan, ports: FormPorts
 
     const explain: PodForms['explain'] = async (passes) => {
       const added = listPinnedTags(listImages(written), listImages(pinned))
-      if (added.length > 0 && (await passes(written))) return blameAddedDigests(added)
+      if (added.length > 0 && (await failsByAdded(written, pinned, passes)))
+        return blameAddedDigests(added)
       const tags = [...new Set(listImages(pinned))].filter((image) => !isPinned(image))
       const whole = mapImages(pinned, (image) => (isPinned(image) ? image : guess(image)))
       if (tags.length === 0 || !(await passes(whole))) return undefined
@@ -137,6 +138,19 @@ export function createFormFinder({ plan, current }: SharedPlan, ports: FormPorts
     }
     return { written, pinned, isTakenOut, listInForce: once(listInForce), explain }
   }
+}
+
+/** A digest that the Pod has already, such as a sidecar's, may break the same rule as the added ones. */
+async function failsByAdded(
+  written: JsonObject,
+  pinned: JsonObject,
+  passes: Parameters<PodForms['explain']>[0],
+): Promise<boolean> {
+  if (await passes(written)) return true
+  const earlier = listImages(written).filter((image) => /:[^/]*@/.test(image))
+  const strip = (pod: JsonObject) =>
+    mapImages(pod, (image) => (earlier.includes(image) ? withoutDigest(image) : image))
+  return earlier.length > 0 && (await passes(strip(written))) && !(await passes(strip(pinned)))
 }
 
 /**
