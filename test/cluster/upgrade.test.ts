@@ -82,7 +82,7 @@ function setDefaults({ project }: Story, version: string): void {
 
 async function forgetAnnotation(story: Story): Promise<void> {
   setDefaults(story, '0.9')
-  await expectStop(story, [ATTESTED])
+  await expectStop(story, [ATTESTED], { lostInOutage: [ATTESTED] })
   setDefaults(story, '0.8')
 }
 

@@ -8,7 +8,12 @@ import type { Intent, Story } from './story.ts'
 // Every `npm run deploy` of the story is held to invariant 5: after exit code 0, each workload that
 // could get a Pod still can, and after any other code nothing has moved.
 
-interface Options {
+interface Warnings {
+  /** The output has to say of these workloads, and of no other, that they would no longer come back in an outage. */
+  lostInOutage?: readonly string[]
+}
+
+interface Options extends Warnings {
   /** With these, the deployment gets `--force`, and has to name them as the workloads that it stops. */
   forced?: readonly string[]
   /** A service is down, so the sync's refresh may fail. */
@@ -19,7 +24,7 @@ interface Options {
 export async function deploy(
   story: Story,
   change: Partial<Intent>,
-  { forced = [], isDown = false }: Options = {},
+  { forced = [], isDown = false, ...warnings }: Options = {},
 ): Promise<void> {
   const { project } = story
   const isFirst = story.intent === undefined
@@ -30,7 +35,7 @@ export async function deploy(
   for (const version of after.aliases) expect(before.aliases).not.toContain(version)
   // The first deployment ends with a copy that has the endpoint.
   if (!isFirst) expectServing(result, after.aliases)
-  if (forced.length > 0) expectNamed(story, result, forced)
+  if (forced.length > 0) expectNamed(story, result, forced, warnings)
   const listStopped = ({ refused }: Observed) =>
     refused.filter((name) => !before.refused.includes(name))
   const unnamed = listStopped(after).filter((name) => !forced.includes(name))
@@ -57,11 +62,12 @@ function intend(story: Story, change: Partial<Intent>): void {
   story.intent = { denies: false, covered: '', keys: [], ...story.intent, ...change }
 }
 
-/**
- * Runs a deployment that has to stop, name exactly these workloads as denied, and change nothing.
- * Returns those that it names because they would no longer come back in an outage.
- */
-export async function expectStop(story: Story, named: readonly string[]): Promise<string[]> {
+/** Runs a deployment that has to stop, name exactly these workloads as denied, and change nothing. */
+export async function expectStop(
+  story: Story,
+  named: readonly string[],
+  warnings: Warnings = {},
+): Promise<void> {
   const before = await observe(story)
   const result = await story.project.deploy()
   const shown = result.stdout + result.stderr
@@ -69,9 +75,8 @@ export async function expectStop(story: Story, named: readonly string[]): Promis
     before,
   )
   expect(result.code, shown).toBe(1)
-  expectNamed(story, result, named)
+  expectNamed(story, result, named, warnings)
   expectServing(result, before.aliases)
-  return listNamed(story, shown.split('\n').filter(warnsOfOutage))
 }
 
 interface Observed {
@@ -100,8 +105,14 @@ function listNamed({ workloads }: Story, lines: readonly string[]): string[] {
 }
 
 /** The output has to name these workloads as denied, and no others. At the end of a long list it may only count them. */
-function expectNamed(story: Story, result: Result, expected: readonly string[]): void {
+function expectNamed(
+  story: Story,
+  result: Result,
+  expected: readonly string[],
+  { lostInOutage = [] }: Warnings,
+): void {
   const shown = result.stdout + result.stderr
+  expectWarned(story, shown, lostInOutage)
   const lines = shown.split('\n').filter((line) => !warnsOfOutage(line))
   const named = listNamed(story, lines)
   const counted = Number(new RegExp(DEPLOY_SAYS.moreWorkloads('(\\d+)')).exec(shown)?.[1] ?? 0)
@@ -109,4 +120,19 @@ function expectNamed(story: Story, result: Result, expected: readonly string[]):
   expect
     .soft({ others, total: named.length + counted }, `invariant 5: what deploy names\n${shown}`)
     .toEqual({ others: [], total: expected.length })
+}
+
+/** Each reason has a line, and one workload may have several. So those that a line only counts may be named in another. */
+function expectWarned(story: Story, shown: string, expected: readonly string[]): void {
+  const lines = shown.split('\n').filter(warnsOfOutage)
+  const named = listNamed(story, lines)
+  const counts = lines
+    .join('\n')
+    .matchAll(new RegExp(`(\\d+) more ${DEPLOY_SAYS.lostInOutage}`, 'g'))
+  const counted = [...counts].reduce((sum, [, count]) => sum + Number(count), 0)
+  const others = named.filter((name) => !expected.includes(name))
+  const missing = expected.filter((name) => !named.includes(name)).slice(counted)
+  expect
+    .soft({ others, missing }, `invariant 5: what deploy says of an outage\n${shown}`)
+    .toEqual({ others: [], missing: [] })
 }

@@ -197,7 +197,7 @@ export async function dropVendor(story: Story): Promise<void> {
   const listed = pod(story.builds.find(image).pinned, { ...INTRUDER, ...MADE_UP_OWNER })
   project.remove(nameVendorPolicy('monitoring'))
   expect(listFailing(await story.whatIf())).toEqual(dropped)
-  await expectStop(story, dropped)
+  await expectStop(story, dropped, { lostInOutage: dropped })
   await project.upload()
 
   // The webhooks still name the deleted policy.

@@ -117,13 +117,14 @@ export async function denyTooMuch(story: Story): Promise<void> {
   story.forecasts.push({ source: 'the what-if', failing: listFailing(whatIf) })
   const denied = sortNames(story.workloads.filter(runsVendorImage))
   const before = await listRefusedWithoutFunctions(story)
-  const warned = await expectStop(story, denied)
-  await deployOrUpload(story, { exempt: undefined }, { forced: denied })
+  // Without the map, only the urgent exception has let the tag of the node cache come back.
+  const lostInOutage = [...denied, ...(usesMap(story) ? [] : ['node-cache'])]
+    .filter((name) => !before.includes(name))
+    .sort()
+  await expectStop(story, denied, { lostInOutage })
+  await deployOrUpload(story, { exempt: undefined }, { forced: denied, lostInOutage })
   const lost = (await listRefusedWithoutFunctions(story)).filter((name) => !before.includes(name))
-  const isAdmitted = (name: string) => !denied.includes(name)
-  expect
-    .soft(warned.filter(isAdmitted), 'the admitted workloads that no longer come back in an outage')
-    .toEqual(lost.filter(isAdmitted))
+  expect.soft(lost, 'the workloads that no longer come back in an outage').toEqual(lostInOutage)
 }
 
 /** Follows "A policy denies too much" in the runbook, after a workload has lost its Pod. */
