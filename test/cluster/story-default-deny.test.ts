@@ -4,13 +4,17 @@ import * as steps from './parts/story/default-deny/steps.ts'
 import { trustAttestingVendor } from './parts/story/default-deny/vendors.ts'
 import { checkStarts } from './parts/story/invariants.ts'
 import { admitVendorCopy } from './parts/story/steps/copies.ts'
+import * as names from './parts/story/steps/names.ts'
+import { hostTeams } from './parts/story/steps/teams.ts'
 import { tellStory } from './parts/story/tell.ts'
 
 tellStory(
   'the story of default deny',
   [
     ['36 workloads run before Countersign is there', steps.startWorkloads],
+    ['the cluster wants version tags, and forbids latest', names.addNameRules],
     ['beside signers on trial, it warns of exactly the images without a signer', steps.startTrial],
+    ['the commands foretell what a digest does to those rules', names.foretellDigests],
     ['beside signers that deny, it warns of the same, and stops nothing', steps.denySigners],
     [
       'Deny without exceptions would stop just the workloads that are warned of',
@@ -21,9 +25,11 @@ tellStory(
       'Deny beside 300 more vendors stops no workload, and a Pod costs two calls',
       steps.denyByDefault,
     ],
+    ['the rules about names meet the digests as foretold', names.meetDigests],
     ["a stranger's image stays out, as scan and simulate say", steps.keepStrangersOut],
     ['every workload comes back while the functions are down', steps.loseFunctions],
     ['every workload comes back while the registry is down', steps.loseRegistry, { only: 'full' }],
+    ['no digest, refresh or trial changes the verdict of a team', hostTeams],
     ['a vendor that only attests its platforms is trusted by one line', trustAttestingVendor],
     ["a required scan stops no workload, and admits no stranger's image", edits.requireScan],
     ['default deny for some namespaces leaves the signers to the others', edits.limitToNamespaces],

@@ -7,8 +7,10 @@ import * as keys from './steps/keys.ts'
 import * as leaving from './steps/leaving.ts'
 import * as listing from './steps/listing.ts'
 import * as migrating from './steps/migrating.ts'
+import * as names from './steps/names.ts'
 import * as pinned from './steps/pinned.ts'
 import * as releasing from './steps/releasing.ts'
+import { hostTeamsAndLift } from './steps/teams.ts'
 import type { Story } from './story.ts'
 import type { Step, StepOptions } from './tell.ts'
 
@@ -20,11 +22,17 @@ const FULL = { only: 'full' } as const
 /** The tools take longest to check, so several steps in a row share the check of a later one. */
 const TOOLS_LATER = { tools: [] } as const
 
+/** A step that ends with the policies that it began with needs no new forecast either. */
+const UNCHANGED = { ...TOOLS_LATER, hasOwnForecast: true } as const
+
 /** The life of the cluster until it gets the verified list. */
 export const FIRST_HALF: Step[] = [
   ['36 workloads run before Countersign is there', arriving.startWorkloads, TOOLS_LATER],
+  ['the cluster wants version tags, and forbids latest', names.addNameRules, UNCHANGED],
   ['the trial warns and stops nothing', arriving.startTrial, TOOLS_LATER],
+  ['the commands foretell what a digest does to those rules', names.foretellDigests, UNCHANGED],
   ['the policy denies on the own registry, after a what-if', arriving.denyOwnRegistry, TOOLS_LATER],
+  ['those rules meet the digests as foretold', names.meetDigests, UNCHANGED],
   [
     'the policy denies everywhere, with an exception for the vendors',
     arriving.denyAllButVendors,
@@ -90,6 +98,11 @@ export const SECOND_HALF: Step[] = [
   ['the policy denies again, on the own registry only', listing.denyOwnRegistryAgain, TOOLS_LATER],
   ...listOutageSteps('a glob on the own registry', { 'KMS is down': {} }),
   ["after the audit's advice, every workload comes back", listing.followAdvice, PINNED],
+  [
+    'no digest, refresh or trial changes the verdict of a team',
+    hostTeamsAndLift,
+    { ...UNCHANGED, only: 'pods' },
+  ],
   ['the runbook blocks two images, and the others come back', blockAndLift, { only: 'pods' }],
   // This step has every tool apply again by itself.
   ['Countersign leaves, and the cluster goes on without it', leaving.leave, { tools: [] }],

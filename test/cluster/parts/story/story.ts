@@ -84,6 +84,7 @@ export class Story {
   readonly cloud: Cloud
   readonly pin: Pin
   readonly uploads: boolean
+  readonly hasDefaultDeny: boolean
   readonly project: StoryProject
   readonly builds: Builds
   readonly workloads: readonly Workload[]
@@ -103,7 +104,7 @@ export class Story {
   private constructor(
     stage: Stage,
     cloud: Cloud,
-    { pin, uploads }: Variant,
+    { pin, uploads, hasDefaultDeny }: Variant,
     project: StoryProject,
   ) {
     const { host } = stage.registry
@@ -111,6 +112,7 @@ export class Story {
     this.cloud = cloud
     this.pin = pin
     this.uploads = uploads
+    this.hasDefaultDeny = hasDefaultDeny === true
     this.project = project
     this.builds = new Builds(host, stage.workspace.folder, cloud.account.moto)
     this.workloads = listWorkloads(host)

@@ -19,7 +19,7 @@ import {
 import { listRefused, surviveOutage } from '../outages.ts'
 import { NOT_SIGNED, POLICY } from '../project.ts'
 import { INTRUDER, MADE_UP_OWNER } from '../rules.ts'
-import { applyWorkloads } from '../steps/arriving.ts'
+import { applyWorkloads, deployDenyPiecemeal } from '../steps/arriving.ts'
 import { DOWN, type Story } from '../story.ts'
 import { locate, locateKind, OWN, VENDORS } from '../workloads.ts'
 import {
@@ -79,7 +79,8 @@ export async function startTrial(story: Story): Promise<void> {
 export async function denySigners(story: Story): Promise<void> {
   for (const file of [POLICY, ...SIGNING_VENDORS.map(nameVendorPolicy)])
     setAction(story, file, 'Deny')
-  await deployOrUpload(story, { denies: true })
+  await deployDenyPiecemeal(story)
+  story.intent = { ...story.intent!, denies: true }
   await expectTrial(story)
   const { stdout } = await story.project.run('audit --output inventory')
   expect.soft(stdout).toMatch(/"signers":.*"event":"inventory-end"/s)

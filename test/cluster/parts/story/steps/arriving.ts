@@ -94,7 +94,7 @@ export async function denyOwnRegistry(story: Story): Promise<void> {
   expect(listFailing(await story.whatIf())).toEqual(['auth', 'export'])
   trustBothKeys(story)
   await expectCleanWhatIf(story)
-  await deployDenyPiecemeal(story)
+  await deployDenyPiecemeal(story, expectFailingOpen)
   story.intent = { denies: true, covered, keys: ['image-signing', 'older'] }
   await story.stage.functions.while(DOWN, async () => {
     const { refusal } = await story.tryCreating(pod(story.find('api').image))
@@ -107,13 +107,16 @@ export async function denyOwnRegistry(story: Story): Promise<void> {
  * Goes through every mix of the two functions and the webhooks, none of which may stop a signed image.
  * `npm run deploy` does not stay in such a mix, so the functions are started by hand.
  */
-async function deployDenyPiecemeal(story: Story): Promise<void> {
+export async function deployDenyPiecemeal(
+  story: Story,
+  beforeSync?: (story: Story) => Promise<void>,
+): Promise<void> {
   const { project } = story
   const [trial, deny] = [story.stage.functions.listDeployed(), await project.build()]
   const steps = [
     () => project.start(deny, 'validate'),
     () => project.start(deny, 'mutate'),
-    () => expectFailingOpen(story),
+    () => beforeSync?.(story),
     () => project.start(trial, 'validate'),
     () => project.sync(),
     () => project.start(trial, 'mutate'),

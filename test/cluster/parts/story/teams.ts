@@ -1,0 +1,116 @@
+import { parse } from 'yaml'
+import { exception } from '../policies.ts'
+import type { Key } from './builds.ts'
+import { forEveryImage } from './default-deny/edits.ts'
+import { selectNamespaces } from './name-rules.ts'
+import { POLICY } from './project.ts'
+import type { Story } from './story.ts'
+
+// Three teams bring policies in which two features meet. Each team has a namespace, a policy and a
+// repository of its name, and its cases differ in their tags.
+
+/** Its policy and its exceptions have conditions that read an image's tag. */
+export const TAGS = 'tags'
+/** Its policy wants two signatures, and fails open. */
+export const APPROVALS = 'approvals'
+/** Its policy has a webhook of its own, and an exempt tag. Another one is on trial. */
+export const UPKEEP = 'upkeep'
+/** An exception skips that policy in this namespace. */
+export const SKIPPED = 'skipped'
+
+export const NOT_APPROVED = 'an image is not approved'
+
+/** The namespace, the tag, and who has signed it. */
+export const CASES = {
+  signed: [TAGS, '1', 'image-signing'],
+  unsigned: [TAGS, '2'],
+  waived: [TAGS, '3'],
+  'waived-by-signer': [TAGS, '4'],
+  built: [APPROVALS, '1', 'image-signing'],
+  approved: [APPROVALS, '2', 'image-signing', 'older'],
+  skipped: [SKIPPED, '1', 'image-signing'],
+  exempt: [UPKEEP, '2'],
+} satisfies Record<string, [namespace: string, tag: string, ...keys: Key[]]>
+
+export type Case = keyof typeof CASES
+
+export const nameFolder = ({ stage }: Story) => `${stage.registry.host}/teams/`
+
+export function nameTag(story: Story, name: Case): string {
+  const [namespace, tag] = CASES[name]
+  return `${nameFolder(story)}${namespace === SKIPPED ? UPKEEP : namespace}:${tag}`
+}
+
+const readStarter = ({ project }: Story) => parse(project.read(POLICY))
+
+/** A copy of the policy that `init` has written, for the repository `name` in some namespaces. */
+function copyStarter(story: Story, name: string, changes: object, namespaces = [name]): object {
+  const { spec, ...starter } = readStarter(story)
+  return {
+    ...starter,
+    metadata: { name },
+    spec: {
+      ...spec,
+      matchConstraints: {
+        ...spec.matchConstraints,
+        namespaceSelector: selectNamespaces(...namespaces),
+      },
+      matchImageReferences: [{ glob: `${nameFolder(story)}${name}*` }],
+      ...changes,
+    },
+  }
+}
+
+function renderException(name: Case, policies: string[], expression: string, images?: string[]) {
+  return exception(name, {
+    policyRefs: policies.map((each) => ({ name: each, kind: 'ImageValidatingPolicy' })),
+    matchConditions: [{ name: 'where', expression }],
+    images,
+  })
+}
+
+const withDefaultDeny = (story: Story, policy: string) =>
+  story.hasDefaultDeny ? [policy, 'default-deny'] : [policy]
+
+const hasImage = (test: string) =>
+  `object.spec.?template.spec.or(object.spec.?jobTemplate.spec.template.spec).orValue(object.spec).containers.exists(c, ${test})`
+
+export function renderTagPolicies(story: Story): object[] {
+  const releases = { name: 'releases', expression: hasImage("c.image.matches(':[0-9.]+$')") }
+  const waive = (name: Case, policies: string[]) => {
+    const tag = nameTag(story, name)
+    return renderException(name, policies, hasImage(`c.image == '${tag}'`), [tag])
+  }
+  const matchConditions = [...readStarter(story).spec.matchConditions, releases]
+  return [
+    copyStarter(story, TAGS, { matchConditions }),
+    waive('waived', withDefaultDeny(story, TAGS)),
+    waive('waived-by-signer', [TAGS]),
+  ]
+}
+
+export function renderApprovalPolicy(story: Story): object {
+  const cosign = { key: { data: story.project.olderKey }, ctlog: { insecureIgnoreTlog: true } }
+  return copyStarter(story, APPROVALS, {
+    failurePolicy: 'Ignore',
+    // The audit advises this, because a longer wait would cost the other policies their twins.
+    webhookConfiguration: { timeoutSeconds: 5 },
+    attestors: [...readStarter(story).spec.attestors, { name: 'approver', cosign }],
+    variables: [],
+    validations: forEveryImage(
+      'verifyImageSignatures(image, [attestors.project, attestors.approver]) == 2',
+      NOT_APPROVED,
+    ),
+  })
+}
+
+export function renderUpkeepPolicies(story: Story): object[] {
+  const inUpkeep = `request.namespace == '${UPKEEP}'`
+  const onTrial = { validationActions: ['Audit'], webhookConfiguration: { timeoutSeconds: 10 } }
+  return [
+    copyStarter(story, UPKEEP, { webhookConfiguration: { timeoutSeconds: 15 } }, [UPKEEP, SKIPPED]),
+    renderException('skipped', [UPKEEP], `request.namespace == '${SKIPPED}'`),
+    renderException('exempt', withDefaultDeny(story, UPKEEP), inUpkeep, [nameTag(story, 'exempt')]),
+    copyStarter(story, 'next-vendor', onTrial, [UPKEEP]),
+  ]
+}
