@@ -1,5 +1,5 @@
 // The terms in which `limits.ts` says when a limit applies.
-import type { Attempt, Config, NameTest, Policy } from './history.ts'
+import type { Attempt, Config, Files, NameTest, Policy } from './history.ts'
 import {
   applies,
   covers,

@@ -12,10 +12,10 @@ import {
   requestFor,
   type World,
 } from '#test/fakes/world.ts'
-import { createTally } from '#test/functions/default-deny/promise/tally.ts'
 import { scale } from '#test/runner/random.ts'
 import { CALLS, drawProject, drawSubmission } from './draw.ts'
 import { compile, startEngine } from './setup.ts'
+import { createTally } from './tally.ts'
 
 let world: World
 let pushed: PushedImage[]

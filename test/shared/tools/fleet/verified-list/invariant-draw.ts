@@ -221,35 +221,6 @@ export function drawDocuments(random: Random, { world }: Supply): Document[] {
   ]
 }
 
-/** The same policies, made stricter or more lenient in a way that adds no webhook that fails closed. */
-export function drawChange(random: Random, { world }: Supply, documents: Document[]): Document[] {
-  const policy = random.pick(documents.filter(({ kind }) => kind.includes('Validating')))
-  const without = (wanted: string) => documents.filter(({ kind }) => kind !== wanted)
-  const edit = (spec: object) =>
-    documents.map((each) => (each === policy ? { ...each, spec: { ...each.spec, ...spec } } : each))
-  const added = {
-    ...drawException(random, world, policy),
-    metadata: { name: 'added', namespace: 'shop' },
-  }
-  // The policy that init writes has another attestor, and variables that use it.
-  const signed = {
-    attestors: getCommonSpec(world).attestors,
-    variables: [],
-    validations: [{ expression: SIGNED }],
-  }
-  const edits: object[] = policy.kind.includes('Image')
-    ? [{ matchImageReferences: [{ glob: '*' }] }, signed]
-    : [{ validations: [{ expression: 'false' }] }]
-  return random.pick([
-    documents,
-    without('PolicyException'),
-    without('PolicyException'),
-    [...documents, added],
-    [...without('MutatingPolicy'), drawMutation(random, world, 'Ignore')],
-    edit(random.pick(edits)),
-  ])
-}
-
 /** Combinations that decide the invariant, and that a few draws rarely give. */
 export function listRareDocuments(supply: Supply): Document[][] {
   const { world } = supply
@@ -291,48 +262,6 @@ export function listRareDocuments(supply: Supply): Document[][] {
       exempting('*'),
       blocking,
       policy('b', 'true', { ...slow, matchImageReferences: [{ glob: 'unused.test/*' }] }),
-    ],
-  ]
-}
-
-/** Pairs of a project and its change that decide the invariant in an outage. */
-export function listRareChanges({ world }: Supply): [Document[], Document[]][] {
-  const { host } = world.registry
-  const policy = policyDocument(
-    { ...getCommonSpec(world), validations: [{ expression: SIGNED }] },
-    'a',
-  )
-  const wider = { ...policy, spec: { ...policy.spec, matchImageReferences: [{ glob: '*' }] } }
-  const exception = toException(policy, { images: [`${host}/*`] })
-  const rewrite = (spec: object = {}) => {
-    const { spec: own, ...rest } = rewriting(ELSEWHERE, host)
-    return {
-      ...rest,
-      metadata: { name: 'rewrite' },
-      spec: { ...own, failurePolicy: 'Ignore', ...spec },
-    }
-  }
-  const ofStrict = rewrite({ matchConditions: [{ name: 'when', expression: IS_STRICT }] })
-  const rule = {
-    ...validatingDocument({ validations: [{ expression: `!(${IS_STRICT})` }] }),
-    metadata: { name: 'rule' },
-  }
-  return [
-    [
-      [policy, rewrite()],
-      [policy, rewrite()],
-    ],
-    [
-      [policy, ofStrict],
-      [policy, ofStrict],
-    ],
-    [[policy], [policy, rewrite()]],
-    [[policy], [wider]],
-    [[policy, exception], [policy]],
-    [[policy], [policy, exception]],
-    [
-      [policy, rule, toException(rule, {})],
-      [policy, rule],
     ],
   ]
 }

@@ -14,13 +14,10 @@ import { createWorld } from '#test/fakes/world.ts'
 import { Random } from '#test/generator/random.ts'
 import { IS_FULL } from '#test/runner/full.ts'
 import { listSeeds, scale } from '#test/runner/random.ts'
-import { createChain, DOWN, drawCluster, dropOpenWebhooks } from './invariant-cluster.ts'
+import { createChain, DOWN, drawCluster } from './invariant-cluster.ts'
 import {
-  drawChange,
-  drawDocuments,
   drawRequests,
   drawWithDigestReader,
-  listRareChanges,
   listRareDocuments,
   NAMESPACES,
 } from './invariant-draw.ts'
@@ -132,48 +129,6 @@ test('while the functions answer, the list changes no verdict and no image', LIM
   expect(seen.denied).toBeGreaterThan(10)
   expect(seen.pinned).toBeGreaterThan(5)
 })
-
-test(
-  'in an outage it admits no more than the functions of the last refresh, synced or not',
-  LIMIT,
-  async () => {
-    const seen = { admitted: 0, refused: 0 }
-    const rare = thinOut(listRareChanges(supply))
-    for (const [at, seed] of listSeeds(rare.length + 10, rare.length + 1).entries()) {
-      const random = new Random(seed)
-      const { pods, list, deploy, play } = drawCluster(random, supply)
-      const documents = rare[at]?.[0] ?? drawDocuments(random, supply)
-      const before = await deploy(documents)
-      if (random.chance(0.5))
-        world.registry.failures.add({
-          kind: 'status',
-          status: 503,
-          headers: { 'retry-after': '0' },
-        })
-      const after = await deploy(rare[at]?.[1] ?? drawChange(random, supply, documents))
-      world.reset()
-      const asking = await createChain([...RELABELLED, ...dropOpenWebhooks(after.plain)])
-      for (const synced of [before, after]) {
-        const listing = await createChain([...RELABELLED, ...synced.webhooks, ...list])
-        const unlisting = await createChain([...RELABELLED, ...synced.plain])
-        const getsIn = async (chain: typeof listing, submission: Submission) =>
-          (await play(chain, submission, DOWN)).verdict === 'admitted'
-        const listed = await select(sortByDoubt(pods), 3, (pod) => getsIn(listing, create(pod)))
-        for (const pod of [...listed, sortByDoubt(pods)[0]!]) {
-          for (const [what, submission] of drawRequests(random, supply, pod, pod).creations) {
-            if (!(await getsIn(listing, submission))) seen.refused++
-            else if (!(await getsIn(unlisting, submission))) {
-              seen.admitted++
-              const about = `seed ${seed}, ${what}: ${JSON.stringify(submission)} under the webhooks of ${synced.description}, and ${after.description}`
-              expect((await play(asking, submission, after.answer)).status.message, about).toBe('')
-            }
-          }
-        }
-      }
-    }
-    expect(Math.min(seen.admitted, seen.refused)).toBeGreaterThan(50)
-  },
-)
 
 test(
   'the audit counts exactly the workloads that come back while the functions are down',

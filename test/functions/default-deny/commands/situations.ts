@@ -9,10 +9,16 @@ import {
   signedOneDay,
 } from './checks.ts'
 import type { ImageName } from './images.ts'
-import type { Place } from './oracle.ts'
 import type { Exception, Policy, Project } from './project.ts'
 
 // The projects that every run has, whatever its seed. Further policies and objects are drawn for them.
+
+/** What decides which policies and exceptions apply to an object. Only `shop` is in the zone. */
+export interface Place {
+  namespace: string
+  isPod: boolean
+  isStrict: boolean
+}
 
 /** An image, what default deny does with it, and where. The usual place is `shop`, with the strict label. */
 export type Row = [image: ImageName, verdict: 'passes' | 'fails', place?: Partial<Place>]

@@ -8,7 +8,7 @@ import type { ScannedObject } from '#shared/tools/scan/report.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { NAMESPACES, startServices, toPolicyName } from './cluster.ts'
 import { drawCases, type Manifest } from './draw-cases.ts'
-import { DEFAULT_DENY, describeProject, readsTime } from './project.ts'
+import { DEFAULT_DENY, readsTime } from './project.ts'
 
 const { supply, folder, env, deploy } = await startServices()
 
@@ -116,12 +116,16 @@ describe('admission, scan, simulate and audit agree', () => {
       simulate: await simulate(config, objects),
       audit: await audit(config, manifests),
     }
-    for (const object of objects) {
+    for (const { object, verdict } of manifests) {
       const created = await admit(object)
+      if (verdict !== undefined)
+        expect
+          .soft(created.denying.includes(DEFAULT_DENY) ? 'fails' : 'passes', JSON.stringify(object))
+          .toBe(verdict)
       const stored = object.kind === 'Pod' ? created : await admitRestart(admit, object)
       for (const [command, verdicts] of Object.entries(commands)) {
         const { isAdmitted, denying } = command === 'audit' ? stored : created
-        const about = `${command} of ${JSON.stringify(object)} with pin: ${pin} under ${describeProject(project)}`
+        const about = `${command} of ${JSON.stringify(object)} with pin: ${pin} under ${JSON.stringify(project)}`
         const said = verdicts.get(getName(object))
         // A scan does not know when the object will be applied.
         const mayNotKnow = command === 'scan' && project.policies.some(readsTime)

@@ -8,10 +8,9 @@ import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { trustingFetch } from '#functions/adapters/network-node.ts'
 import { createApp } from '#functions/app.ts'
 import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
-import { objectAt, objectsAt, stringAt, withMetadata } from '#shared/json/fields.ts'
+import { objectsAt, stringAt } from '#shared/json/fields.ts'
 import { type JsonObject, stringifyJson } from '#shared/json.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
-import { SEAL_ANNOTATION } from '#shared/seal/annotation.ts'
 import { scriptedReply } from '#shared/tools/apiserver/answers/scripted.ts'
 import type { WebhookClient } from '#shared/tools/apiserver/webhook-client.ts'
 import { toWebhookOptions } from '#shared/tools/webhook/cluster-options.ts'
@@ -38,7 +37,6 @@ export interface Settings {
 }
 
 interface Sending {
-  dropsSeal?: true
   oldObject?: JsonObject
 }
 
@@ -94,13 +92,12 @@ export async function startServices() {
     const [mutate, validate] = [0, 1].map(() => createApp(deployment, platform, ALL_PHASES))
 
     /** Creates an object, or updates `oldObject`. `denying` has the policies that deny it, of all webhooks. */
-    async function admit(object: JsonObject, { dropsSeal, oldObject }: Sending = {}) {
+    async function admit(object: JsonObject, { oldObject }: Sending = {}) {
       const denying = new Set<string>()
       const answer: WebhookClient = async (call) => {
         const isMutate = call.phase === 'mutate'
-        const review = dropsSeal && !isMutate ? withoutSeal(call.review!) : call.review!
         const headers = { 'content-type': 'application/json' }
-        const init = { method: 'POST', headers, body: stringifyJson(review) }
+        const init = { method: 'POST', headers, body: stringifyJson(call.review!) }
         const response = await ask((isMutate ? mutate : validate)!, call.url, init, {})
         const body = await response.text()
         for (const cause of objectsAt(JSON.parse(body), 'response', 'status', 'details', 'causes'))
@@ -116,17 +113,10 @@ export async function startServices() {
     return { config, admit }
   }
 
-  return { supply, folder, env, api, login, deploy }
+  return { supply, folder, env, deploy }
 }
 
 /** Takes the name from `NAMESPACE/NAME[IMAGE]`, in which the namespace and the image are optional. */
 export function toPolicyName(key: string): string {
   return key.split('[', 1)[0]!.replace(/^.*\//, '')
-}
-
-function withoutSeal(review: JsonObject): JsonObject {
-  const request = objectAt(review, 'request')
-  const object = objectAt(request, 'object')
-  const { [SEAL_ANNOTATION]: _, ...annotations } = objectAt(object, 'metadata', 'annotations')
-  return { ...review, request: { ...request, object: withMetadata(object, { annotations }) } }
 }

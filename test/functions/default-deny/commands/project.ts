@@ -111,7 +111,7 @@ export function renderDocuments(project: Project, { world, keys }: Supply): obje
 
   function renderPolicy(policy: Policy) {
     const { name, folder, checks } = policy
-    const uses = (text: string) => checks.some(({ cel }) => cel.includes(text))
+    const uses = (text: string) => checks.some((cel) => cel.includes(text))
     const document = signer(name, 'release', {
       ...place(policy),
       ...(policy.isOnTrial && AUDIT),
@@ -121,7 +121,7 @@ export function renderDocuments(project: Project, { world, keys }: Supply): obje
         .map(([key, data]) => keyAttestor(key, { data })),
       attestations: ATTESTATIONS.filter((each) => uses(`attestations.${each.name}`)),
       validationConfigurations: { required: policy.isRequired },
-      ...forEvery(...checks.map(({ cel }) => cel)),
+      ...forEvery(...checks),
     })
     const annotations = { [SIGNER_ANNOTATION]: 'provenance' }
     const metadata = { name, ...(policy.isAnnotated && { annotations }) }
@@ -147,21 +147,6 @@ export function renderDocuments(project: Project, { world, keys }: Supply): obje
   ]
 }
 
-/** Deletes a policy, and its name in the exceptions. */
-export function deletePolicy(project: Project, { name }: Policy): Project {
-  const exceptions = project.exceptions
-    .map((each) => ({ ...each, policies: each.policies.filter((other) => other !== name) }))
-    .filter(({ policies }) => policies.length > 0)
-  return { ...project, policies: project.policies.filter((each) => each.name !== name), exceptions }
-}
-
 export function readsTime({ checks, scope }: Policy): boolean {
-  return [CONDITIONS[scope], ...checks.map(({ cel }) => cel)].some((cel) => cel?.includes('time.'))
-}
-
-/** Describes the project for the message of a failure. */
-export function describeProject(project: Project): string {
-  return JSON.stringify(project, (key, value) =>
-    key === 'checks' ? value.map(({ cel }: Check) => cel) : value,
-  )
+  return [CONDITIONS[scope], ...checks].some((cel) => cel?.includes('time.'))
 }

@@ -84,7 +84,7 @@ export function drawScope(random: Random, draft: Draft, usual: Scope): Policy {
 }
 
 /** Draws anew which policies have a webhook of their own. No policy changes its meaning. */
-export function regroup(random: Random, project: Project, chance: number): Project {
+function regroup(random: Random, project: Project, chance: number): Project {
   const draw = (...more: Quirk[]) =>
     random.chance(chance) ? random.pick([...QUIRKS, ...more]) : undefined
   return {

@@ -9,7 +9,7 @@ export const SCAN = 'https://cosign.sigstore.dev/attestation/vuln/v1'
 export const PAST = '2020-01-01T00:00:00Z'
 export const FUTURE = '2100-01-01T00:00:00Z'
 
-/** What was really done to an image. The right verdicts come from this, and not from a verifier. */
+/** What is done to an image. */
 interface History {
   keys: readonly KeyName[]
   hasProvenance?: true

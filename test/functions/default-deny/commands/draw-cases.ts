@@ -4,9 +4,8 @@ import { Random } from '#test/generator/random.ts'
 import { listSeeds, SEED } from '#test/runner/random.ts'
 import { drawDefaults, drawProject, drawScope, listOthers } from './draw-project.ts'
 import type { Image, Supply } from './images.ts'
-import type { Place } from './oracle.ts'
 import type { Project } from './project.ts'
-import { type Row, SITUATIONS, type Situation } from './situations.ts'
+import { type Place, type Row, SITUATIONS, type Situation } from './situations.ts'
 
 /** A Pod or a Deployment. `verdict` is that of default deny, if a situation states it. */
 export interface Manifest {
@@ -23,13 +22,13 @@ export interface Case {
 }
 
 /** Nearly half of the images are what a signer's policy is written for. */
-export function drawImage(random: Random, { images, named }: Supply): Image {
+function drawImage(random: Random, { images, named }: Supply): Image {
   return random.chance(0.45)
     ? named(random.pick(['shop/api', 'vendor/db', 'built/app'] as const))
     : random.pick(images)
 }
 
-export function drawManifest(
+function drawManifest(
   random: Random,
   images: readonly Image[],
   given: Partial<Place> = {},
