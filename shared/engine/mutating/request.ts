@@ -15,6 +15,7 @@ import {
   OUTCOMES_ANNOTATION,
   SEAL_ANNOTATION,
 } from '../../seal/annotation.ts'
+import { blameStaleSelector } from '../failures/out-of-step.ts'
 import { type Finding, finding } from '../finding.ts'
 import type { EngineRun, InstanceState } from '../instance.ts'
 import { withEndedExceptions } from '../messages/ended-exceptions.ts'
@@ -33,7 +34,10 @@ export async function applyMutatingPolicies(
 ): Promise<EngineDecision> {
   try {
     const run = { call, instance, resolver: instance.createResolver(call, request) }
-    return toMutationDecision(await mutateObject(createView(request), run), request, run)
+    const view = createView(request)
+    const mutation = await mutateObject(view, run)
+    const findings = mutation.findings.map((each) => blameStaleSelector(each, view, call))
+    return toMutationDecision({ ...mutation, findings }, request, run)
   } catch (thrown) {
     return decideUnfinished(
       toAdmissionError(thrown, 'mutating'),
