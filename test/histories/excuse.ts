@@ -1,6 +1,6 @@
 import type { Files } from './history.ts'
 import { LIMITS, type Limit } from './limits.ts'
-import { ask, type Broken, isAllowedByAll, PROMISES } from './rules.ts'
+import { ask, type Broken, isAllowedByAll, isInStep, PROMISES } from './rules.ts'
 
 /** The names of the limits that excuse a broken promise. Undefined if they do not. */
 export function excuse(broken: Broken): string[] | undefined {
@@ -26,7 +26,11 @@ export function excuse(broken: Broken): string[] | undefined {
         (promise === PROMISES.sameWithList ||
           (promise === PROMISES.strictness && isAllowedByAll(other!))) &&
         limit.refuses?.(other!, ask(other!.validate!, other!))
-      if (other) return wasLimited || limit.differs?.({ promise, attempt, other }, question)
+      // Until the sync, a further webhook brings requests to policies that have not seen them before.
+      const isLimited =
+        !attempt.admitted && !isInStep(attempt) && limit.refuses?.(attempt, question)
+      if (other)
+        return wasLimited || isLimited || limit.differs?.({ promise, attempt, other }, question)
       return promise === PROMISES.foretold
         ? limit.surprises?.(attempt, question)
         : limit.refuses?.(attempt, question)

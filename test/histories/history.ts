@@ -124,8 +124,8 @@ export interface Rule extends Scope {
   every?: NameTest
   /** It also reads the time, so the API server cannot evaluate it by itself. */
   needsFunctions?: true
-  /** It is too long to share a match condition with another. */
-  isLong?: true
+  /** It compares all containers with each other, which costs too much for a shared match condition. */
+  isCostly?: true
 }
 
 /** A MutatingPolicy that sends the containers of `shop.example.com` to `cache.example.com`. */

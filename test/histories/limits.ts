@@ -77,6 +77,15 @@ export const LIMITS: Record<string, Limit> = {
       listObjections(withDigests(question)).some(({ policy }) =>
         isRuleAboutNames(policy, question),
       ),
+    differs: ({ promise, other }) => {
+      const question = ask(other.validate!, other)
+      const objections = listObjections(question)
+      return (
+        promise === PROMISES.strictness &&
+        objections.length > 0 &&
+        objections.every(({ policy }) => policy.kind === 'rule' && policy.every?.has === 'digest')
+      )
+    },
   },
   'an update changes nothing that a ValidatingPolicy reads': {
     says: ['reference/policies.md', 'An update that changes no field that the policy reads passes'],
@@ -407,7 +416,32 @@ export const LIMITS: Record<string, Limit> = {
     admits: ({ image, question }, { synced, admitted }) =>
       image.name.startsWith(CACHE) &&
       !admitted![question.images.indexOf(image)]!.startsWith(CACHE) &&
-      !listPolicies(synced!).some((each) => each.kind === 'rewrite' && applies(each, question)),
+      !isSame(listRewrites(synced), listRewrites(question.files)),
+  },
+  'an update that only drops a digest is not rewritten': {
+    says: ['guides/mutating.md', 'An image that only loses its digest counts as unchanged.'],
+    admits: ({ image, question }, { request, admitted }) =>
+      request.isUpdate &&
+      image.stored &&
+      image.name.startsWith(CACHE) &&
+      !admitted![question.images.indexOf(image)]!.startsWith(CACHE),
+  },
+  "an operator's image without a tag": {
+    says: ['reference/verified-list.md', 'it looks as if the operator had asked for the digest'],
+    surprises: ({ foretoldBy, request }) =>
+      foretoldBy === 'outage forecast' &&
+      request.owner === 'Database' &&
+      request.images.some(({ name }) => !/[:@][^/]*$/.test(name)),
+  },
+  'mutate is not called for a listed Pod until the sync': {
+    says: [
+      'guides/clusters.md',
+      'mutate either lacks that policy so far or is not called for the Pod',
+    ],
+    differs: ({ promise, attempt }) =>
+      promise === PROMISES.list &&
+      !isInStep(attempt) &&
+      attempt.message.includes('is not synced yet'),
   },
   'a stale webhook under older settings': {
     says: [

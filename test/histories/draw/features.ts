@@ -175,7 +175,7 @@ export const FEATURES = {
     draw({ documents }, random) {
       const names = ['rule', 'other-rule', 'third-rule'].slice(0, 1 + random.below(3))
       for (const name of names)
-        documents.push({ ...drawRule(name, random), ...maybe(random, 0.3, { isLong: true }) })
+        documents.push({ ...drawRule(name, random), ...maybe(random, 0.3, { isCostly: true }) })
     },
     appliesTo: hasKind('rule'),
   },
@@ -313,7 +313,7 @@ export const FEATURES = {
     draw(draft, random) {
       except('for-now', (repository) => ({
         endsAfterHours: random.pick([6.5, 6.5, 15, 100]),
-        ...maybe(random, 0.7, { images: drawPatterns(repository, random) }),
+        ...maybe(random, 0.85, { images: drawPatterns(repository, random) }),
       }))(draft, random)
       Object.assign(
         draft.config,
@@ -330,7 +330,7 @@ export const FEATURES = {
   'the verified list': {
     weight: 8,
     draw: set((random) => ({
-      list: random.pick(['digests', 'tags', 'tags']),
+      list: random.pick(['digests', 'tags']),
       ...maybe(random, 0.3, { validHours: 4 }),
     })),
     appliesTo: hasSetting('list'),

@@ -41,9 +41,7 @@ export function drawHistory(seed: number): History {
     { do: 'deploy' },
     { do: 'sync' },
     ...(random.chance(0.3) ? workloads.replaceAll() : []),
-    ...(files.config.list || change?.of === 'list'
-      ? random.several(1, () => ({ do: 'audit' as const }))
-      : []),
+    ...(files.config.list || change?.of === 'list' ? [{ do: 'audit' as const }] : []),
   ]
   /** What is under way ends after the next event or the one after it, so that events meet. */
   let ending: Step[] = []

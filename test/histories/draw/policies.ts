@@ -83,6 +83,7 @@ export function drawPatterns(repository: string, random: Random): string[] {
     `${repository}:*`,
     `${repository.split('/')[0]}/*`,
     `${repository}:1.0`,
+    `${repository}:1.0`,
   ])
   return random.chance(0.25) ? [pattern, `${TOOL}:*`] : [pattern]
 }

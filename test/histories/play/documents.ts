@@ -33,8 +33,6 @@ const OF_POD = 'object.spec.containers'
 const OF_ANY_KIND =
   'object.?spec.containers.or(object.?spec.template.spec.containers).or(object.?spec.jobTemplate.spec.template.spec.containers).orValue([])'
 
-const LONG_RULE_CHARS = 50_000
-
 const IS_STRICT = "object.metadata.?labels.strict.orValue('') == 'yes'"
 
 function writeTest({ has, isNegated, ignoresDigest }: NameTest): string {
@@ -109,12 +107,12 @@ function writeContainers({ kind, leavesOut }: Policy): string {
   return kind === 'rule' || kind === 'rewrite' || leavesOut === 'debug' ? OF_POD : OF_ANY_KIND
 }
 
-function writeRule({ every, needsFunctions, isLong }: Rule) {
+function writeRule({ every, needsFunctions, isCostly }: Rule) {
   const tests = [
     every ? `${OF_POD}.all(c, ${writeTest(every)})` : IS_STRICT,
     ...(needsFunctions ? ["time.now() > timestamp('2000-01-01T00:00:00Z')"] : []),
-    ...(isLong
-      ? [`object.metadata.?labels.team.orValue('') != '${'x'.repeat(LONG_RULE_CHARS)}'`]
+    ...(isCostly
+      ? [`${OF_POD}.all(a, ${OF_POD}.all(b, a.name != b.name || a.image == b.image))`]
       : []),
   ]
   return { matchConstraints: ONLY_PODS, validations: tests.map((expression) => ({ expression })) }
