@@ -75,7 +75,7 @@ function except(
     draft.documents.push({
       kind: 'exception',
       name,
-      policies: random.chance(0.4) ? fit : [random.pick(fit)],
+      policies: random.chance(0.55) ? fit : [random.pick(fit)],
       ...maybe(random, 0.6, { namespace: random.pick(['shop', 'shop', 'shop', 'lab'] as const) }),
       ...own,
     })
