@@ -115,3 +115,6 @@ export function differBeyondTrials(one: Files | undefined, other: Files | undefi
   ])
   return !isSame(first, second)
 }
+
+export const hasOpenDenial = (files: Files) =>
+  listPolicies(files).some(({ failsOpen, isOnTrial }) => failsOpen && !isOnTrial)

@@ -5,6 +5,7 @@ import type { Attempt } from './history.ts'
 import {
   deniesStale,
   differBeyondTrials,
+  hasOpenDenial,
   hasTrials,
   hasUnorderedTests,
   isBefore09,
@@ -297,7 +298,11 @@ export const LIMITS: Record<string, Limit> = {
     differs: ({ promise, attempt }, { files }) =>
       promise === PROMISES.trial &&
       attempt.code === 504 &&
-      (!files.config.list || listPolicies(files).some((each) => each.failsOpen && !each.isOnTrial)),
+      (!files.config.list || hasOpenDenial(files)),
+  },
+  'the forecast adds up no timeouts of policies that fail open': {
+    says: ['reference/verified-list.md', '`audit` does not add them up'],
+    surprises: ({ code }, { files }) => code === 504 && hasOpenDenial(files),
   },
   'any attestation names a signer under older settings': {
     says: [

@@ -222,7 +222,10 @@ class Play {
   async #sync(deployment: Deployment, job: 'sync' | 'refresh'): Promise<void> {
     const { commands, api } = this.#stage
     const files = this.#files
-    this.#forecasts = this.#forecasts.filter(({ hasFindings }) => !hasFindings)
+    // A refresh removes the entries of images that fail, or that a registry says are gone.
+    this.#forecasts = this.#forecasts.filter(
+      ({ hasFindings }) => !hasFindings && !isLockedOut(this.#network),
+    )
     await commands.addList(deployment)
     const result = await commands.sync(deployment, job)
     await api.settle()
