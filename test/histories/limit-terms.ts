@@ -118,3 +118,12 @@ export function differBeyondTrials(one: Files | undefined, other: Files | undefi
 
 export const hasOpenDenial = (files: Files) =>
   listPolicies(files).some(({ failsOpen, isOnTrial }) => failsOpen && !isOnTrial)
+
+export const needsSealedAbsence = (question: Question) =>
+  question.files.config.onMissing &&
+  question.images
+    .flatMap((image) => listDeciding(image, question))
+    .some(
+      (policy) =>
+        policy.kind === 'image policy' && policy.checks.some((check) => 'notSignedBy' in check),
+    )

@@ -17,6 +17,7 @@ import {
   listRewrites,
   mayBePinned,
   needsLateSidecar,
+  needsSealedAbsence,
   readsDigest,
   withDigests,
 } from './limit-terms.ts'
@@ -196,14 +197,8 @@ export const LIMITS: Record<string, Limit> = {
   },
   'a block list under onMissing: deny': {
     says: ['guides/verifying.md', 'A block list does not work with `outcomes.onMissing: deny`.'],
-    refuses: (_, question) =>
-      question.files.config.onMissing &&
-      question.images
-        .flatMap((image) => listDeciding(image, question))
-        .some(
-          (policy) =>
-            policy.kind === 'image policy' && policy.checks.some((check) => 'notSignedBy' in check),
-        ),
+    refuses: (_, question) => needsSealedAbsence(question),
+    surprises: (_, question) => needsSealedAbsence(question),
   },
   'nothing orders the attestations of a copy and its origin': {
     says: ['guides/copies.md', '| Any other | Is inconclusive |'],
@@ -495,11 +490,12 @@ export const LIMITS: Record<string, Limit> = {
       'guides/audit.md',
       'Which image an operator or injector asks for, once a MutatingPolicy has rewritten it.',
     ],
-    surprises: ({ request }, { images }) =>
+    surprises: ({ request, outage }, { images, files }) =>
       images.some(
         ({ wasRewritten, name, place }) =>
           wasRewritten &&
-          !name.startsWith(CACHE) &&
+          (!name.startsWith(CACHE) ||
+            (outage && listRewrites(files)!.some((each) => each.failsOpen))) &&
           (request.owner === 'Database' || place.endsWith('sidecar')),
       ),
   },

@@ -134,7 +134,8 @@ function drawOutage(random: Random, { hosts }: DrawnImages): Outage {
     of,
     host: random.pick(hosts),
     ...maybe(random, 0.6, { how }),
-    ...maybe(random, 0.3, { onlySignatures: true }),
+    // A registry that hides only the signatures is one that has none.
+    ...maybe(random, how === 'hides all' ? 0 : 0.3, { onlySignatures: true }),
   }
 }
 
