@@ -10,7 +10,7 @@ import type { CachedRun } from '../apply-policies.ts'
 import { withLookups } from '../host-calls/lookups.ts'
 
 /**
- * Selects the signers' policies whose match conditions are false only because their images are
+ * Selects the signers' policies whose match conditions are false only because images are
  * pinned, and returns them without conditions. Default deny would otherwise deny a signed tag for the
  * digest that mutate has added. A digest counts only if its tag points to it, so writing one by hand
  * admits no image that the tag would not.
@@ -20,11 +20,16 @@ export function selectMatchingAsTags(
   view: RequestView,
   run: CachedRun,
 ): Promise<PreparedPolicy[]> {
+  // A condition can also read the images that its policy does not cover.
+  const { extraction } = view
+  const containers =
+    extraction.status === 'ok' ? extraction.found.images.map(({ image }) => image) : []
   return withLookups(run, (lookups) =>
     unmatched
       .filter((prepared) => {
         const found = readsObject(prepared.policy.matchConditions) && getImages(prepared, view)
-        const pinned = found && found.status === 'ok' ? found.all.filter(isPinned) : []
+        const all = found && found.status === 'ok' ? [...found.all, ...containers] : []
+        const pinned = [...new Set(all)].filter(isPinned)
         const host = lookups(prepared.policy)
         const matchesWithout = (images: readonly string[]) =>
           images.length > 0 &&
