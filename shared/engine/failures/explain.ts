@@ -178,9 +178,9 @@ async function whyUnpinned(
   const images = errors.filter(({ error }) => error.code !== 'INTERNAL')
   if (images.length > 0)
     return withUnresolved(finding, { message: describeUnpinned(images), images })
-  if (!digests.has(image)) return finding
   const unseen = isSkipped ? toPassingError(finding, blameMissingMutate(finding.message)) : finding
-  if (known.callCache.isSealed(image)) return unseen
+  // The view has no such tag if a trial has been evaluated with its digest.
+  if (!digests.has(image) || known.callCache.isSealed(image)) return unseen
   const pinned = { ...known, view: patchView(view, writePins(pins, digests)) }
   const found = withFailingImages(await evaluateAll([prepared], pinned.view, known), pinned)
   const failure = found.find(({ status }) => status !== 'pass')
