@@ -7,15 +7,15 @@ import { EXAMPLES } from '#cli/pages/playground/examples/all.ts'
 import { scratch } from '#test/cli/commands/simulate/scratch.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { yamlOf } from '#test/shared/tools/apiserver/input/manifests.ts'
-import { blocksOf, blockUnder, PAGES, ROOT, readPage } from './pages.ts'
+import { blocksOf, PAGES, patternOf, ROOT, readPage } from './pages.ts'
 import { exampleProject } from './project.ts'
 
 const HEADING = "Rules about an image's name"
 const PINNING = readPage('docs/guides/pinning.md')
 const MIGRATING = readPage('docs/guides/migrating-validate-rules.md')
 
-const findYaml = (page: string, heading: string) =>
-  blocksOf(page).find((each) => each.heading === heading && each.language === 'yaml')?.text ?? ''
+const findBlock = (page: string, heading: string, language = 'yaml') =>
+  blocksOf(page).find((each) => each.heading === heading && each.language === language)?.text ?? ''
 
 /** The project that `init` writes, with its image policy under Deny. */
 async function openProject() {
@@ -28,16 +28,18 @@ async function openProject() {
 
 test('lint warns of the policy on the page about pinning only if it lacks its split', async () => {
   const { write, lint, at } = await openProject()
-  const policy = findYaml(PINNING, HEADING)
+  const policy = findBlock(PINNING, HEADING)
   write('policies/no-latest.yaml', policy)
   expect((await lint()).out).toContain('no errors, 0 warnings')
   write('policies/no-latest.yaml', policy.replace(".split('@')[0]", ''))
-  expect((await lint()).out.replaceAll(at('/'), '')).toMatch(blockUnder(PINNING, HEADING).output!)
+  expect((await lint()).out.replaceAll(at('/'), '')).toMatch(
+    patternOf(findBlock(PINNING, HEADING, 'text')),
+  )
 })
 
 test('lint gives the advice that the page about migrating names for its rule', async () => {
   const { write, run, lint, read } = await openProject()
-  write('old/policies.yaml', findYaml(MIGRATING, 'Export the rules'))
+  write('old/policies.yaml', findBlock(MIGRATING, 'Export the rules'))
   await run('migrate @old --validate --kyverno-version 1.18 --out @migrated')
   write('policies/fixed-tags.yaml', read('migrated/policies/fixed-tags.yaml'))
   const [, advice] = /says to write `(.*?)`/.exec(MIGRATING) ?? []
