@@ -8,6 +8,7 @@ const {
   acme,
   blocked,
   blockedDigest,
+  byName,
   defaultDeny,
   exempting,
   exporter,
@@ -145,15 +146,8 @@ const without = (resource: string) =>
       resources: rule.resources.filter((each) => each !== resource),
     })),
   })
-/** Its `required` can rely on the signer, so it stays in that webhook. */
 const readsLabels = (spec: object) =>
-  signer('trial', 'release', {
-    ...matching(`${host}/*`),
-    ...forEvery(`has(object.metadata.labels) || ${SIGNED}`),
-    ...OPEN,
-    ...AUDIT,
-    ...spec,
-  })
+  byName('has(object.metadata.labels)', { ...OPEN, ...AUDIT, ...spec })
 
 test.each<[string, JsonObject, object[], string, object[]]>([
   [
@@ -171,7 +165,7 @@ test.each<[string, JsonObject, object[], string, object[]]>([
     [defaultDeny({ matchConditions: [], ...timeout(30) }), shop()],
   ],
   [
-    'a trial that takes the list from their webhook',
+    'a policy that only audits, and takes the list from their webhook',
     pod(web.pinned),
     [defaultDeny(OPEN), shop(OPEN), readsLabels({})],
     'timeoutSeconds in each policy of that webhook that only audits',
@@ -180,7 +174,8 @@ test.each<[string, JsonObject, object[], string, object[]]>([
 ])(
   'the advice for %s keeps default deny and its signer together',
   async (_, workload, before, fix, after) => {
-    const cluster = openCluster([workload])
+    // A trial would get a webhook of its own.
+    const cluster = openCluster([workload], '0.9', { trialUntilDeny: false })
     const { blocked: found } = await (await cluster.deploy(before)).forecast()
     expect(found.map((each) => each.fix)).toContainEqual(expect.stringMatching(fix))
 

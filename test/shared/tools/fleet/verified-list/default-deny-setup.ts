@@ -105,11 +105,11 @@ export async function useProject() {
   function openCluster(
     pods: readonly JsonObject[],
     defaults = '0.9',
-    { hasMap = true, hosts = [host] } = {},
+    { hasMap = true, hosts = [host], trialUntilDeny = true } = {},
   ) {
     const supply = { world, signed: [web], unsigned: [unsigned] }
     const registries = { allow: hosts, plainHttp: hosts }
-    const config = { defaults, trialUntilDeny: true, staleWebhooks: 'evaluate', registries }
+    const config = { defaults, trialUntilDeny, staleWebhooks: 'evaluate', registries }
     const cluster = drawCluster(new Random(1), supply, { hasMap, mayAudit: false, config })
     const { namespaces, list, map, platform, signal } = cluster
     cluster.pods.splice(0, Number.POSITIVE_INFINITY, ...pods)
