@@ -105,7 +105,7 @@ export function isSignedAsTag({ why, image, question }: Objection): boolean {
 }
 
 export const listRewrites = (files: Files | undefined) =>
-  files?.documents.filter(({ kind }) => kind === 'rewrite')
+  files?.documents.filter((each) => each.kind === 'rewrite')
 
 /** Starting or ending a trial has promises of its own. */
 export function differBeyondTrials(one: Files | undefined, other: Files | undefined): boolean {
