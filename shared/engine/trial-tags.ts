@@ -1,4 +1,5 @@
 import { isPod } from '../admission/workloads.ts'
+import { mayTestText } from '../policy/analysis/extractors.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { RequestView } from '../policy/request-view.ts'
 import { findTags } from '../policy/tags.ts'
@@ -55,6 +56,13 @@ export function selectLeftByTrial(
     .filter(({ policy }) => policy.mutateDigest && !isOnTrial(policy, call))
     .flatMap(listTags)
     .filter(isLeft)
+  // Mutate also leaves a tag that fails a policy whose extractor would lose it by the digest.
+  const mayLoseTag = ({ policy }: PreparedPolicy) =>
+    isOfPod &&
+    !call.stale?.isOfTrial &&
+    policy.images.some(({ expression }) => mayTestText(expression.ast))
   // A policy that pins nothing itself, such as default deny, would have found those digests too.
-  return policies.filter((each) => listTags(each).some((tag) => left.includes(tag)))
+  return policies.filter(
+    (each) => listTags(each).some((tag) => left.includes(tag)) && !mayLoseTag(each),
+  )
 }
