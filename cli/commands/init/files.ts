@@ -1,3 +1,4 @@
+import { CREATE_EMPTY_SIGNING_CONFIG, USE_EMPTY_SIGNING_CONFIG } from '#cli/common/output/cosign.ts'
 import { SIGNING_KEY, type Signer } from '#cli/common/sample-policies/init.ts'
 import { NEWEST_DEFAULTS } from '#shared/deployment/defaults.ts'
 
@@ -185,11 +186,7 @@ A cluster's token is part of its webhook URLs. Git ignores \`tokens/\`, so keep 
 `
 }
 
-/** Without a config that names no service, cosign 3 uploads the signature to Sigstore's public log. */
-const COSIGN_CONFIG = 'cosign signing-config create --out no-services.json'
-const COSIGN_SIGN = 'cosign sign --signing-config no-services.json'
-
-const LOCAL_KEY_STEP = `Sign an image with the local test key: \`countersign sign --key ${PRIVATE_KEY_FILE} IMAGE@DIGEST\`. With cosign 3, run \`cosign import-key-pair --key ${PRIVATE_KEY_FILE}\` and \`${COSIGN_CONFIG}\`, then \`${COSIGN_SIGN} --key import-cosign.key IMAGE@DIGEST\`. Verify the signature: \`countersign verify --key ${PUBLIC_KEY_FILE} IMAGE\`.
+const LOCAL_KEY_STEP = `Sign an image with the local test key: \`countersign sign --key ${PRIVATE_KEY_FILE} IMAGE@DIGEST\`. With cosign 3, run \`cosign import-key-pair --key ${PRIVATE_KEY_FILE}\` and \`${CREATE_EMPTY_SIGNING_CONFIG}\`, then \`cosign sign ${USE_EMPTY_SIGNING_CONFIG} --key import-cosign.key IMAGE@DIGEST\`. Verify the signature: \`countersign verify --key ${PUBLIC_KEY_FILE} IMAGE\`.
 
    Set \`${SEAL_VARIABLE}\` for the functions to the output of \`openssl rand -base64 32\`. In production, use keys in KMS.`
 
@@ -216,5 +213,5 @@ function renderKmsStep(region: string): string {
 ${renderSealingCommands(region)}
    \`\`\`
 
-   The functions need \`kms:GetPublicKey\` on the first key and \`kms:GenerateMac\` on the second. Signing needs \`kms:GetPublicKey\` and \`kms:Sign\` on the first: \`countersign sign --key ${SIGNING_KEY} --region ${region} IMAGE@DIGEST\`. With cosign 3, run \`${COSIGN_CONFIG}\`, then \`AWS_REGION=${region} ${COSIGN_SIGN} --key ${SIGNING_KEY} IMAGE@DIGEST\`.`
+   The functions need \`kms:GetPublicKey\` on the first key and \`kms:GenerateMac\` on the second. Signing needs \`kms:GetPublicKey\` and \`kms:Sign\` on the first: \`countersign sign --key ${SIGNING_KEY} --region ${region} IMAGE@DIGEST\`. With cosign 3, run \`${CREATE_EMPTY_SIGNING_CONFIG}\`, then \`AWS_REGION=${region} cosign sign ${USE_EMPTY_SIGNING_CONFIG} --key ${SIGNING_KEY} IMAGE@DIGEST\`.`
 }

@@ -1,3 +1,4 @@
+import { CREATE_EMPTY_SIGNING_CONFIG, USE_EMPTY_SIGNING_CONFIG } from '#cli/common/output/cosign.ts'
 import { quoteForShell } from '#cli/common/output/shell.ts'
 import type { Attestor } from '#shared/signature/types.ts'
 
@@ -7,23 +8,35 @@ type CosignAttestor = Exclude<Attestor, { kind: 'notary' }>
 export function formatSignCommand(image: string, attestor: Attestor): string {
   if (attestor.kind === 'notary') return `notation sign ${quoteForShell(image)}`
   const { source, annotations = {} } = attestor
+  // An entry in the public log cannot be taken back, so none is made unless it is needed.
   const isUnlogged = needsNoService(attestor)
+  const needsConfig = isUnlogged && !source?.tagPrefix
   const words = [
     ...listSignerFlags(attestor),
     ...Object.entries(annotations).flatMap((pair) => ['-a', pair.join('=')]),
-    // Only the tags of cosign's older layout have a prefix.
-    ...(source?.tagPrefix
-      ? ['--new-bundle-format=false', `--attachment-tag-prefix=${source.tagPrefix}`]
-      : []),
-    // cosign 3 refuses its default signing config for that layout.
-    ...(isUnlogged || source?.tagPrefix ? ['--use-signing-config=false'] : []),
-    // An entry in the public log cannot be taken back, so none is made unless it is needed. cosign 3
-    // deprecates this flag, but cosign 2 takes `--signing-config` only for the newer layout.
-    ...(isUnlogged ? ['--tlog-upload=false'] : []),
-    image,
+    ...(source?.tagPrefix ? listPrefixFlags(source.tagPrefix, isUnlogged) : []),
   ]
-  const variable = source?.repository && `COSIGN_REPOSITORY=${quoteForShell(source.repository)} `
-  return `${variable ?? ''}cosign sign ${words.map(quoteForShell).join(' ')}`
+  return [
+    ...(needsConfig ? [CREATE_EMPTY_SIGNING_CONFIG, '&&'] : []),
+    ...(source?.repository ? [`COSIGN_REPOSITORY=${quoteForShell(source.repository)}`] : []),
+    'cosign sign',
+    ...words.map(quoteForShell),
+    ...(needsConfig ? [USE_EMPTY_SIGNING_CONFIG] : []),
+    quoteForShell(image),
+  ].join(' ')
+}
+
+/**
+ * Only the tags of cosign's older layout have a prefix, and that layout takes no signing config.
+ * cosign 3.1 deprecates all of these flags, but has no other way to write such a tag.
+ */
+function listPrefixFlags(prefix: string, isUnlogged: boolean): string[] {
+  return [
+    '--new-bundle-format=false',
+    `--attachment-tag-prefix=${prefix}`,
+    '--use-signing-config=false',
+    ...(isUnlogged ? ['--tlog-upload=false'] : []),
+  ]
 }
 
 function listSignerFlags(attestor: CosignAttestor): string[] {

@@ -1,6 +1,7 @@
 import picocolors from 'picocolors'
 import { plainHttpHint } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
+import { USE_EMPTY_SIGNING_CONFIG } from '#cli/common/output/cosign.ts'
 import { escapePlain } from '#cli/common/output/terminal.ts'
 import type { AdmissionError } from '#shared/errors.ts'
 import { counted } from '#shared/numbers.ts'
@@ -121,5 +122,8 @@ function adviseSigning(command: string, hasOthers: boolean): string[] {
     ...(hasOthers ? [warning] : []),
     '  Only the signature of the index counts. Sign the index in the same way as those images, for example:',
     `    ${command}`,
+    ...(command.includes(USE_EMPTY_SIGNING_CONFIG)
+      ? ['  With cosign 2, pass --tlog-upload=false in place of the signing config.']
+      : []),
   ]
 }

@@ -98,11 +98,12 @@ export async function startSigners(workspace: Workspace) {
     ),
     HTTPS_PROXY: await serveDeadEnd(workspace, wanted),
   }
-  const run = async (program: string, line: string): Promise<Result> => {
-    const result = await workspace.run(program, line.split(' ').filter(Boolean), { env })
-    if (wanted.length > 0) throw new Error(`${program} ${line} wanted ${wanted.splice(0).join()}`)
-    return result
+  const start = async (program: string, args: string[]): Promise<Result> => {
+    const result = await workspace.run(program, args, { env })
+    if (wanted.length === 0) return result
+    throw new Error(`${program} ${args.join(' ')} wanted ${wanted.splice(0).join()}`)
   }
+  const run = (program: string, line: string) => start(program, line.split(' ').filter(Boolean))
   const format = ({ layout }: Writer) => `--new-bundle-format=${layout === 'bundle'}`
   workspace.write('nobody.json', {
     mediaType: 'application/vnd.dev.sigstore.trustedroot+json;version=0.1',
@@ -128,6 +129,7 @@ export async function startSigners(workspace: Workspace) {
   return {
     hosts,
     run,
+    runInShell: (script: string) => start('sh', ['-c', script]),
     /** A new repository below this folder, which selects the policy. */
     at,
 

@@ -30,7 +30,8 @@ const leaf = mint({ keyName: 'index leaf', issuer: ca, validity })
 const target = { url: registry.url, repository: 'web' }
 const NAME = `${registry.host}/web`
 const BY_KEY = ['--key', workspace.write('key.pub', pem)]
-const UNLOGGED = '--use-signing-config=false --tlog-upload=false'
+const CONFIG = 'cosign signing-config create --out no-services.json &&'
+const UNLOGGED = '--signing-config no-services.json'
 
 type Sign = (descriptor: Descriptor) => Promise<unknown>
 const withKey: Sign = (descriptor) =>
@@ -84,7 +85,7 @@ async function verify(args = BY_KEY) {
 const REJECTED = { code: 1, verdict: 'rejected' }
 
 describe.each<[string, Sign, () => string[], string]>([
-  ['a cosign key', withKey, () => BY_KEY, `cosign sign --key KEY ${UNLOGGED}`],
+  ['a cosign key', withKey, () => BY_KEY, `${CONFIG} cosign sign --key KEY ${UNLOGGED}`],
   [
     'a keyless identity',
     (descriptor) =>
@@ -116,7 +117,7 @@ describe.each<[string, Sign, () => string[], string]>([
       '--annotation=stage=prod',
       `--signature-repository=${registry.host}/signatures`,
     ],
-    `COSIGN_REPOSITORY='${registry.host}/signatures' cosign sign --key KEY -a stage=prod ${UNLOGGED}`,
+    `${CONFIG} COSIGN_REPOSITORY='${registry.host}/signatures' cosign sign --key KEY -a stage=prod ${UNLOGGED}`,
   ],
 ])('with %s', (_, sign, args, command) => {
   test('an index of signed images is rejected with advice, until it is signed itself', async () => {
@@ -163,7 +164,8 @@ test('the text names each image, and warns of those that are not signed', async 
     not signed  ${digests[1]}  linux/arm64
   A signature of the index admits every image in it, so first make sure that you trust the others.
   Only the signature of the index counts. Sign the index in the same way as those images, for example:
-    cosign sign --key KEY ${UNLOGGED} '${NAME}@${index.digest}'
+    ${CONFIG} cosign sign --key KEY ${UNLOGGED} '${NAME}@${index.digest}'
+  With cosign 2, pass --tlog-upload=false in place of the signing config.
 
 rejected
 `)
