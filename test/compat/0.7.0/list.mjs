@@ -21,7 +21,7 @@ const startStored = (name) => startCopy(name, [...listOwners(), ...readSynced()]
 /** Each entry of the list with its hash and its hours, and each tag of the map with its owner. */
 const listEntries = (cluster) =>
   [LIST, MAP].flatMap((role) =>
-    findStored(cluster, 'ClusterRole', role).rules.flatMap(
+    (findStored(cluster, 'ClusterRole', role)?.rules ?? []).flatMap(
       ({ apiGroups, resources, verbs, resourceNames }) =>
         resourceNames.map((name) => `${role} ${apiGroups} ${resources} ${name} ${verbs}`),
     ),

@@ -31,10 +31,10 @@ const SEALED = ['vendor', 'copy', 'attested', 'both-platforms', 'of-another-webh
 const compare = (name, value) => compareRecorded('functions', name, value, findMissing)
 
 /** This URL names no policies, so all of them apply. */
-const callAll = (phase, pod) => createCall(`/v1/prod/${TOKEN}/ivpol/${phase}`, pod)
+export const callAll = (phase, pod) => createCall(`/v1/prod/${TOKEN}/ivpol/${phase}`, pod)
 
 /** A twin has the URL of another webhook. */
-const listWebhooks = () =>
+export const listWebhooks = () =>
   readSynced()
     .flatMap(({ webhooks = [] }) => webhooks)
     .filter(({ name }) => !name.startsWith('twin-'))
@@ -42,13 +42,13 @@ const listWebhooks = () =>
 
 const findShortPath = () => listWebhooks().find(([, path]) => /validate.*\.short\./.test(path))[1]
 
-const probe = (path) => [
+export const probe = (path) => [
   createCall(path, createPod('countersign-sync-probe'), { dryRun: true }),
   (answer) => readWarnings(answer).map((each) => ({ ...each, isStale: each.webhook === 'stale' })),
 ]
 
 /** Reads a decision. It throws on the other verdict, so that `--record` fails too. */
-const expectAllowed =
+export const expectAllowed =
   (isAllowed) =>
   ({ review: { response }, log }) => {
     if (response.allowed !== isAllowed) throw new Error(`allowed is ${response.allowed}`)
@@ -93,7 +93,7 @@ async function checkWebhooks() {
   await checkCalls(BUILD, rows, compare)
 }
 
-const readAnnotations = (response) =>
+export const readAnnotations = (response) =>
   Object.fromEntries(
     decodePatch(response)
       .patch.filter(({ path }) => path.startsWith('/metadata/annotations/'))

@@ -41,7 +41,7 @@ const startStored = (name) => startCopy(name, [...RUNNING, ...readSynced()])
 const GOOD_PODS = LISTED.map((name) => createNextPod(name))
 const PODS = [...GOOD_PODS, ...UNLISTED.map(createPinnedPod)]
 
-function simulateOutage(name, objects, admitted, pods = PODS) {
+export function simulateOutage(name, objects, admitted, pods = PODS) {
   const existing = writeObjects(`${name}.json`, [...listNamespaces(), ...objects])
   const flags = '--no-project --kubernetes 1.37 --answer *=down -o json'
   return [

@@ -39,10 +39,10 @@ const findMissing = createComparison({
   remarks: /^limits$/,
 })
 
-const listInventory = ({ out }) =>
+export const listInventory = ({ out }) =>
   parseLog(out).filter(({ event }) => event.startsWith('inventory'))
 
-async function checkController() {
+export async function checkController() {
   await check('controller: its inventory and metrics', async () => {
     const running = start(
       program,
@@ -93,7 +93,7 @@ function listAuditRows() {
 }
 
 /** The comparison passes over whole timestamps, so these are cut to the hour. */
-const cutTimes = (text) => text.replaceAll(/(?<=T\d\d):[\d:.]+Z/g, '')
+export const cutTimes = (text) => text.replaceAll(/(?<=T\d\d):[\d:.]+Z/g, '')
 
 function listReportRows() {
   const stored = read(work, INVENTORY)
