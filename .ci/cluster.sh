@@ -2,8 +2,11 @@
 # The job cluster of .ci/run, and its parts: a real control plane, real GitOps tools, signers and registries, and a real node.
 # In a full run, each part has to end within an hour on two cores. A new part also needs its job in .github/workflows/ci.yaml.
 suite_parts=(story story-outages deploy scan fleet histories admission)
-older_parts=(kubernetes-1.34 kubernetes-1.30)
-cluster_parts=("${suite_parts[@]}" "${older_parts[@]}" gitops clients node)
+older_parts=(kubernetes-1.36 kubernetes-1.34 kubernetes-1.30)
+cluster_parts=("${suite_parts[@]}" "${older_parts[@]}" gitops clients cosign-3.1 node)
+
+# runs_part PART: whether this run has a part that the job cluster has only in a full run.
+runs_part() { runs "$1" || { [ -n "$TEST_FULL" ] && runs cluster; }; }
 
 # is_in_part FILE PART: whether that part runs this file of the cluster suite.
 is_in_part() {
@@ -45,7 +48,13 @@ job_histories() {
   if [ -n "$TEST_FULL" ]; then suite 1200 test:histories; fi
 }
 
-has_kubernetes() { [ -x "$programs/kubernetes/$1/bin/kube-apiserver" ]; }
+# has_program FILE STEP: fails that step without this program, since its suite would take another version and pass.
+has_program() {
+  if [ -x "$programs/$1" ]; then return; fi
+  fail "$1 is not among the programs"
+  note_for_repeat "$2"
+  false
+}
 
 # on_older VERSION NAME…: runs these files of the cluster suite on an older Kubernetes.
 on_older() {
@@ -53,18 +62,15 @@ on_older() {
   files=("${files[@]/#/test/cluster/}")
   if ! is_wanted "test:cluster@$1"; then return; fi
   need_cluster_programs
-  # Without this check, the suite would take the newest one and pass.
-  if ! has_kubernetes "$1"; then
-    fail "Kubernetes $1 is not among the programs"
-    note_for_repeat "test:cluster@$1"
-    return
-  fi
+  if ! has_program "kubernetes/$1/bin/kube-apiserver" "test:cluster@$1"; then return; fi
   COUNTERSIGN_CASES=$cases KUBEBUILDER_ASSETS=$programs/kubernetes/$1/bin:$programs/bin suite 1200 "test:cluster@$1" "${files[@]/%/.test.ts}"
 }
 
 # The files that depend on the version of Kubernetes: admission, sync, status, the verified list with its conditions, and the library's lists.
 by_version=(verdicts updates sync status verified-list not-passing digest-map library-lists)
 
+# 1.36 is the first version that can have the digest map, which brings workloads back in an outage.
+job_kubernetes-1.36() { on_older 1.36 "${by_version[@]}" digest-map-setups forecast histories kinds simulate-objects; }
 # The model of the API server has the types and the wording of 1.34.
 job_kubernetes-1.34() { on_older 1.34 "${by_version[@]}" kinds simulate-objects simulate-webhooks; }
 job_kubernetes-1.30() { on_older 1.30 "${by_version[@]}"; }
@@ -77,6 +83,18 @@ job_gitops() {
 job_clients() {
   need_programs
   KUBEBUILDER_ASSETS=$programs/bin suite 1200 test:clients
+}
+
+# The files of test:clients in which cosign 3 signs, verifies or copies.
+with_cosign=(advice attestations azure built-and-scanned certificates copies google guides mirrors platforms registry-client sbom)
+with_cosign+=(sign sign-aws sign-sigstore signatures vault vendor-lines vendor-policies)
+
+job_cosign-3.1() {
+  local files=("${with_cosign[@]/#/test/clients/}")
+  if ! is_wanted test:clients@cosign-3.1; then return; fi
+  need_programs
+  if ! has_program cosign-3.1/bin/cosign test:clients@cosign-3.1; then return; fi
+  KUBEBUILDER_ASSETS=$programs/cosign-3.1/bin:$programs/bin suite 1200 test:clients@cosign-3.1 "${files[@]/%/.test.ts}"
 }
 
 job_node() {
@@ -99,6 +117,7 @@ job_cluster() {
   fi
   job_clients
   if [ -n "$TEST_FULL" ]; then
+    job_cosign-3.1
     job_gitops
     job_node
   else

@@ -156,7 +156,7 @@ print_left_out() {
   printf '\n== Left out\nJobs: %s\n' "${others[*]:-none}"
   if [ ${#only[@]} -ne 0 ]; then echo 'Steps and test files: all that --only does not name'; fi
   node .ci/reports.mjs left-out "${reports[@]}"
-  if [ -z "$TEST_FULL" ]; then echo 'Random cases and older versions of Kubernetes: .ci/run --full tries more cases with a fresh seed, and those versions'; fi
+  if [ -z "$TEST_FULL" ]; then echo 'Random cases, older versions of Kubernetes and the newest cosign: .ci/run --full tries more cases with a fresh seed, and those versions'; fi
 }
 
 refuse() {

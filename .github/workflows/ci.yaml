@@ -28,7 +28,7 @@ jobs:
         job: >-
           ${{ fromJSON(
             (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' || github.ref_type == 'tag')
-            && '["check", "bundles", "story", "story-outages", "deploy", "scan", "fleet", "histories", "admission", "kubernetes-1.34", "kubernetes-1.30", "gitops", "clients", "node", "package"]'
+            && '["check", "bundles", "story", "story-outages", "deploy", "scan", "fleet", "histories", "admission", "kubernetes-1.36", "kubernetes-1.34", "kubernetes-1.30", "gitops", "clients", "cosign-3.1", "node", "package"]'
             || '["check", "bundles", "cluster", "package"]'
           ) }}
     runs-on: ubuntu-24.04
@@ -61,7 +61,7 @@ jobs:
         uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
         with:
           path: ~/.cache/countersign/programs
-          key: programs-bookworm-${{ hashFiles('.ci/programs', '.ci/kubernetes/*', 'test/clients/parts/aws-signer-judge/**') }}
+          key: programs-bookworm-${{ hashFiles('.ci/programs', '.ci/kubernetes/**', 'test/clients/parts/aws-signer-judge/**') }}
           # From an earlier cache, .ci/programs installs only the part that has changed.
           restore-keys: programs-bookworm-
       # The contract suite compiles AWS's runtime client.

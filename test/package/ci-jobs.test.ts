@@ -13,7 +13,7 @@ step() { if is_wanted "$2"; then echo "$2"; fi; }
 suite() { if is_wanted "$2"; then echo "\${*:2}"; fi; }
 beside() { "$1"; "$2"; }
 find_node24() { false; }
-has_kubernetes() { true; }
+has_program() { true; }
 read_arguments "$@"
 for job in "\${chosen[@]}"; do "job_$job"; done`
 
@@ -70,6 +70,7 @@ test.each([
   ['the whole cluster suite', 'cluster', 'test:cluster'],
   ['the demo', 'check bundles', 'demo'],
   ['an older Kubernetes', 'cluster', 'test:cluster@1.34'],
+  ['the newest cosign', 'cluster', 'test:clients@cosign-3.1'],
   ['a part within its job', 'cluster', 'test:cluster@story'],
   ['a part by its name', 'story', 'test:cluster@story'],
 ])('--only runs %s, and nothing else', (_, jobs, step) => {
