@@ -32,9 +32,9 @@ const CURVE_HASHES: Readonly<Record<string, HashAlgorithm>> = {
 }
 
 /**
- * Opens the key that `--key` names. A key file hashes with SHA-256, which `cosign verify` and Rekor
- * v1 expect for every curve. Rekor v2 and KMS use the hash of the curve. Throws `KEY_INVALID`,
- * `CommandError`, or the errors of KMS calls.
+ * Opens the key that `--key` names. A key file hashes with SHA-256, which Rekor v1 and `cosign
+ * verify` up to 3.0 expect for every curve. Rekor v2 and KMS use the hash of the curve. Throws
+ * `KEY_INVALID`, `CommandError`, or the errors of KMS calls.
  */
 export async function openKey(
   io: Io,
@@ -50,6 +50,13 @@ export async function openKey(
   const hashOfCurve = CURVE_HASHES[privateKey.asymmetricKeyDetails?.namedCurve ?? '']
   const isForRekor2 = logs.some(({ version }) => version === 2)
   return toSigningKey(localSigner(privateKey, isForRekor2 ? hashOfCurve : 'sha256'))
+}
+
+/** For the larger curves, cosign 3.0 expects SHA-256 and 3.1 the curve's hash, so no signature suits both. */
+export function warnOfCurve({ publicKey, name, hash }: SigningKey): string | undefined {
+  if (!CURVE_HASHES[publicKey.asymmetricKeyDetails?.namedCurve ?? '']) return undefined
+  const versions = hash === 'sha256' ? '3.1 verifies' : '3.0 and earlier verify'
+  return `cosign ${versions} this signature only with --signature-digest-algorithm ${hash}, because the key is ${name}. A P-256 key works with every version`
 }
 
 /** Wraps a signer to verify each of its signatures, because a KMS alias may move between calls. */

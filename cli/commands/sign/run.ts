@@ -19,7 +19,7 @@ import { createKmsKeys } from '#shared/signature/keys/kms.ts'
 import { createVerifier } from '#shared/signature/verify.ts'
 import type { Claim } from './claim.ts'
 import { formatPinned, Images, type SigningSubject } from './images.ts'
-import { openKey, type SigningKey } from './key.ts'
+import { openKey, type SigningKey, warnOfCurve } from './key.ts'
 import type { SigningOptions } from './options.ts'
 import { getHint, SigningReport } from './report.ts'
 import { refuseSecretArguments } from './secrets.ts'
@@ -96,6 +96,8 @@ async function signAll(
   if (report.has('signed') && !isWitnessed(plan.instance)) {
     io.err('  not recorded in a transparency log, so policies need ctlog.insecureIgnoreTlog\n')
   }
+  const warning = report.has('signed') && warnOfCurve(plan.key)
+  if (warning) io.err(`  ${warning}\n`)
   report.print(resolved, options)
   return report.has('failed') ? 2 : 0
 }

@@ -143,6 +143,15 @@ test.each(['plain.key', 'cosign.key'])('verify with %s asks for the public key',
   })
 })
 
+test.each([
+  ['P-256', []],
+  ['P-384', ['cosign 3.1 verifies this signature only with --signature-digest-algorithm sha256']],
+])('a key file of %s says which cosign needs a flag', async (curve, expected) => {
+  writeKey(curve, newPair(curve))
+  const { code, err } = await run(`sign ${await newImage()} --key ~/${curve}.key`)
+  expect([code, err.match(/cosign .* sha\d+/g) ?? []]).toEqual([0, expected])
+})
+
 describe('a key in KMS', () => {
   const env = { AWS_ACCESS_KEY_ID: 'TEST', AWS_SECRET_ACCESS_KEY: 'test' }
 
@@ -158,6 +167,11 @@ describe('a key in KMS', () => {
     const line = `${await newImage()} ${await keyOf(spec)}`
     expect(await run(`sign ${line}`, { env })).toMatchObject({ code: 0 })
     expect(await run(`verify ${line}`, { env })).toMatchObject({ code: 0 })
+  })
+
+  test('of P-384 says which cosign needs a flag', async () => {
+    const { err } = await run(`sign ${await newImage()} ${await keyOf('ECC_NIST_P384')}`, { env })
+    expect(err).toMatch(/cosign 3\.0 and earlier .* --signature-digest-algorithm sha384/)
   })
 
   test('without a region asks for one', async () => {
