@@ -85,8 +85,8 @@ job_clients() {
   KUBEBUILDER_ASSETS=$programs/bin suite 1200 test:clients
 }
 
-# The files of test:clients in which cosign 3 signs, verifies or copies.
-with_cosign=(advice attestations azure built-and-scanned certificates copies google guides mirrors platforms registry-client sbom)
+# The files of test:clients in which cosign 3 signs, verifies or copies. `mirrors` is left out, because cosign 3.1 refuses a token service on loopback.
+with_cosign=(advice attestations azure built-and-scanned certificates copies google guides platforms registry-client sbom)
 with_cosign+=(sign sign-aws sign-sigstore signatures vault vendor-lines vendor-policies)
 
 job_cosign-3.1() {

@@ -5,6 +5,7 @@ import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
 import { describeVariants, pairWith, testVariants } from '#test/runner/variants.ts'
 import { SIGNATURE_SAYS } from '#test/sentences/signatures.ts'
+import { isCosign31 } from './parts/cosign-version.ts'
 import {
   COSIGN_2,
   COSIGN_3,
@@ -26,7 +27,8 @@ const OWN = 'https://example.com/scan/v1'
 const CLEAN = 'extractPayload(i, attestations.a).predicate.scanner.version == "clean"'
 const READS_NO_PAYLOAD =
   'cosign accepts any attestation that verifies, and the policy reads the newest'
-const ANY_BUNDLE_SIGNS = 'cosign takes any bundle by the key for a signature, even a failed scan'
+const ANY_BUNDLE_SIGNS =
+  'cosign up to 3.0 takes any bundle by the key for a signature, even a failed scan'
 
 describe.skipIf(LACKS_SIGNERS)('attestations', () => {
   let workspace: Workspace
@@ -182,7 +184,8 @@ describe.skipIf(LACKS_SIGNERS)('attestations', () => {
           {
             good: false,
             says: SIGNATURE_SAYS.unsigned,
-            cosignDiffers: writer.layout === 'bundle' ? ANY_BUNDLE_SIGNS : undefined,
+            cosignDiffers:
+              writer.layout === 'bundle' && !isCosign31(writer) ? ANY_BUNDLE_SIGNS : undefined,
           },
         )
       })

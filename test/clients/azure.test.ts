@@ -9,6 +9,7 @@ import { reroutedTo } from '#test/docs/terminal.ts'
 import { type CloudEmulator, startClouds } from '#test/fakes/clouds.ts'
 import { startProxy } from '#test/fakes/proxy.ts'
 import { testVariants } from '#test/runner/variants.ts'
+import { IS_COSIGN_3_1 } from './parts/cosign-version.ts'
 import {
   cosign,
   countersign,
@@ -115,7 +116,8 @@ describeSigning('Azure Key Vault, as the fake has it', [], () => {
     { kind: 'P-256', version: 3 },
     { kind: 'P-384', version: 2 },
     { kind: 3072, version: 2 },
-    { kind: 4096, version: 3 },
+    // For a longer RSA key, cosign 3.1 sends a digest that does not fit the algorithm which it names.
+    { kind: IS_COSIGN_3_1 ? 2048 : 4096, version: 3 },
   ] as const)('what cosign $version signs with $kind verifies', async ({ kind, version }) => {
     clouds.keyVault.addVersion(`theirs-${kind}`, kind)
     const what = `${await newImage()} --key azurekms://${HSM}/theirs-${kind}`

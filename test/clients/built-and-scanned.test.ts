@@ -4,6 +4,7 @@ import type { Descriptor } from '#shared/registry/types.ts'
 import { readPage } from '#test/docs/pages.ts'
 import { scanOf } from '#test/fakes/scans.ts'
 import type { SigningRun } from '#test/fakes/signers.ts'
+import { IS_COSIGN_3_1 } from './parts/cosign-version.ts'
 import { serveRegistry } from './parts/registries.ts'
 import {
   CLI,
@@ -148,18 +149,19 @@ describeSigning('the example "pipeline"', [...SIGSTORE_PROGRAMS, 'oras'], () => 
     answers = JSON.parse(ran.stdout).requests
   })
 
-  test("without the referrers API, the guide's command lists a scan's type and date, and cosign does not", async () => {
+  test("without the referrers API, the guide's command lists a scan's type and date, and cosign does so only in 3.1", async () => {
     const image = await newImage('docker-registry')
     // cosign comes last, to show that it keeps what the list has.
     for (const step of [scan(), scanWithCosign(3)]) await step(image)
     const manifests = await readFallbackTag(image)
     expect(manifests).toHaveLength(2)
-    expect(manifests.map(({ annotations }) => annotations).filter(Boolean)).toMatchObject([
-      {
-        'dev.sigstore.bundle.predicateType': 'https://cosign.sigstore.dev/attestation/vuln/v1',
-        'org.opencontainers.image.created': expect.stringMatching(/^\d{4}-/),
-      },
-    ])
+    const listed = {
+      'dev.sigstore.bundle.predicateType': 'https://cosign.sigstore.dev/attestation/vuln/v1',
+      'org.opencontainers.image.created': expect.stringMatching(/^\d{4}-/),
+    }
+    expect(manifests.map(({ annotations }) => annotations).filter(Boolean)).toMatchObject(
+      IS_COSIGN_3_1 ? [listed, listed] : [listed],
+    )
   })
 
   test('oras deletes an older scan from the fallback tag too, as the manual says', async () => {

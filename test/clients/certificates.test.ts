@@ -14,6 +14,7 @@ import {
 } from '#test/fakes/pki.ts'
 import { describeVariants, pairWith } from '#test/runner/variants.ts'
 import { SIGNATURE_SAYS } from '#test/sentences/signatures.ts'
+import { isCosign31 } from './parts/cosign-version.ts'
 import {
   COSIGN_2,
   COSIGN_3,
@@ -95,6 +96,8 @@ describe.skipIf(LACKS_SIGNERS)('certificates of one’s own', () => {
       (writer, at) => isMainWriter(writer) && pairWith(REGISTRIES, registry)(writer, at),
     )('with $name', (writer) => {
       const isBundle = writer.layout === 'bundle'
+      const isNewest = isCosign31(writer)
+      const carriesChain = !isBundle || isNewest
       test.each<Row>([
         {
           name: 'one under the trusted chain counts',
@@ -107,8 +110,10 @@ describe.skipIf(LACKS_SIGNERS)('certificates of one’s own', () => {
           name: 'one under the trusted root counts where the layout carries the intermediate',
           policy: 'root',
           signs: ['leaf', 'chain'],
-          good: !isBundle,
-          says: isBundle ? MISSING : undefined,
+          good: carriesChain,
+          says: carriesChain ? undefined : MISSING,
+          cosignDiffers:
+            isNewest && !isBundle ? 'cosign 3.1 ignores the intermediates under a tag' : undefined,
         },
         {
           name: 'one without its intermediate does not',
@@ -151,7 +156,7 @@ describe.skipIf(LACKS_SIGNERS)('certificates of one’s own', () => {
         await signers.write(writer, `sign --key=signer.key ${brought}`, reference)
         const { cert, certChain } = TRUSTS[policy]!
         const trusted = isBundle
-          ? `--trusted-root=${certChain ?? 'foreign'}.json`
+          ? `--trusted-root=${certChain ?? 'foreign'}.json ${isNewest ? '--allow-certificate-chain' : ''}`
           : `${cert ? `--certificate=${cert}.crt` : ''} ${certChain ? `--certificate-chain=${certChain}.crt` : ''}`
         const anyone = '--certificate-identity-regexp=.* --certificate-oidc-issuer-regexp=.*'
         const { warnings } = await judge(

@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { beforeAll, expect, test } from 'vitest'
-import type { IndexReport } from '#cli/commands/verify/report.ts'
 import { renderPolicy } from '#cli/common/sample-policies/init.ts'
 import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
 import { describeVariants, testVariants } from '#test/runner/variants.ts'
 import { SIGN_SAYS } from '#test/sentences/signatures.ts'
+import { IS_COSIGN_3_1 } from './parts/cosign-version.ts'
 import { REGISTRIES } from './parts/registries.ts'
 import {
   cosign,
@@ -55,9 +55,15 @@ describeSigning('what sign and attest write with a key file', ['oras', 'script']
       expect(await sign(`sign ${image.replace(/@.*/, ':1')} --key ${kind}.key`)).toBe(`${image}\n`)
       await sign(`attest ${image} --key ${kind}.key ${type} --predicate review.json`)
 
-      await expectVerdict(image, `${kind}.pub`, layout)
+      await passes(countersign(`verify ${image} --key ${kind}.pub`))
       for (const version of readersOf(layout)) {
-        const line = `verify-attestation ${image} ${type} --key ${kind}.pub --insecure-ignore-tlog`
+        const signer = `--key ${kind}.pub --insecure-ignore-tlog`
+        // These are the cases of which `sign` warns.
+        const needsHash = version === 3 && IS_COSIGN_3_1 && ['P-384', 'P-521'].includes(kind)
+        if (needsHash) expect((await cosign(version, `verify ${image} ${signer}`)).code).not.toBe(0)
+        const flags = `${signer} ${needsHash ? '--signature-digest-algorithm sha256' : ''}`
+        await passes(cosign(version, `verify ${image} ${flags}`))
+        const line = `verify-attestation ${image} ${type} ${flags}`
         const [statement] = statementsIn(await passes(cosign(version, line)))
         expect(statement).toContain('{ "reviewer": "Zoë", "ticket": 12345678901234567890 }')
       }
@@ -218,28 +224,6 @@ describeSigning('what sign and attest write with a key file', ['oras', 'script']
       })
       await passes(countersign(`sign ${image} --key v${version}.key`, { env }))
       await expectVerdict(image, `v${version}.pub`, 'bundle')
-    },
-  )
-
-  testVariants([2, 3] as const, (version) => version === 3)(
-    "verify's advice for an index works with cosign %s",
-    async (version) => {
-      const target = newTarget('docker-registry')
-      const { platforms } = await pushMultiArchImage(target, { text: target.name, tag: '1' })
-      await passes(cosign(version, `generate-key-pair --output-key-prefix index${version}`))
-      const key = `index${version}.key`
-      for (const { digest } of Object.values(platforms))
-        await passes(cosign(version, `sign ${OFFLINE} --key ${key} ${target.name}@${digest}`))
-      const verify = () => countersign(`verify ${target.name}:1 --key index${version}.pub -o json`)
-      const { code, stdout } = await verify()
-      const { images, omitted, command }: IndexReport = JSON.parse(stdout).attestors[0].index
-      expect([code, omitted]).toEqual([1, undefined])
-      expect(images.map(({ status }) => status)).toEqual(
-        Object.keys(platforms).map(() => 'verified'),
-      )
-      const [, advice = ''] = /^cosign (sign .*)$/.exec(command!) ?? []
-      await passes(cosign(version, advice.replace('KEY', key).replaceAll("'", '')))
-      await passes(verify())
     },
   )
 

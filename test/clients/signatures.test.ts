@@ -21,7 +21,7 @@ import { type Expected, type Judge, type Rule, startJudges } from './parts/judge
 import { ORAS_COPY, REGISTRIES } from './parts/registries.ts'
 import { ONE_BIT, ONE_MORE_MEMBER, transplant, UNCHANGED } from './parts/tamper.ts'
 
-/** cosign assumes SHA-256 when it verifies, although it signs with the hash of the curve. */
+/** cosign up to 3.0 assumes SHA-256 when it verifies, although it signs with the hash of the curve. */
 const HASH_FLAGS: Record<string, string> = {
   p384: '--signature-digest-algorithm=sha384',
   p521: '--signature-digest-algorithm=sha512',

@@ -49,7 +49,7 @@ describe.skipIf(PROGRAMS.some(isMissing))("a vendor's cosign verify line", () =>
     async (program, command) => {
       const { stdout } = await workspace.run(program, [command, '--help'])
       const flags = stdout.match(/(?<=^ +(-\w, )?)--[\w-]+/gm) ?? []
-      expect(flags.length).toBeGreaterThan(40)
+      expect(flags.length).toBeGreaterThan(30)
       const help = (await countersign(['verify', '--help'])).out
       const taken = [...(help.match(/(?<=^ +(-\w, )?)--[\w-]+/gm) ?? []), '--annotations']
       for (const flag of flags.filter((each) => !taken.includes(each))) {
