@@ -6,8 +6,13 @@ import releases from '#test/compat/releases.json' with { type: 'json' }
 import { startObjects } from '#test/fakes/object-store.ts'
 import { recordsOf } from '#test/fakes/served.ts'
 import { newKey } from '#test/functions/policy-bundle/setup.ts'
-import { buildRelease, commitGood, listStepsToVersion, toLines } from './parts/going-back.ts'
-import { readBlocks } from './parts/guide.ts'
+import {
+  buildRelease,
+  commitGood,
+  listStepsToVersion,
+  listUpgradeSteps,
+  readBundleCommand,
+} from './parts/going-back.ts'
 import { underLoad } from './parts/load.ts'
 import { CLI } from './parts/programs.ts'
 import type { Setup } from './parts/project.ts'
@@ -16,8 +21,7 @@ import { succeeded } from './parts/workspace.ts'
 
 const DEPLOY = 'npm run deploy'
 const SYNC = 'countersign sync'
-const STATUS = 'countersign status'
-const PUBLISH = toLines(readBlocks('bundles.md', 'Publish a bundle', 'sh')[0])[0]!
+const PUBLISH = readBundleCommand()
 
 const inside = (...names: string[]) => path.join(stage.workspace.folder, ...names)
 const shell = async (cli: string, line: string) =>
@@ -117,57 +121,46 @@ async function openProject(release: string) {
   return { write, run, deploy, publish, take, runController }
 }
 
-/** The commands of an upgrade, with the pause and the bundle where the guide puts them. */
-function listUpgradeSteps(): string[] {
-  const [pause, resume = ''] = readBlocks('controller.md', 'Pause the controller', 'sh')
-  const steps = toLines(readBlocks('upgrading.md', 'Upgrade a project', 'sh')[0])
-  const added: Record<string, string[]> = { [SYNC]: [PUBLISH], [STATUS]: [resume.trim()] }
-  return [pause.trim(), ...steps.flatMap((line) => [...(added[line] ?? []), line])]
-}
-
+// 0.8.0 refuses a bundle that is made under the newest defaults. `upgrade.test.ts` has the last release.
 describeCluster('a change of version with a controller and a policy bundle', () => {
-  test.for([
-    ['0.9.0', '0.9'],
-    ['0.8.0', '0.8'],
-  ] as const)(
-    'the guides upgrade from %s and go back without a wrong verdict',
-    { timeout: 1_800_000 },
-    async ([version, defaults]) => {
-      const release = await buildRelease(stage.workspace, releases[version])
-      const project = await openProject(release)
-      const follow = (lines: string[]) => lines.map((line) => () => project.take(line))
-      const setDefaults = (value: typeof defaults | '0.10') => async () => {
-        project.write(value)
-        await project.deploy()
-        await project.run(SYNC)
-      }
-      project.write(defaults)
-      await project.run('countersign clusters add prod-eu --context test --with replacements --yes')
-      project.write(defaults)
-      await project.run('countersign rbac --cluster prod-eu | kubectl apply -f -')
-      await project.publish(PUBLISH)
+  test('the guides upgrade from 0.8.0 and go back without a wrong verdict', {
+    timeout: 1_800_000,
+  }, async () => {
+    const [version, defaults] = ['0.8.0', '0.8'] as const
+    const release = await buildRelease(stage.workspace, releases[version])
+    const project = await openProject(release)
+    const follow = (lines: string[]) => lines.map((line) => () => project.take(line))
+    const setDefaults = (value: typeof defaults | '0.10') => async () => {
+      project.write(value)
       await project.deploy()
-      await project.run(`${SYNC} --cluster prod-eu --token-file cluster.token`)
-      succeeded(await stage.project.shell(commitGood('countersign.yaml policies')))
-      await stage.neighbours.inForce()
+      await project.run(SYNC)
+    }
+    project.write(defaults)
+    await project.run('countersign clusters add prod-eu --context test --with replacements --yes')
+    project.write(defaults)
+    await project.run('countersign rbac --cluster prod-eu | kubectl apply -f -')
+    await project.publish(PUBLISH)
+    await project.deploy()
+    await project.run(`${SYNC} --cluster prod-eu --token-file cluster.token`)
+    succeeded(await stage.project.shell(commitGood('countersign.yaml policies')))
+    await stage.neighbours.inForce()
 
-      const [pause = '', ...back] = listStepsToVersion({ hasController: true, hasBundle: true })
-      await underLoad(
-        ...follow(listUpgradeSteps()),
-        setDefaults('0.10'),
-        () => project.publish(PUBLISH),
-        () => project.run(SYNC),
-        ...follow([pause]),
-        setDefaults(defaults),
-        ...follow(back),
-      )
-      expect(await project.runController()).toMatchObject({
-        version,
-        errors: [],
-        functions: 'current',
-        sync: { outcome: 'unchanged' },
-      })
-      await project.run('countersign sync --cluster prod-eu --remove --yes')
-    },
-  )
+    const [pause = '', ...back] = listStepsToVersion({ hasController: true, hasBundle: true })
+    await underLoad(
+      ...follow(listUpgradeSteps()),
+      setDefaults('0.10'),
+      () => project.publish(PUBLISH),
+      () => project.run(SYNC),
+      ...follow([pause]),
+      setDefaults(defaults),
+      ...follow(back),
+    )
+    expect(await project.runController()).toMatchObject({
+      version,
+      errors: [],
+      functions: 'current',
+      sync: { outcome: 'unchanged' },
+    })
+    await project.run('countersign sync --cluster prod-eu --remove --yes')
+  })
 })

@@ -27,7 +27,23 @@ export function listStepsToVersion({ hasController = false, hasBundle = false } 
     .flatMap(toLines)
 }
 
-export function toLines(script: string): string[] {
+/** The guide's command that signs a policy bundle. */
+export function readBundleCommand(): string {
+  return toLines(readBlocks('bundles.md', 'Publish a bundle', 'sh')[0])[0]!
+}
+
+/** The commands of an upgrade, with the controller's pause and the bundle where the guide puts them. */
+export function listUpgradeSteps(): string[] {
+  const [pause, resume = ''] = readBlocks('controller.md', 'Pause the controller', 'sh')
+  const steps = toLines(readBlocks('upgrading.md', 'Upgrade a project', 'sh')[0])
+  const before: Record<string, string[]> = {
+    'countersign sync': [readBundleCommand()],
+    'countersign status': [resume.trim()],
+  }
+  return [pause.trim(), ...steps.flatMap((line) => [...(before[line] ?? []), line])]
+}
+
+function toLines(script: string): string[] {
   return script.trim().replaceAll('"$GOOD"', 'HEAD').split('\n')
 }
 

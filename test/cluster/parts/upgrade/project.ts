@@ -12,19 +12,25 @@ import { type Result, succeeded } from '../workspace.ts'
 
 export const DEPLOY = 'npm run deploy'
 
-/** Runs a command with the Countersign that the project has installed. `STEPS_LOG=FILE` records what it prints. */
+/** `STEPS_LOG=FILE` records what the commands print, the controller's runs and the Pods that were tried. */
+export function record(text: string): void {
+  if (process.env.STEPS_LOG) appendFileSync(process.env.STEPS_LOG, `${text}\n\n`)
+}
+
+/** Runs a command of the manual with the Countersign that the project has installed. */
 export async function run({ project, stage }: Story, command: string): Promise<Result> {
   if (command === DEPLOY) return project.deploy()
   const { workspace } = stage
-  const line = command.replace('VERSION', packageVersion())
+  const line = command
+    .replace('VERSION', packageVersion())
+    .replace('--context prod-eu', '--context test')
   const args = ['-c', `cd '${workspace.folder}' && PATH=node_modules/.bin:$PATH && ${line}`]
   // Only npm sees the settings of whoever runs the test.
   const result = await (line.startsWith('npm ')
     ? new Scratch(workspace.folder, 'npm-').start('sh', args, {})
     : workspace.run('sh', args))
   const { code, stdout, stderr } = result
-  if (process.env.STEPS_LOG)
-    appendFileSync(process.env.STEPS_LOG, `$ ${line}\n${stdout}${stderr}[exit code ${code}]\n\n`)
+  record(`$ ${line}\n${stdout}${stderr}[exit code ${code}, ${new Date().toISOString()}]`)
   return result
 }
 
@@ -57,7 +63,10 @@ export async function initWithRelease(story: Story, commit: string): Promise<voi
 }
 
 export function commitProject(story: Story): Promise<void> {
-  return runAll(story, commitGood('$(git ls-files) *.tgz package-lock.json clusters policies'))
+  return runAll(
+    story,
+    commitGood('$(git ls-files) *.tgz package-lock.json clusters policies policies.pub'),
+  )
 }
 
 export async function replacePackedFile(story: Story): Promise<void> {

@@ -1,4 +1,5 @@
-import { addScanPolicy, forEveryImage, writePolicy } from '../story/default-deny/edits.ts'
+import { expect } from 'vitest'
+import { addScanPolicy } from '../story/default-deny/edits.ts'
 import { nameStranger } from '../story/default-deny/strangers.ts'
 import {
   createBuilder,
@@ -12,58 +13,95 @@ import { nameIntruder } from '../story/invariants.ts'
 import { POLICY } from '../story/project.ts'
 import { translateRules } from '../story/steps/migrating.ts'
 import type { Story } from '../story/story.ts'
-import { OWN } from '../story/workloads.ts'
-import { commitProject, DEPLOY, runAll, waitUntilInForce } from './project.ts'
+import { OWN, VENDORS } from '../story/workloads.ts'
+import { DEPLOY, runAll, waitUntilInForce } from './project.ts'
 
 /** The workload whose vendor signs nothing, and attests its provenance. */
 export const ATTESTED = 'certificates'
 
-export const ATTESTED_POLICY = 'policies/built-by-vendor.yaml'
+/** The workload whose vendor has begun to sign. Its policy is on trial, so its image still needs an exception. */
+export const ON_TRIAL = 'autoscaler'
 
-const nameRelease = (story: Story, version: string) =>
-  story.find(ATTESTED).image.replace(/1$/, version)
+/** The workload that gets a vendor's agent, and so needs an exception from another namespace. */
+export const WITH_AGENT = 'report'
 
-/** Images that no version may admit. The vendor has attested the stranger's, but not its own second release. */
+export const WIDE_EXCEPTION = { namespace: VENDORS, name: 'agent' }
+
+const ATTESTED_POLICY = 'policies/built-by-vendor.yaml'
+const TRIAL_POLICY = 'policies/on-trial.yaml'
+
+const nameRelease = (story: Story, name: string, version: string) =>
+  story.find(name).image.replace(/1$/, version)
+
+/**
+ * Images that no version may admit. The attesting vendor has attested the stranger's image, but not
+ * its own second release. The second release of the vendor on trial is signed, and has no exception.
+ */
 export function listForbidden(story: Story): string[] {
   const own = [nameIntruder(story), nameIntruder(story, `${OWN}/unscanned`)]
-  return [...own, nameStranger(story), nameRelease(story, '2')]
+  const releases = [ATTESTED, ON_TRIAL].map((name) => nameRelease(story, name, '2'))
+  return [...own, nameStranger(story), ...releases]
 }
 
-/** The previous release cannot print this policy, so it is the one from the guide to SBOMs with another type. */
+function printPolicy(story: Story, name: string, flags: string): Promise<void> {
+  const print = `--print-policy --images '${nameRelease(story, name, '*')}'`
+  return runAll(story, `countersign verify ${story.find(name).image} ${print} ${flags}`)
+}
+
 async function trustProvenance(story: Story): Promise<void> {
   const { builds } = story
-  const data = createBuilder(story)
-  for (const image of [nameRelease(story, '1'), nameStranger(story)])
+  createBuilder(story)
+  for (const image of [story.find(ATTESTED).image, nameStranger(story)])
     await builds.attest(builds.find(image), 'provenance.json')
-  await builds.push(nameRelease(story, '2'))
-  writePolicy(story, 'built-by-vendor', [nameRelease(story, '*')], {
-    attestors: [
-      { name: 'builder', cosign: { key: { data }, ctlog: { insecureIgnoreTlog: true } } },
-    ],
-    attestations: [{ name: 'provenance', intoto: { type: 'https://slsa.dev/provenance/v1' } }],
-    validations: forEveryImage(
-      'verifyAttestationSignatures(image, attestations.provenance, [attestors.builder]) > 0',
-      'an image has no provenance from its vendor',
-    ),
+  await builds.push(nameRelease(story, ATTESTED, '2'))
+  const signer = '--key builder.pub --type slsaprovenance1'
+  await printPolicy(story, ATTESTED, `${signer} --output-file ${ATTESTED_POLICY}`)
+}
+
+async function startTrial(story: Story): Promise<void> {
+  const { builds, project, stage } = story
+  stage.workspace.write('team.pub', project.createKey('team'))
+  await builds.sign(builds.find(story.find(ON_TRIAL).image), 'team')
+  await builds.push(nameRelease(story, ON_TRIAL, '2'), 'team')
+  await printPolicy(story, ON_TRIAL, `--key team.pub --output-file ${TRIAL_POLICY}`)
+  setAction(story, TRIAL_POLICY, 'Audit')
+}
+
+/** The exception has no condition, so it applies in every namespace. */
+function exemptAgent({ project, injected }: Story): void {
+  project.write('policies/agent.yaml', {
+    apiVersion: 'policies.kyverno.io/v1',
+    kind: 'PolicyException',
+    metadata: WIDE_EXCEPTION,
+    spec: {
+      policyRefs: [{ name: 'default-deny', kind: 'ImageValidatingPolicy' }],
+      images: [injected.agent],
+    },
   })
 }
 
-/** Takes the project to default deny, with the verified list and the digest map. */
+/** Takes the project to default deny, with the verified list, the digest map and the controller. */
 export async function protectCluster(story: Story): Promise<void> {
   await trustProvenance(story)
-  // The new defaults move the scan to a webhook of its own, which changes the list's entries.
   await addScanPolicy(story, [OWN])
   await translateRules(story)
-  await runAll(story, 'countersign clusters add prod-eu --context test --with replacements --yes')
-  for (const file of [POLICY, DEFAULT_DENY, ...SIGNING_VENDORS.map(nameVendorPolicy)])
+  const add = 'countersign clusters add prod-eu --context test --with controller,replacements --yes'
+  await runAll(story, add)
+  for (const file of [
+    POLICY,
+    DEFAULT_DENY,
+    ATTESTED_POLICY,
+    ...SIGNING_VENDORS.map(nameVendorPolicy),
+  ])
     setAction(story, file, 'Deny')
-  const exempt = (await printExceptions(story)).filter((each) => each !== nameRelease(story, '1'))
+  exemptAgent(story)
+  const attested = story.find(ATTESTED).image
+  const exempt = (await printExceptions(story)).filter((each) => each !== attested)
+  expect(story.project.read('policies/exceptions.yaml')).not.toContain(story.injected.agent)
+  await startTrial(story)
   await runAll(story, DEPLOY, 'countersign sync')
-  await commitProject(story)
-  await runAll(story, 'git tag good')
   await waitUntilInForce(story)
   const keys = ['image-signing', 'builder', ...SIGNING_VENDORS] as const
   story.intent = { denies: true, covered: '', exempt, keys }
   await story.replacePods(story.workloads)
-  await runAll(story, 'countersign sync --refresh-only')
 }
