@@ -77,10 +77,12 @@ function listReasons(groups: readonly WorkloadGroup[] = [], { name }: DrawnWorkl
 
 /**
  * True if the cluster does not show what would be sent, so that the audit promises nothing: the
- * sidecar of a workload without Pods, or whether admission has added a digest that a Pod has.
+ * sidecar of a workload without Pods, which container of an operator's Pod is a sidecar, or whether
+ * admission has added a digest that a Pod has.
  */
 function isUnknowable({ kind, image, sidecar = '' }: DrawnWorkload, reason: string): boolean {
   if (reason === 'unknown-injector') return true
+  if (reason === 'not-mapped' && kind === 'Database' && sidecar !== '') return true
   const foreign = [sidecar, ...(kind === 'Database' ? [image] : [])]
   if (reason === 'exception') return foreign.some((each) => each.endsWith(':1'))
   return foreign.some((each) => each.includes(':1@'))
@@ -144,9 +146,13 @@ describeCluster('the forecast of an outage', () => {
         messages[at] && (outage === 'functions' || !isAtRisk) ? `${outage}: ${messages[at]}` : [],
       )
       const about = `${JSON.stringify(each)}, for which the audit has [${reasons}]`
+      // The audit takes any call of a denying policy for a refusal, although one that fails open
+      // can admit an exempt tag in every outage.
+      const isCalledInVain = (reason: string) =>
+        reason === 'not-listed' && drawn.failsOpen && each.image === images.legacy.tag
       seen[reasons.length === 0 ? 'back' : 'lost']++
       if (reasons.length === 0) expect.soft(refused, about).toEqual([])
-      else if (!reasons.every((reason) => isUnknowable(each, reason)))
+      else if (!reasons.every((reason) => isUnknowable(each, reason) || isCalledInVain(reason)))
         expect.soft(refused, about).not.toEqual([])
     }
     // Each exception has the text of its image's tag.

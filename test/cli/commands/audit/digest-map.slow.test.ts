@@ -169,6 +169,7 @@ const native = (expression: string) => {
 }
 const ELSEWHERE = { namespaceSelector: { matchLabels: { team: 'other' } } }
 const OPERATED = [ownedPod('db', [signed.pinned], USED(signed.tagged))]
+const OPERATED_PAIR = ownedPod('db', ['other.test/app:1', signed.tagged])
 const OF_BOTH = policy({ matchImageReferences: [{ glob: `${host}/*` }, { glob: `${ALIAS}/*` }] })
 const TWO_TAGS = [storedWorkload('ReplicaSet', 'web-1', [moved.tagged, aliased])]
 const SIGNED_SIDECAR = deployed(signed.tagged, [signed.pinned, `${twin}@${signed.digest}`], PINNED)
@@ -214,6 +215,10 @@ const OF_SCALING = validatingDocument({
 test.each<[string, Row, string]>([
   ['is mapped and listed', {}, '1 of 1'],
   ["is in an operator's Pod", { objects: OPERATED, owner: 'uid-db' }, '1 of 1'],
+  ["has only a fallback, in one container of an operator's Pod", { objects: [OPERATED_PAIR], owner: '~' }, '1 of 1'],
+  ['may have been injected there', { objects: [OPERATED_PAIR, INJECTOR], owner: '~' }, '0 of 1, not-mapped'],
+  ['may have been injected there, and is mapped for the owner', { objects: [OPERATED_PAIR, INJECTOR], owner: 'uid-db' }, '1 of 1'],
+  ["has only a fallback, in the only container of an operator's Pod", { objects: [...OPERATED, INJECTOR], owner: '~' }, '1 of 1'],
   ['is injected', { objects: SIDECAR }, '1 of 1, risk injected-image'],
   ['has an injected tag beside it', { documents: [OF_BOTH], second: twin, objects: SIGNED_SIDECAR }, '1 of 1, risk injected-image'],
   ['is mapped for another owner', { owner: 'other' }, '0 of 1, not-mapped'],

@@ -22,6 +22,8 @@ export interface DrawnWorkload {
 
 export interface DrawnCluster {
   policies: object[]
+  /** The signer's policy has `failurePolicy: Ignore`. */
+  failsOpen: boolean
   hasMap: boolean
   workloads: DrawnWorkload[]
   /** The tag of `api` moves to another signed build after the refresh. */
@@ -55,13 +57,14 @@ export function drawCluster(
   const policies = drawPolicies(random, images, kmsKey)
   return {
     policies,
+    failsOpen: policies[0].spec.failurePolicy === 'Ignore',
     workloads,
     hasMap: mayMap && random.chance(0.85),
     movesTag: random.chance(0.4),
   }
 }
 
-function drawPolicies(random: Random, { web, legacy, vendor }: Supply, kmsKey: string): object[] {
+function drawPolicies(random: Random, { web, legacy, vendor }: Supply, kmsKey: string) {
   const hasDefaultDeny = random.chance(0.5)
   const images = [web.tag.replace(/web:1$/, '*')]
   const render = (name: string, action: 'Deny' | 'Audit', spec: object) => {

@@ -7,7 +7,7 @@ import {
 } from '../../../../admission/digest-mark.ts'
 import { withoutDigest } from '../../../../image/pin.ts'
 import { apiHost, parseReference } from '../../../../image/reference.ts'
-import { objectAt, withFields, withMetadata } from '../../../../json/fields.ts'
+import { objectAt, objectsAt, withFields, withMetadata } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { isValidatingKind } from '../../../../policy/types.ts'
 import { creatorsOf } from '../../../../policy/workload-pod.ts'
@@ -79,13 +79,13 @@ function toCurrent({ tag, current }: SentTag): string[] {
 function attempt(
   outage: Attempt['outage'],
   sent: SentPod,
-  { server, map, isStop }: Stages,
+  stages: Stages,
   down?: readonly SentTag[],
 ): Attempt {
   const { pod: expected } = sent
+  const { server, isStop } = stages
   const [user] = creatorsOf(expected.sender)
-  // The policy runs before any injector does.
-  const first = map?.mutate(expected.origin?.pod ?? expected.object, expected.sender)
+  const first = runMapFirst(expected, stages)
   const marked = first ? withMark(expected.object, readMark(first.object)) : expected.object
   const mutating = server.send('mutate', { object: marked, user })
   const answered = down ? answer(marked, sent.tags, down) : marked
@@ -100,6 +100,22 @@ function attempt(
   const validating = validate(pod, server)
   const stops = [...(down ? [] : mutating), ...validating].filter(isStop)
   return { outage, sent, pod, calls: validating, stops, faults }
+}
+
+/**
+ * Runs the map's policy on the Pod as it is before any injector. An operator's Pod is known only
+ * with its sidecars, so it counts as marked only if it would be with any one container alone.
+ */
+function runMapFirst({ origin, object, sender }: ExpectedPod, { server, map }: Stages) {
+  const whole = map?.mutate(origin?.pod ?? object, sender)
+  if (origin || !map || !whole || !readMark(whole.object)) return whole
+  if (server.listInjectors({ object, user: creatorsOf(sender)[0] }).length === 0) return whole
+  const spec = objectAt(object, 'spec')
+  const alone = objectsAt(spec, 'containers').map((each) => {
+    const only = withFields(spec, { containers: [each], initContainers: [], volumes: [] })
+    return map.mutate({ ...object, spec: only }, sender)
+  })
+  return alone.find((each) => !readMark(each.object)) ?? whole
 }
 
 /** Another webhook or a LimitRange may supply what a template lacks, as a running Pod then shows. */
