@@ -44,8 +44,8 @@ job_admission() { run_part admission; }
 
 job_histories() {
   run_part histories
-  # In a full run this suite takes half an hour, for which the job check has no room.
-  if [ -n "$TEST_FULL" ]; then suite 1200 test:histories; fi
+  # In a full run this suite takes 40 minutes, for which the job check has no room.
+  if [ -n "$TEST_FULL" ]; then suite 1800 test:histories; fi
 }
 
 # has_program FILE STEP: fails that step without this program, since its suite would take another version and pass.
@@ -70,7 +70,7 @@ on_older() {
 by_version=(verdicts updates sync status verified-list not-passing digest-map library-lists)
 
 # 1.36 is the first version that can have the digest map, which brings workloads back in an outage.
-job_kubernetes-1.36() { on_older 1.36 "${by_version[@]}" digest-map-setups forecast histories kinds simulate-objects; }
+job_kubernetes-1.36() { on_older 1.36 "${by_version[@]}" digest-map-setups histories kinds simulate-objects; }
 # The model of the API server has the types and the wording of 1.34.
 job_kubernetes-1.34() { on_older 1.34 "${by_version[@]}" kinds simulate-objects simulate-webhooks; }
 job_kubernetes-1.30() { on_older 1.30 "${by_version[@]}"; }

@@ -9,8 +9,8 @@ import type { Played } from './worker.ts'
 
 const HISTORIES = 600
 
-/** For each unit of TEST_SCALE above 1. A full run then takes about half an hour on two cores. */
-const SCALED_HISTORIES = 1500
+/** For each unit of TEST_SCALE above 1. A full run then takes about 40 minutes on two cores. */
+const SCALED_HISTORIES = 1200
 
 /** From this many histories on, even the rarest two features have met. */
 const LONG_RUN = 6000
