@@ -590,6 +590,18 @@ export const LIMITS: Record<string, Limit> = {
     admits: (objection, attempt) =>
       attempt.request.isUpdate && objection.image.stored && isNotRewritten(objection, attempt),
   },
+  'an update of a Pod does not rewrite the images that it leaves': {
+    says: [
+      'guides/mutating.md',
+      'Its metadata, and the fields of its spec that the request changes',
+    ],
+    refuses: ({ request, message }, { images }) =>
+      request.kind === 'Pod' &&
+      request.images.some(
+        ({ isRunning, name }, at) =>
+          isRunning && images[at]!.name !== name && message.includes(name),
+      ),
+  },
   "an operator's or injector's image without a tag": {
     says: ['reference/verified-list.md', 'it looks as if they had asked for the digest'],
     surprises: ({ foretoldBy, request }) =>
