@@ -91,7 +91,9 @@ export function testInventory({ configure, runOnce }: Controller): void {
       ])
     }
 
-    await ns.kubectl(`label namespace ${ns.name} countersign.dev/break-glass=true`)
+    const breakGlass = `label namespace ${ns.name} countersign.dev/break-glass`
+    onTestFinished(async () => void (await ns.kubectl(`${breakGlass}-`)))
+    await ns.kubectl(`${breakGlass}=true`)
     const { images: seen } = await report((await runOnce({ hasNotes: true })).stdout)
     expect(seen.map(({ places }) => places[0]?.exclusion)).toEqual(Array(3).fill('break-glass'))
   })
