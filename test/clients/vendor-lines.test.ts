@@ -4,6 +4,7 @@ import { countersign } from '#test/cli/harness.ts'
 import { isMissing } from '#test/cluster/parts/programs.ts'
 import { Workspace } from '#test/cluster/parts/workspace.ts'
 import { inFolder, pushSigned, VENDOR_FILES, VENDOR_LINES } from '#test/fakes/vendors.ts'
+import { IS_COSIGN_3_1 } from './parts/cosign-version.ts'
 
 const PROGRAMS = ['cosign', 'cosign2']
 const COMMANDS = ['verify', 'verify-attestation']
@@ -49,7 +50,8 @@ describe.skipIf(PROGRAMS.some(isMissing))("a vendor's cosign verify line", () =>
     async (program, command) => {
       const { stdout } = await workspace.run(program, [command, '--help'])
       const flags = stdout.match(/(?<=^ +(-\w, )?)--[\w-]+/gm) ?? []
-      expect(flags.length).toBeGreaterThan(30)
+      // cosign 3.1 leaves its deprecated flags out of the help.
+      expect(flags.length).toBeGreaterThan(program === 'cosign' && IS_COSIGN_3_1 ? 30 : 40)
       const help = (await countersign(['verify', '--help'])).out
       const taken = [...(help.match(/(?<=^ +(-\w, )?)--[\w-]+/gm) ?? []), '--annotations']
       for (const flag of flags.filter((each) => !taken.includes(each))) {
