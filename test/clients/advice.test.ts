@@ -3,6 +3,7 @@ import { countersign } from '#test/cli/harness.ts'
 import { succeeded, Workspace } from '#test/cluster/parts/workspace.ts'
 import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
 import { mint, mintRoot, pemOf } from '#test/fakes/pki.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { testVariants } from '#test/runner/variants.ts'
 import { COSIGN_2, LACKS_SIGNERS, type Signers, startSigners } from './parts/evidence.ts'
 import { writeProject } from './parts/judges.ts'
@@ -34,7 +35,7 @@ describe.skipIf(LACKS_SIGNERS)('the command that verify advises for an unsigned 
     workspace.write(FILES.CHAIN, pemOf(root))
     const key = { data: await signers.importKey('ours', leaf.keys) }
     const repository = `${signers.hosts.olareg}/signatures`
-    config = writeProject(workspace, [signers.hosts.olareg], {
+    config = writeProject(workspace, Object.values(signers.hosts), {
       key: { cosign: { key } },
       elsewhere: { cosign: { key, annotations: { stage: 'prod' }, source: { repository } } },
       chain: { cosign: { certificate: { certChain: { value: pemOf(root) } } } },
@@ -51,9 +52,12 @@ describe.skipIf(LACKS_SIGNERS)('the command that verify advises for an unsigned 
   }
 
   /** Pushes an index of which only one image is signed, and gives it with the advised command. */
-  async function getAdvice(signer: keyof typeof SIGNERS) {
+  async function getAdvice(
+    signer: keyof typeof SIGNERS,
+    registry: keyof Signers['hosts'] = 'olareg',
+  ) {
     const [folder, line] = SIGNERS[signer]
-    const { target, holding } = signers.at('olareg', folder)
+    const { target, holding } = signers.at(registry, folder)
     const { index, platforms } = await pushMultiArchImage(target, { text: signer, tag: '1' })
     const sign = line.replace('@', signers.hosts.olareg)
     const platform = holding(platforms.amd64).reference
@@ -77,6 +81,12 @@ describe.skipIf(LACKS_SIGNERS)('the command that verify advises for an unsigned 
       expect((await verify(image)).code).toBe(0)
     },
   )
+
+  test('signs in a registry without the referrers API', FULL_ONLY, async () => {
+    const { image, command } = await getAdvice('a key', 'docker-registry')
+    succeeded(await signers.runInShell(command))
+    expect((await verify(image)).code).toBe(0)
+  })
 
   test('signs under a tag prefix, for which cosign has only deprecated flags', async () => {
     const { image, command } = await getAdvice('a tag prefix')
