@@ -8,8 +8,8 @@ import { type CpuTimes, invokeCold, sumCpu } from './instance.ts'
 
 /** The CPU that a cold Pod is to take, as a multiple of that of two empty handlers. */
 const TARGET_RATIO = 5.7
-/** The budget leaves a tenth for noise. */
-const MAX_RATIO = 6.3
+/** The same code takes from 5.7 to 7 times, depending on the processor. The budget adds a tenth for noise. */
+const MAX_RATIO = 7.7
 
 const ROUNDS = 21
 /** Rounds are added up to this count while the ratio is over budget. */
