@@ -5,7 +5,7 @@ import { parse } from 'yaml'
 import { pod } from './parts/objects.ts'
 import { isMissing, MISSING } from './parts/programs.ts'
 import { openServer, openTerraform } from './parts/saved-steps/targets.ts'
-import { NOT_SIGNED, PODS, tryPod } from './parts/saved-steps/traffic.ts'
+import { NOT_SIGNED, PODS, runPod, tryPod } from './parts/saved-steps/traffic.ts'
 import { startProject, type User } from './parts/saved-steps/user.ts'
 import { type Cluster, startWorld, type World } from './parts/saved-steps/world.ts'
 import { LACKS_TERRAFORM, openTerraformProject } from './parts/terraform.ts'
@@ -77,8 +77,9 @@ function testLaterSteps(): void {
 
   test('after the one edit, the what-if names what Deny would refuse', async () => {
     const { eu, us } = world
-    await eu.api('POST', PODS, pod(user.images.signed, { name: 'web' }))
-    await us.api('POST', PODS, pod(user.images.unsigned, { name: 'old' }))
+    // A trial adds no digest, so the audit learns it from the Pod's status.
+    await runPod(eu, 'web', user.images.signed, user.images.pinned)
+    await runPod(us, 'old', user.images.unsigned, user.images.unsignedPinned)
     user.edit('policies/signed-images.yaml', '[Audit]', '[Deny]')
     const [whatIf = ''] = user.listSteps('Enforce')
     expect(await user.terminal.run(whatIf, 1)).toContain('/shop/old')

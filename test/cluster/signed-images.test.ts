@@ -11,13 +11,12 @@ import { Scratch } from '#test/package/scratch.ts'
 import { VERIFY_SAYS } from '#test/sentences/signatures.ts'
 import { startCloud } from './parts/aws/cloud.ts'
 import { startApiServer } from './parts/control-plane.ts'
-import { pod } from './parts/objects.ts'
 import { freePort } from './parts/ports.ts'
 import { CLI, isMissing, MISSING, SEARCH_PATH } from './parts/programs.ts'
 import { startRegistry } from './parts/registry.ts'
 import { Terminal } from './parts/saved-steps/terminal.ts'
-import { PODS, tryPod } from './parts/saved-steps/traffic.ts'
-import { type Cluster, startCluster } from './parts/saved-steps/world.ts'
+import { runPod, tryPod } from './parts/saved-steps/traffic.ts'
+import { startCluster } from './parts/saved-steps/world.ts'
 import { LACKS_TERRAFORM, openTerraformProject } from './parts/terraform.ts'
 import { listDeployed } from './parts/terraform-plans.ts'
 import { succeeded, Workspace } from './parts/workspace.ts'
@@ -43,22 +42,6 @@ async function serveLockedRegistry(workspace: Workspace) {
   const asksForLogin = async () => (await call(`https://${host}/v2/`, { ca })).status === 401
   await workspace.serve('docker-registry', ['serve', config], asksForLogin)
   return { host, ca }
-}
-
-/** Creates a Pod, and reports as a kubelet would that it runs the pinned image. */
-async function runPod({ api }: Cluster, name: string, image: string, pinned: string) {
-  const created = JSON.parse(await api('POST', PODS, pod(image, { name })))
-  const imageID = pinned.replace(':1@', '@')
-  const container = {
-    name: 'app',
-    image,
-    imageID,
-    ready: true,
-    restartCount: 0,
-    state: { running: {} },
-  }
-  const status = { phase: 'Running', containerStatuses: [container] }
-  await api('PUT', `${PODS}/${name}/status`, { ...created, status })
 }
 
 /** What the page's reader has: signed images, a cluster, an AWS account and a terminal. */

@@ -19,6 +19,22 @@ export function tryPod({ api }: Cluster, image: string): Promise<string> {
   )
 }
 
+/** Creates a Pod, and reports as a kubelet would that it runs the pinned image. */
+export async function runPod({ api }: Cluster, name: string, image: string, pinned: string) {
+  const created = JSON.parse(await api('POST', PODS, pod(image, { name })))
+  const imageID = pinned.replace(':1@', '@')
+  const container = {
+    name: 'app',
+    image,
+    imageID,
+    ready: true,
+    restartCount: 0,
+    state: { running: {} },
+  }
+  const status = { phase: 'Running', containerStatuses: [container] }
+  await api('PUT', `${PODS}/${name}/status`, { ...created, status })
+}
+
 export type Traffic = ReturnType<typeof createTraffic>
 
 /** Keeps asking every cluster for a signed Pod, and those in `denying` for an unsigned one too. */

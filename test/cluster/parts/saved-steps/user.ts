@@ -24,7 +24,12 @@ export async function startProject(
   const { workspace, registry, eu, us, staging } = world
   const [web, old] = [await registry.push('shop/web'), await registry.push('shop/old')]
   const inEcr = (image: string) => image.replace(registry.host, ECR)
-  const images = { signed: inEcr(web.tag), pinned: inEcr(web.pinned), unsigned: inEcr(old.tag) }
+  const images = {
+    signed: inEcr(web.tag),
+    pinned: inEcr(web.pinned),
+    unsigned: inEcr(old.tag),
+    unsignedPinned: inEcr(old.pinned),
+  }
   const traffic = createTraffic([eu, us, staging], images)
   const terminal = new Terminal(workspace, {
     ...world.tofu.env,
