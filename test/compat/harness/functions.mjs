@@ -30,7 +30,10 @@ for (const {
         body: text,
       })
       const env = bindings ? { ...process.env, ...bindings } : process.env
-      const answer = await worker.fetch(request, env, { waitUntil: () => undefined })
+      const work = []
+      const answer = await worker.fetch(request, env, { waitUntil: (each) => work.push(each) })
+      // Otherwise its log lines could count for the next call.
+      await Promise.all(work)
       all.push({
         status: answer.status,
         headers: Object.fromEntries(answer.headers),
@@ -58,4 +61,5 @@ for (const {
   }
 }
 writeFileSync(answers, JSON.stringify(all))
-process.exit()
+// The write flushes the log, whose end an exit would drop.
+process.stdout.write('', () => process.exit())
