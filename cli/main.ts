@@ -1,6 +1,6 @@
 // The entry of the `countersign` executable.
 import { existsSync } from 'node:fs'
-import nodeModule from 'node:module'
+import { enableCompileCache } from 'node:module'
 import path from 'node:path'
 import { setCommandClock } from '#shared/timeout.ts'
 import { getCacheFolder } from './common/cache-folder.ts'
@@ -9,10 +9,9 @@ import { runProcess } from './process.ts'
 import { findCommandName } from './program.ts'
 import { SERVER_COMMANDS } from './server-commands.ts'
 
-// Node 22.8 and later can keep what they compiled. Their default folder is under the shared /tmp.
-const { enableCompileCache } = nodeModule as { enableCompileCache?: (folder: string) => unknown }
+// Node can keep what it has compiled, but its default folder is under the shared /tmp.
 const cache = getCacheFolder(process.env)
-if (cache && existsSync(path.dirname(cache))) enableCompileCache?.(path.join(cache, 'compiled'))
+if (cache && existsSync(path.dirname(cache))) enableCompileCache(path.join(cache, 'compiled'))
 
 if (SERVER_COMMANDS.includes(findCommandName(process.argv.slice(2)) ?? '')) {
   const server = await import('./server.ts')

@@ -13,9 +13,6 @@ const SIGNALS = ['SIGINT', 'SIGTERM'] as const
 
 /** Runs this process's command line, and hands its streams and signals to the command. */
 export async function runProcess(): Promise<void> {
-  // On Node 20 the AWS SDK would warn on every run about its later releases, which the package does
-  // not hold. `init` recommends a newer Node.
-  process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED ??= 'true'
   replaceGlobalFetch()
   allowClosedPipes()
   const stop = new AbortController()

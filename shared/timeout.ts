@@ -86,8 +86,6 @@ export async function withTimeout<T>(
  */
 export function abortAfter(ms: number, ...others: AbortSignal[]): AbortSignal {
   const timeout = commandClock?.abortAfter(ms) ?? AbortSignal.timeout(ms)
-  // Without a listener, Node 20 collects a timeout that only `AbortSignal.any` refers to.
-  timeout.addEventListener('abort', () => undefined, { once: true })
   return others.length === 0 ? timeout : AbortSignal.any([...others, timeout])
 }
 

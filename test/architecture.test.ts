@@ -113,7 +113,7 @@ describe('architecture', () => {
     expect(found.flat()).toEqual([])
   })
 
-  test('only abortAfter calls AbortSignal.timeout, which Node 20 may collect before it fires', async () => {
+  test('only abortAfter calls AbortSignal.timeout, which does not know the command clock', async () => {
     const texts = await Promise.all(files.map((file) => readFile(path.join(ROOT, file), 'utf8')))
     const callers = files.filter((_, at) => texts[at]?.includes('AbortSignal.timeout('))
     expect(callers).toEqual(['shared/timeout.ts'])

@@ -35,7 +35,7 @@ jobs:
     # .ci/programs and .ci/browser install Debian's packages, whose versions its release pins.
     # These runners have cgroup v2, so .ci/run skips test:node and says so.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       # Docker's defaults forbid the namespaces in which test:gitops runs.
       options: ${{ (matrix.job == 'cluster' || matrix.job == 'gitops') && '--privileged' || '' }}
     # A job is meant to take an hour at most. Without the cache, it compiles the programs first.
@@ -51,7 +51,7 @@ jobs:
       - if: env.NEEDS_PROGRAMS == 'true'
         uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           cache: false
       - if: env.NEEDS_PROGRAMS == 'true'
         uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
@@ -74,25 +74,3 @@ jobs:
           JOB: ${{ matrix.job }}
           # A called workflow has its caller's event, which for a release is the push of a tag.
           FULL: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' || github.ref_type == 'tag') && 'true' || '' }}
-
-  # The jobs above run on the oldest Node that the package accepts, and the release's image has Node 24.
-  # A default run has only test:slow on Node 24, so here both scripts meet the other Node.
-  other-node:
-    name: ${{ matrix.script }} on Node ${{ matrix.node }}
-    strategy:
-      fail-fast: false
-      matrix:
-        include:
-          - { script: test, node: 24 }
-          - { script: "test:slow", node: 20 }
-    runs-on: ubuntu-24.04
-    container: node:${{ matrix.node }}-bookworm
-    timeout-minutes: 30
-    steps:
-      - uses: actions/checkout@d23441a48e516b6c34aea4fa41551a30e30af803 # v6.1.0
-        with:
-          persist-credentials: false
-      - run: git config --global --add safe.directory '*'
-      - run: npm run "$SCRIPT"
-        env:
-          SCRIPT: ${{ matrix.script }}

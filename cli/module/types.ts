@@ -61,15 +61,7 @@ export interface FixResult {
 }
 
 export type RenderFormat =
-  | 'text'
-  | 'json'
-  | 'sarif'
-  | 'junit'
-  | 'github'
-  | 'policyreport'
-  | 'markdown'
-  | 'html'
-  | 'baseline'
+  'text' | 'json' | 'sarif' | 'junit' | 'github' | 'policyreport' | 'markdown' | 'html' | 'baseline'
 
 export type RenderOptions = Optional<{
   /** What was scanned. Without it, findings have no excerpts. */

@@ -43,7 +43,7 @@ export class SourceReader {
   #bytesOf(file: string): Uint8Array {
     const descriptor = openSync(file, 'r')
     try {
-      for (let size = 0; size < this.#buffer.length; ) {
+      for (let size = 0; size < this.#buffer.length;) {
         const more = readSync(descriptor, this.#buffer, size, this.#buffer.length - size, size)
         if (more === 0) return this.#buffer.subarray(0, size)
         size += more

@@ -8,8 +8,7 @@ import type { Bindings, BodySource } from './http.ts'
 
 /** A request body's text, or the error and whatever was read of its beginning. */
 export type Body =
-  | { status: 'text'; text: string }
-  | { status: 'refused'; error: AdmissionError; head: string }
+  { status: 'text'; text: string } | { status: 'refused'; error: AdmissionError; head: string }
 
 /**
  * An oversized body is drained up to this multiple of the limit, so the caller gets the response.

@@ -3,8 +3,8 @@
 # workflow names. Once per job and ref, and in a copy, because they may be part of the workspace.
 set -euo pipefail
 
-if ! node -e 'const [a, b] = process.versions.node.split("."); process.exit(a > 20 || (a == 20 && b >= 19) ? 0 : 1)'; then
-  echo '::error title=Countersign::Node 20.19 or newer is needed: run actions/setup-node first'
+if ! node -e 'process.exit(parseInt(process.versions.node) >= 26 ? 0 : 1)'; then
+  echo '::error title=Countersign::Node 26 or newer is needed: run actions/setup-node first'
   exit 2
 fi
 

@@ -33,8 +33,7 @@ async function buildProgram({ source, out }) {
     splitting: true,
     packages: 'external',
     platform: 'node',
-    // For the first Node 20, esbuild would drop the attribute that an import of JSON needs.
-    target: 'node20.19',
+    target: 'node26',
     format: 'esm',
     outExtension: { '.js': '.mjs' },
     chunkNames: '[name]-[hash]',

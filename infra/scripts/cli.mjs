@@ -3,7 +3,8 @@
 import { chmod, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { build } from 'esbuild'
-import { defineBuild, importSource, root } from './checkout.mjs'
+import { SERVER_COMMANDS } from '../../cli/server-commands.ts'
+import { defineBuild, root } from './checkout.mjs'
 import { listLibraries } from './libraries.mjs'
 
 const outdir = path.join(root, 'dist/cli')
@@ -59,7 +60,7 @@ const withoutSupportsColor = {
 
 /**
  * The server is a file of its own, which cli/main.ts loads. It is required, because to import it
- * Node 20 would first search all of it for exports, which takes as long as the rest of the start.
+ * Node would first search all of it for exports.
  */
 const separateServer = {
   name: 'separate-server',
@@ -90,13 +91,13 @@ const onlyServerCommands = (names) => ({
 
 /** Writes the command with all its libraries into dist/cli, and returns the folders of those. */
 export async function buildCli(buildName) {
-  const { SERVER_COMMANDS } = await importSource('cli/server-commands.ts')
   const options = {
     absWorkingDir: root,
     outdir,
     bundle: true,
     platform: 'node',
-    target: 'node20',
+    // Projects have copies of earlier Containerfiles, which run the command on Node 24.
+    target: 'node24',
     // With its ES modules, the AWS SDK keeps its named exports, and loses what is not used.
     mainFields: ['module', 'main'],
     conditions: ['module'],

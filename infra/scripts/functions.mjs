@@ -2,13 +2,15 @@
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { brotliCompressSync, constants } from 'node:zlib'
-import { defineBuild, importSource, nameBuild, readJson, root } from './checkout.mjs'
+import {
+  BUNDLE_NAMES,
+  CEL_BUNDLE_NAMES,
+  CODE_FILE,
+  INDEX_FILE,
+} from '../../cli/common/build/compiled.ts'
+import { defineBuild, nameBuild, readJson, root } from './checkout.mjs'
 import { listLibraries } from './libraries.mjs'
 import { formatLockFile } from './sbom.mjs'
-
-const { BUNDLE_NAMES, CEL_BUNDLE_NAMES, CODE_FILE, INDEX_FILE } = await importSource(
-  'cli/common/build/compiled.ts',
-)
 
 /** The window has to span the functions, to find what they share. A higher quality takes many seconds. */
 const BROTLI = {
@@ -26,8 +28,8 @@ export async function updateFunctions() {
 
 /** Returns the folders of the libraries that are in them. */
 export async function buildFunctions(buildName) {
-  const { compileFunction } = await importSource('infra/scripts/functions/compile.ts')
-  const { compileCel } = await importSource('infra/scripts/functions/cel.ts')
+  const { compileFunction } = await import('./functions/compile.ts')
+  const { compileCel } = await import('./functions/cel.ts')
   const bundles = await Promise.all([
     ...BUNDLE_NAMES.map(async (name) => ({
       name,

@@ -16,12 +16,11 @@ import path from 'node:path'
 import { fileURLToPath } from 'node:url'
 
 const root = path.resolve(fileURLToPath(new URL('../..', import.meta.url)))
-const MIN_NODE = [20, 19]
+const MIN_NODE = 26
 
 function checkNode() {
-  const [major, minor] = process.versions.node.split('.').map(Number)
-  if (major > MIN_NODE[0] || (major === MIN_NODE[0] && minor >= MIN_NODE[1])) return
-  console.error(`countersign needs Node ${MIN_NODE.join('.')} or newer; this is ${process.version}`)
+  if (Number.parseInt(process.versions.node, 10) >= MIN_NODE) return
+  console.error(`countersign needs Node ${MIN_NODE} or newer; this is ${process.version}`)
   process.exit(2)
 }
 

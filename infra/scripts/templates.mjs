@@ -8,7 +8,7 @@ const OPTIONS = {
   absWorkingDir: root,
   bundle: true,
   platform: 'node',
-  target: 'node20',
+  target: 'node26',
   logLevel: 'warning',
 }
 

@@ -7,14 +7,7 @@
  * range of the macro call, except a presence test, which has the range of the tested selection.
  */
 export type Node =
-  | ConstNode
-  | IdentNode
-  | SelectNode
-  | CallNode
-  | ListNode
-  | MapNode
-  | StructNode
-  | FoldNode
+  ConstNode | IdentNode | SelectNode | CallNode | ListNode | MapNode | StructNode | FoldNode
 
 interface NodeBase {
   /** Unique within one tree, from 1. */

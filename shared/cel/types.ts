@@ -43,8 +43,7 @@ export interface CheckedExpression {
 }
 
 export type CompileResult =
-  | { ok: true; checked: CheckedExpression }
-  | { ok: false; issues: readonly Issue[] }
+  { ok: true; checked: CheckedExpression } | { ok: false; issues: readonly Issue[] }
 
 /**
  * A call from a running program to its host. The host answers synchronously, with `pending` if it

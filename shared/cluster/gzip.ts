@@ -22,7 +22,7 @@ async function through(
 ): Promise<Bytes> {
   const reader = new Blob([bytes]).stream().pipeThrough(stream).getReader()
   const chunks: Uint8Array[] = []
-  for (let length = 0; ; ) {
+  for (let length = 0; ;) {
     const { done, value } = await reader.read()
     if (done) return concat(...chunks)
     length += value.length

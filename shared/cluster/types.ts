@@ -65,10 +65,4 @@ export interface ContextPorts {
 
 /** The platforms that a cluster's config can name. */
 export type PlatformName =
-  | 'aks'
-  | 'aks-automatic'
-  | 'eks'
-  | 'gke'
-  | 'gke-autopilot'
-  | 'openshift'
-  | 'rancher'
+  'aks' | 'aks-automatic' | 'eks' | 'gke' | 'gke-autopilot' | 'openshift' | 'rancher'

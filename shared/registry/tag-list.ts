@@ -20,7 +20,7 @@ export async function listTags(connection: Connection, repository: Repository): 
   const what = toSubject(repository, 'the list of tags')
   const first = connection.urlOf(repository, `tags/list?n=${PAGE_TAGS}`)
   const pages: string[][] = []
-  for (let url = first; pages.length < MAX_TAG_PAGES; ) {
+  for (let url = first; pages.length < MAX_TAG_PAGES;) {
     const response = await connection.get(repository, { url, maxBytes: MAX_MANIFEST_BYTES })
     const { status, body, headers } = response
     if (status !== 200) {

@@ -67,7 +67,7 @@ function memberAt(json: Bytes, start: number, key: Bytes): number | undefined {
 
 function endOfValue(json: Bytes, start: number): number {
   let depth = 0
-  for (let at = start; at < json.length; ) {
+  for (let at = start; at < json.length;) {
     const byte = json[at]
     const closes = byte === CLOSE_OBJECT || byte === CLOSE_LIST
     if (depth === 0 && (closes || byte === COMMA || isSpace(byte))) return at

@@ -9,10 +9,7 @@ export type HashAlgorithm = 'sha256' | 'sha384' | 'sha512'
 
 /** An attestor of a policy, resolved and serialisable. */
 export type Attestor =
-  | CosignKeyAttestor
-  | CosignKeylessAttestor
-  | CosignCertificateAttestor
-  | NotaryAttestor
+  CosignKeyAttestor | CosignKeylessAttestor | CosignCertificateAttestor | NotaryAttestor
 
 /** An attestor before it is checked and has its hash. */
 export type AttestorDraft = Draft<Attestor>

@@ -2,19 +2,12 @@ import { MAX_NAMED_POLICIES } from '../listing.ts'
 
 export type NonEmpty<Item> = [Item, ...Item[]]
 
-/** `Map.groupBy`, which Node 20 lacks. */
+/** `Map.groupBy`, with a type that says that no group is empty. */
 export function grouped<Item, Key>(
   items: Iterable<Item>,
   keyOf: (item: Item) => Key,
 ): Map<Key, NonEmpty<Item>> {
-  const groups = new Map<Key, NonEmpty<Item>>()
-  for (const item of items) {
-    const key = keyOf(item)
-    const group = groups.get(key)
-    if (group === undefined) groups.set(key, [item])
-    else group.push(item)
-  }
-  return groups
+  return Map.groupBy(items, (item) => keyOf(item)) as Map<Key, NonEmpty<Item>>
 }
 
 /** The items with equal keys, in the order of their first appearance. */

@@ -139,7 +139,7 @@ export class CommonTokens {
 
   #endOfBlock(from: number, column: number, keepsEmptyLines: boolean): number {
     let end = from
-    for (let line = from; line < this.text.length; ) {
+    for (let line = from; line < this.text.length;) {
       const indent = this.#endOf(SPACES, line) - line
       const isEmpty = indent <= column && this.text[line + indent] === '\n'
       if (indent < column && !isEmpty) break

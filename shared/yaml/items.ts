@@ -46,7 +46,7 @@ function* yamlItems(body: TextPart, first: number, indent: number): Generator<Te
   const { text } = body
   const cut = createCutter(body)
   const nextItem = new RegExp(`[\\r\\n] {${indent}}-(?![^ \\t\\r\\n])`, 'g')
-  for (let start = 0, line = first; line < text.length; ) {
+  for (let start = 0, line = first; line < text.length;) {
     const next = searchFrom(text, nextItem, line) + 1
     const end = next > text.length ? next : startOfItem(text, next, line, true)
     yield cut(start, end)
@@ -71,7 +71,7 @@ export function startOfItem(text: string, offset: number, floor: number, hasDash
     start = startOfLine(start - 1)
   }
   const indent = indentOf(start)
-  for (let line = start; line > floor; ) {
+  for (let line = start; line > floor;) {
     line = startOfLine(line - 1)
     const first = text[line + indentOf(line)]
     if (first === '#' && indentOf(line) <= indent) start = line
@@ -100,7 +100,7 @@ function cutJsonList(document: TextPart): CutList | undefined {
 
 /** The offset after `"items": [` in the outermost object. */
 function startOfJsonItems(text: string): number | undefined {
-  for (let at: number | undefined = 0; at !== undefined; ) {
+  for (let at: number | undefined = 0; at !== undefined;) {
     const start = endOfMatch(text, /\s*[{,]\s*"items"\s*:\s*\[/y, at)
     if (start !== undefined) return start
     const value = endOfMatch(text, /\s*[{,]\s*"[^"\\]*"\s*:\s*/y, at)

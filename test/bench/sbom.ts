@@ -1,6 +1,6 @@
 /**
  * Peak memory of built functions that read large SBOMs, on Linux:
- * `node --import ./test/runner/register.mjs test/bench/sbom.ts lambda:20 worker:6,6`
+ * `node test/bench/sbom.ts lambda:20 worker:6,6`
  * Each argument is a runtime and the megabytes of the SBOMs of one Pod's images. `replicas:30x20`
  * sends 30 Pods of one image with 20 MB to `serve` at once, and `images:30x20` Pods of 30 images.
  */

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, describe, expect, test } from 'vitest'
 import * as der from '#cli/crypto/der.ts'
 import { findProgram } from '#test/cluster/parts/programs.ts'
@@ -88,10 +88,18 @@ const policyExtensions = fc
   ])
 
 /** Chains of three to five certificates, in which some renew the key of their issuer. */
-function drawChains(extensions: fc.Arbitrary<(isLeaf: boolean) => (Uint8Array | undefined)[]>) {
+async function drawChains(
+  extensions: fc.Arbitrary<(isLeaf: boolean) => (Uint8Array | undefined)[]>,
+) {
   const level = fc.record({ extensions, unit: fc.constantFrom(...UNITS), renews: fc.nat(4) })
   const levels = fc.array(level, { minLength: 3, maxLength: 5 })
-  return fc.sample(levels, { seed: SEED, numRuns: scale(60), unbiased: true }).map((drawn) => {
+  type Levels = typeof levels extends fc.Arbitrary<infer Each> ? Each : never
+  const all = await fc.sample<Levels>(levels, {
+    seed: SEED,
+    numRuns: scale(60),
+    plugins: [fc.unbiased()],
+  })
+  return all.map((drawn) => {
     let subject: Attributes = []
     const options = drawn.map((each, at) => {
       const isLeaf = at === drawn.length - 1
@@ -126,7 +134,7 @@ describe.skipIf(OPENSSL === undefined)('OpenSSL accepts the same random chains',
   ])('with $name', async ({ extensions }) => {
     const differences = []
     const statuses = new Set<number | null>()
-    for (const chain of drawChains(extensions)) {
+    for (const chain of await drawChains(extensions)) {
       const { status, stderr } = askOpenssl(chain)
       const ours = await verifyChain(chain)
       statuses.add(status)

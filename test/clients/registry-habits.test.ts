@@ -1,6 +1,6 @@
 import { generateKeyPairSync } from 'node:crypto'
 import { createServer } from 'node:http'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { localSigner } from '#cli/emulators/publish/evidence.ts'
 import { pushImage } from '#cli/emulators/publish/image.ts'
@@ -22,7 +22,7 @@ import { REGISTRIES, serveRegistry } from './parts/registries.ts'
 
 const LAYOUTS = ['tag', 'dsse'] as const
 
-const cases = drawCases(
+const cases = await drawCases(
   fc.record({
     habits: anyHabits,
     program: fc.constantFrom(...REGISTRIES),

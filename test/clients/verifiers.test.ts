@@ -11,7 +11,7 @@ import { Workspace } from '#test/cluster/parts/workspace.ts'
 import { collectFixtures } from './verifiers/collect.ts'
 import { askCosign } from './verifiers/cosign.ts'
 import type { Answer, Fixture } from './verifiers/fixture.ts'
-import { askLibrary, HAS_LIBRARY } from './verifiers/library.ts'
+import { askLibrary } from './verifiers/library.ts'
 
 const OTHERS = ['cosign', 'library'] as const
 type Other = (typeof OTHERS)[number]
@@ -67,77 +67,72 @@ const KINDS: readonly [
   ['an attestation in a tag', 25, 8, ({ signed }) => 'layer' in signed && !('signature' in signed)],
 ]
 
-describe.skipIf(['cosign', 'node24'].some(isMissing) || !HAS_LIBRARY)(
-  'the Sigstore fixtures of our tests',
-  () => {
-    let workspace: Workspace
-    let results: ({ fixture: Fixture } & Record<Other, Answer>)[]
+describe.skipIf(isMissing('cosign'))('the Sigstore fixtures of our tests', () => {
+  let workspace: Workspace
+  let results: ({ fixture: Fixture } & Record<Other, Answer>)[]
 
-    beforeAll(async () => {
-      workspace = new Workspace()
-      const registry = await startRegistry()
-      workspace.onClose(() => registry.close())
-      const fixtures = await collectFixtures(workspace)
-      const [library, cosign] = await Promise.all([
-        askLibrary(workspace, fixtures),
-        pLimit(availableParallelism()).map(fixtures, (each) =>
-          askCosign(workspace, registry, each),
-        ),
-      ])
-      results = fixtures.map((fixture, at) => ({
-        fixture,
-        cosign: cosign[at]!,
-        library: library[at]!,
-      }))
-      for (const other of OTHERS) console.log(summarize(other))
-    }, 900_000)
-    afterAll(() => workspace.close())
+  beforeAll(async () => {
+    workspace = new Workspace()
+    const registry = await startRegistry()
+    workspace.onClose(() => registry.close())
+    const fixtures = await collectFixtures(workspace)
+    const [library, cosign] = await Promise.all([
+      askLibrary(workspace, fixtures),
+      pLimit(availableParallelism()).map(fixtures, (each) => askCosign(workspace, registry, each)),
+    ])
+    results = fixtures.map((fixture, at) => ({
+      fixture,
+      cosign: cosign[at]!,
+      library: library[at]!,
+    }))
+    for (const other of OTHERS) console.log(summarize(other))
+  }, 900_000)
+  afterAll(() => workspace.close())
 
-    /** The fixtures that we verify and the other verifier refuses, or the other way round. */
-    const findDiffering = (other: Other) =>
-      results.filter(
-        (result) => result[other].accepts !== (result.fixture.ours.status === 'verified'),
-      )
+  /** The fixtures that we verify and the other verifier refuses, or the other way round. */
+  const findDiffering = (other: Other) =>
+    results.filter(
+      (result) => result[other].accepts !== (result.fixture.ours.status === 'verified'),
+    )
 
-    const summarize = (other: Other) => {
-      const verified = results.filter(({ fixture }) => fixture.ours.status === 'verified').length
-      const accepted = findDiffering(other).filter((result) => result[other].accepts).length
-      const refused = findDiffering(other).length - accepted
-      return `${other} accepts ${verified - refused} of the ${verified} signatures that we verify, and ${accepted} of the other ${results.length - verified}`
-    }
+  const summarize = (other: Other) => {
+    const verified = results.filter(({ fixture }) => fixture.ours.status === 'verified').length
+    const accepted = findDiffering(other).filter((result) => result[other].accepts).length
+    const refused = findDiffering(other).length - accepted
+    return `${other} accepts ${verified - refused} of the ${verified} signatures that we verify, and ${accepted} of the other ${results.length - verified}`
+  }
 
-    describe.each(OTHERS)('with %s', (other) => {
-      test('differ only as differences.yaml lists', () => {
-        const unlisted = findDiffering(other)
-          .filter(({ fixture }) => !listIntended(other).some((listed) => isSame(listed, fixture)))
-          .map(({ fixture: { test, ours }, ...answers }) => ({ test, ours, ...answers }))
-        const advice =
-          'if ours is right, add the test to test/clients/verifiers/differences.yaml, with the reason'
-        expect(unlisted, advice).toEqual([])
-      })
-
-      test('still differ wherever differences.yaml says so', () => {
-        const differing = findDiffering(other)
-        const gone = listIntended(other).filter(
-          (listed) => !differing.some(({ fixture }) => isSame(listed, fixture)),
-        )
-        expect(gone, 'remove these from test/clients/verifiers/differences.yaml').toEqual([])
-      })
-
-      test.each(KINDS)(
-        '%s: at least %i are accepted by both, and %i refused by both',
-        (_, accepted, refused, is) => {
-          const count = (accepts: boolean) =>
-            results.filter(
-              (result) =>
-                is(result.fixture) &&
-                result[other].accepts === accepts &&
-                (result.fixture.ours.status === 'verified') === accepts,
-            ).length
-          expect(count(true)).toBeGreaterThanOrEqual(accepted)
-          expect(count(false)).toBeGreaterThanOrEqual(refused)
-        },
-      )
+  describe.each(OTHERS)('with %s', (other) => {
+    test('differ only as differences.yaml lists', () => {
+      const unlisted = findDiffering(other)
+        .filter(({ fixture }) => !listIntended(other).some((listed) => isSame(listed, fixture)))
+        .map(({ fixture: { test, ours }, ...answers }) => ({ test, ours, ...answers }))
+      const advice =
+        'if ours is right, add the test to test/clients/verifiers/differences.yaml, with the reason'
+      expect(unlisted, advice).toEqual([])
     })
-  },
-)
+
+    test('still differ wherever differences.yaml says so', () => {
+      const differing = findDiffering(other)
+      const gone = listIntended(other).filter(
+        (listed) => !differing.some(({ fixture }) => isSame(listed, fixture)),
+      )
+      expect(gone, 'remove these from test/clients/verifiers/differences.yaml').toEqual([])
+    })
+
+    test.each(KINDS)(
+      '%s: at least %i are accepted by both, and %i refused by both',
+      (_, accepted, refused, is) => {
+        const count = (accepts: boolean) =>
+          results.filter(
+            (result) =>
+              is(result.fixture) &&
+              result[other].accepts === accepts &&
+              (result.fixture.ours.status === 'verified') === accepts,
+          ).length
+        expect(count(true)).toBeGreaterThanOrEqual(accepted)
+        expect(count(false)).toBeGreaterThanOrEqual(refused)
+      },
+    )
+  })
+})

@@ -166,7 +166,7 @@ describeCluster('reports and Events', () => {
         }
         await expect.poll(() => ns.list('Pod')).toHaveLength(3)
         await expect
-          .poll(reports)
+          .poll(() => reports())
           .toMatchObject([
             { metadata: { ownerReferences: [owner] }, scope: owner, results: [result] },
           ])
@@ -239,7 +239,7 @@ describeCluster('reports and Events', () => {
         .poll(afterNextReview, { interval: 2000 })
         .toMatchObject([{ scope: { kind: 'Pod', name: 'web' } }])
       await ns.kubectl('delete pod/web')
-      await expect.poll(reports).toEqual([])
+      await expect.poll(() => reports()).toEqual([])
     })
 
     test(

@@ -203,7 +203,7 @@ describe.skipIf(MISSING.length > 0 || SERVER_MINOR < 37)('static webhooks', () =
     const { signed } = project.images
     const tryPinning = async () =>
       (await plane.send('POST', `${PODS}?dryRun=All`, pod(signed.tag, { name: 'next' }))).text
-    await expect.poll(tryUnsigned).toBe('admitted')
+    await expect.poll(() => tryUnsigned()).toBe('admitted')
     await expect.poll(tryPinning).toContain(`"${signed.tag}"`)
     expect(await project.status()).toMatchObject({ code: 1, webhooks: 'missing' })
     expect(await project.audit()).toMatchObject({ webhooks: 'missing', coverage: { denying: 0 } })

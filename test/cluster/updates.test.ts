@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { FULL_ONLY } from '#test/runner/full.ts'
 import { scale } from '#test/runner/random.ts'
@@ -174,7 +174,7 @@ describeCluster('updates', () => {
         ),
       })
       const signed = [images.signed.pinned, images.alsoSigned.pinned]
-      const property = fc.asyncProperty(
+      const property = fc.property(
         fc.array(step, { minLength: 2, maxLength: 6 }),
         async (steps) => {
           let stored: KubeObject = JSON.parse(

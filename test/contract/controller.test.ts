@@ -115,7 +115,7 @@ describe.each(Object.entries(RUNTIMES))('the controller on %s', (runtime, open) 
       logins.length = 0
       const [before, seen] = [records().length, lines.length]
       const isOk = await invoke(cluster)
-      await expect.poll(records, { timeout: 20_000 }).toHaveLength(before + 1)
+      await expect.poll(() => records(), { timeout: 20_000 }).toHaveLength(before + 1)
       // The inventory follows the run's record.
       if (cluster === 'token')
         await expect.poll(() => lines.slice(seen).join()).toContain('inventory-end')

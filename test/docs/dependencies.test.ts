@@ -7,7 +7,7 @@ const manifests = ['package.json', 'infra/package.json'].map((file) => JSON.pars
 test('the manual names the oldest Node that the packages accept', () => {
   for (const { engines } of manifests) {
     expect(readPage('docs/reference/limits.md')).toContain(
-      `runs on Node ${engines.node.replace('>=', '')} or newer`,
+      `needs Node ${engines.node.replace('>=', '')} or newer`,
     )
   }
 })

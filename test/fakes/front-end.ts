@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { FetchPort } from '#shared/ports.ts'
 import { scale } from '#test/runner/random.ts'
 
@@ -65,8 +65,8 @@ export const anyHabits = fc.record(
 ) as fc.Arbitrary<Habits>
 
 /** The cases of a seeded test. */
-export function drawCases<T>(arbitrary: fc.Arbitrary<T>, runs: number, few = runs): T[] {
-  return fc.sample(arbitrary, { numRuns: scale(runs, few), unbiased: true })
+export function drawCases<T>(arbitrary: fc.Arbitrary<T>, runs: number, few = runs): Promise<T[]> {
+  return fc.sample<T>(arbitrary, { numRuns: scale(runs, few), plugins: [fc.unbiased()] })
 }
 
 export interface FrontEndPlaces {

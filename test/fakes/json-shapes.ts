@@ -18,7 +18,7 @@ export const JSON_SHAPES: Readonly<Record<string, (at: number) => string>> = {
 /** A JSON array of about this many characters. `isExact` adds a number that `JSON.parse` would lose. */
 export function arrayOf(item: (at: number) => string, chars: number, isExact: boolean): string {
   const items = isExact ? ['1.0'] : []
-  for (let length = 0; length < chars; ) {
+  for (let length = 0; length < chars;) {
     const text = item(items.length)
     items.push(text)
     length += text.length + 1

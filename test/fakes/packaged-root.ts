@@ -4,7 +4,7 @@ import { loadPublicGoodSeed } from '#cli/config/trust/seed.ts'
 
 /** When the metadata of the packaged trusted root expires, epoch milliseconds. */
 export const PACKAGED_ROOT_ENDS = Date.parse(
-  parseRoleState(loadPublicGoodSeed().newestRoot, 'root')!.expires,
+  parseRoleState(loadPublicGoodSeed().root, 'root')!.expires,
 )
 
 /** Sets the date to a day before or after that, until the test ends. */

@@ -266,7 +266,7 @@ export function contentOf(element: Uint8Array): Uint8Array {
 /** The elements inside a DER element. */
 export function childrenOf(element: Uint8Array): Uint8Array[] {
   const out: Uint8Array[] = []
-  for (let rest = contentOf(element); rest.length > 0; ) {
+  for (let rest = contentOf(element); rest.length > 0;) {
     const first = rest[1]!
     const octets = first < 0x80 ? 0 : first & 0x7f
     let length = octets === 0 ? first : 0

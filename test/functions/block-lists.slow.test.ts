@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { ABSENCES, anyHabits, drawCases, type Habits } from '#test/fakes/front-end.ts'
 import { describeVariants } from '#test/runner/variants.ts'
@@ -204,14 +204,14 @@ const anyWorkingScene = fc.record({
   name: fc.constantFrom('tagged' as const, 'pinned' as const),
 })
 
-test.each(drawCases(anyWorkingScene, 20, 10))(
+test.each(await drawCases(anyWorkingScene, 20, 10))(
   'no habit of a registry changes a verdict: case %#',
   async (scene) => {
     expect(await admitBoth(scene, scene.name), fc.stringify(scene)).toEqual(['blocked', 'admitted'])
   },
 )
 
-test.each(drawCases(anyScene, 20, 10))(
+test.each(await drawCases(anyScene, 20, 10))(
   'no fault of a registry admits a blocked image: case %#',
   async (scene) => {
     const { admit, fix, frontEnd } = await serveBlockList(scene)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { createApp } from '#functions/app.ts'
 import { createImageReviewApp } from '#functions/image-review.ts'
@@ -229,7 +229,7 @@ describe('what stands in the way', () => {
     )
     let admissions = 0
     await fc.assert(
-      fc.asyncProperty(spec, kind, async (given, named) => {
+      fc.property(spec, kind, async (given, named) => {
         const answer = await read(await send(JSON.stringify(reviewOf(given, { kind: named }))))
         expect(answer.status).toBe(200)
         if (!answer.allowed) return

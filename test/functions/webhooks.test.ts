@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { handleRequest } from '#functions/runtimes/web.ts'
 import { admitted } from '#shared/admission/response.ts'
@@ -330,7 +330,7 @@ describe('whatever comes', () => {
   test('the answer is a review that the API server accepts or a text, and only what can be read gets to the engine', async () => {
     const { post, calls } = setUp()
     await fc.assert(
-      fc.asyncProperty(fc.oneof(damaged, json, fc.uint8Array()), async (bytes) => {
+      fc.property(fc.oneof(damaged, json, fc.uint8Array()), async (bytes) => {
         calls.length = 0
         const body = new Uint8Array(bytes)
         const { status, text } = await post(at('prod'), { transport: { body } })

@@ -162,11 +162,7 @@ export type Outage =
 
 /** Without one, the registry refuses connections. */
 export type RegistryFault =
-  | 'answers 503'
-  | 'answers 429'
-  | 'shows a web page'
-  | 'denies access'
-  | 'hides all'
+  'answers 503' | 'answers 429' | 'shows a web page' | 'denies access' | 'hides all'
 
 export interface Workload {
   name: string

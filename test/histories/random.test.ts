@@ -22,10 +22,7 @@ const V8_FLAGS = ['--max-semi-space-size=64', '--no-turbo-inlining']
 async function playAll(seeds: number[]): Promise<Played[]> {
   const all: Played[] = []
   async function work(): Promise<void> {
-    const register = new URL('../runner/register.mjs', import.meta.url).href
-    const worker = fork(new URL('./worker.ts', import.meta.url), {
-      execArgv: [...V8_FLAGS, '--import', register],
-    })
+    const worker = fork(new URL('./worker.ts', import.meta.url), { execArgv: V8_FLAGS })
     worker.once(
       'exit',
       (code) => code && worker.emit('error', new Error(`a worker has ended with code ${code}`)),

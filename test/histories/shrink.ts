@@ -50,7 +50,7 @@ export async function shrink(
   fails: (smaller: History) => Promise<boolean>,
 ): Promise<History> {
   let smallest = history
-  for (let before: History | undefined; before !== smallest; ) {
+  for (let before: History | undefined; before !== smallest;) {
     before = smallest
     // Whole steps and documents come first, and the last ones first, so that the other places stay.
     for (let depth = 1; depth < 8; depth++)

@@ -152,6 +152,8 @@ export async function startCloudflare(workspace: Workspace, tls: DevCertificates
     switch (call) {
       case 'GET services':
         return { default_environment: { script: { tag: 'tag', last_deployed_from: 'wrangler' } } }
+      case 'GET workers':
+        return { id: 'tag', subdomain: { enabled: isOnWorkersDev } }
       case 'POST scripts/versions':
         return describe(await upload(incoming, body))
       case 'GET scripts/versions':

@@ -12,7 +12,6 @@ always() { true; }
 step() { if is_wanted "$2"; then echo "$2"; fi; }
 suite() { if is_wanted "$2"; then echo "\${*:2}"; fi; }
 beside() { "$1"; "$2"; }
-find_node24() { false; }
 has_program() { true; }
 read_arguments "$@"
 for job in "\${chosen[@]}"; do "job_$job"; done`

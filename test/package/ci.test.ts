@@ -11,7 +11,7 @@ const CONFIG = `import { suiteConfig } from './test/runner/config.ts'
 export default { ...suiteConfig('cases', { root: process.cwd() }), cacheDir: 'cache' }`
 
 const IMPORTS = `import { channel } from 'node:diagnostics_channel'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { test } from 'vitest'
 import { testVariants } from '../test/runner/variants.ts'
 `

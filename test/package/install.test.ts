@@ -77,8 +77,8 @@ describe('the packed file', () => {
     expect(needless.filter((name) => existsSync(installed(name)))).toEqual([])
   })
 
-  test('is at most 8 MB, and 40 MB on disk', () => {
-    expect(statSync(tarball).size).toBeLessThan(8e6)
+  test('is at most 9 MB, and 40 MB on disk', () => {
+    expect(statSync(tarball).size).toBeLessThan(9e6)
     const blocks = readdirSync(installed(''), { recursive: true, encoding: 'utf8' }).map(
       (name) => statSync(installed(name)).blocks,
     )

@@ -43,7 +43,6 @@ export function suiteConfig(
       maxWorkers: '100%',
       // Node loads the modules itself. Vite's runner reads every import through a getter, which makes CEL up to three times slower.
       experimental: { viteModuleRunner: false, nodeLoader: false },
-      execArgv: ['--import', new URL('./register.mjs', import.meta.url).href],
       // A test may build and start several deployments.
       testTimeout: 120_000,
       hookTimeout: 120_000,
@@ -52,7 +51,6 @@ export function suiteConfig(
       env: {
         ...RANDOM_ENV,
         AWS_EC2_METADATA_DISABLED: 'true',
-        AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true',
       },
       ...settings,
     },

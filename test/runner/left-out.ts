@@ -1,7 +1,7 @@
-import { readdirSync, readFileSync } from 'node:fs'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import picomatch from 'picomatch'
-import { JsonReporter, parseCLI } from 'vitest/node'
+import { JsonReporter, parseCLI, type TestModule } from 'vitest/node'
 import { FULL_TAG, IS_FULL } from './full.ts'
 
 const FULL_ONLY_FILE = new RegExp(`^// @module-tag ${FULL_TAG}$`, 'm')
@@ -37,14 +37,19 @@ function listFiles(root: string, folder: string): string[] {
 
 /** Writes vitest's JSON report for `.ci/run`, with those files as `leftOut`. */
 export class ReportWithLeftOut extends JsonReporter {
+  readonly #file: string
   readonly #leftOut: readonly string[]
 
   constructor(outputFile: string, leftOut: readonly string[]) {
     super({ outputFile })
+    this.#file = outputFile
     this.#leftOut = leftOut
   }
 
-  override writeReport(report: string): Promise<void> {
-    return super.writeReport(JSON.stringify({ ...JSON.parse(report), leftOut: this.#leftOut }))
+  override async onTestRunEnd(modules: readonly TestModule[]): Promise<void> {
+    await super.onTestRunEnd(modules)
+    const file = path.resolve(this.ctx.config.root, this.#file)
+    const report = JSON.parse(readFileSync(file, 'utf8'))
+    writeFileSync(file, JSON.stringify({ ...report, leftOut: this.#leftOut }))
   }
 }

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   assertDigest,
@@ -38,8 +38,8 @@ describe('base64 is strict', () => {
     expect(fromBase64(`${long}*AAA`)).toBeUndefined()
   })
 
-  test('decode after encode is the identity, and nothing else has that spelling', () => {
-    fc.assert(
+  test('decode after encode is the identity, and nothing else has that spelling', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), (bytes) => {
         expect([...(fromBase64(toBase64(bytes)) ?? [])]).toEqual([...bytes])
         expect(toBase64(bytes)).toBe(Buffer.from(bytes).toString('base64'))
@@ -50,8 +50,8 @@ describe('base64 is strict', () => {
     )
   })
 
-  test('whatever decodes is written the same way again', () => {
-    fc.assert(
+  test('whatever decodes is written the same way again', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: fc.constantFrom(...'ABYZaz09+/=-_') }), (text) => {
         const bytes = fromBase64(text)
         if (bytes !== undefined) expect(toBase64(bytes)).toBe(text)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   canonicalJson,
@@ -40,8 +40,8 @@ describe('stringifyJson', () => {
     expect(() => stringifyJson(value)).toThrow(TypeError)
   })
 
-  test('parseJson gives back what stringifyJson wrote', () => {
-    fc.assert(
+  test('parseJson gives back what stringifyJson wrote', async () => {
+    await fc.assert(
       fc.property(jsonValue(), (value) => {
         expect(parseJson(stringifyJson(value))).toStrictEqual(value)
       }),

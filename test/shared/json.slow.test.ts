@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { utf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
@@ -214,8 +214,8 @@ describe('parseJson', () => {
     expect(stringifyJson(copyJson(value))).toBe(text)
   })
 
-  test('agrees with the platform about what ordinary JSON is and what it means', () => {
-    fc.assert(
+  test('agrees with the platform about what ordinary JSON is and what it means', async () => {
+    await fc.assert(
       fc.property(fc.json({ depthSize: 'large' }), (text) => {
         const expected: unknown = JSON.parse(text)
         const found = parseJson(text)
@@ -224,7 +224,7 @@ describe('parseJson', () => {
     )
   })
 
-  test('throws nothing but JSON_INVALID, and only where the platform refuses or a key repeats', () => {
+  test('throws nothing but JSON_INVALID, and only where the platform refuses or a key repeats', async () => {
     const piece = fc.constantFrom(
       '{',
       '}',
@@ -243,7 +243,7 @@ describe('parseJson', () => {
       '"a"',
       '\u0001',
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(piece, { maxLength: 12 }), (pieces) => {
         const text = pieces.join('')
         const ours = attempt(() => parseJson(text))

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { AdmissionError } from '#shared/errors.ts'
 import { JsonDouble, type JsonValue, parseJson, stringifyJson } from '#shared/json.ts'
@@ -135,8 +135,8 @@ describe('JSON or YAML', () => {
 })
 
 describe('whatever the text', () => {
-  test('JSON without integral doubles reads the same as YAML', () => {
-    fc.assert(
+  test('JSON without integral doubles reads the same as YAML', async () => {
+    await fc.assert(
       fc.property(fc.jsonValue({ maxDepth: 4 }), (value) => {
         const json = parseJson(JSON.stringify({ value }))
         fc.pre(!/\.0\b|e[+-]?\d/i.test(stringifyJson(json)))
@@ -145,7 +145,7 @@ describe('whatever the text', () => {
     )
   })
 
-  test('nothing but YAML_INVALID is thrown', () => {
+  test('nothing but YAML_INVALID is thrown', async () => {
     const part = fc.constantFrom(
       ...[
         'a',
@@ -171,7 +171,7 @@ describe('whatever the text', () => {
         '\t',
       ],
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(part, { maxLength: 30 }), (parts) => {
         expect(errorOf(() => parseYaml(parts.join('')))).toMatch(/^(read as|YAML_INVALID: )/)
       }),

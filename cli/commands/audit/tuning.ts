@@ -6,7 +6,4 @@ export async function tuneForAudit(): Promise<void> {
   await limitInlining()
   // V8 lets the heap grow to four times what is in use, and the rest is Pods that have been read.
   setFlagsFromString('--heap-growing-percent=100')
-  // The V8 of Node 20 optimizes functions that are only warm, which costs more than it saves. Later
-  // ones have a cheaper compiler for those. They lack the flag, and would print an error.
-  if (process.versions.v8.startsWith('11.3.')) setFlagsFromString('--interrupt-budget=300000')
 }

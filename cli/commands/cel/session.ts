@@ -75,8 +75,7 @@ export interface CelSessionOptions {
 
 /** An expression ready to run, or why it is not. */
 type Compiled =
-  | { program: Program; type: TypeName }
-  | { record: CelRecord; issues: readonly Issue[] }
+  { program: Program; type: TypeName } | { record: CelRecord; issues: readonly Issue[] }
 
 /** The variables of a policy, and the environment that has them. */
 interface PolicyScope {

@@ -40,7 +40,7 @@ import { CERTIFICATE } from './targets/server.ts'
 import { type NewFile, SECRET_MODE, writeNew } from './write.ts'
 
 const EXAMPLE_ENDPOINT = 'https://admission.example.com'
-const OLDEST_MAINTAINED_NODE = 22
+const MIN_NODE = 26
 
 export async function createProject(
   io: Io,
@@ -122,16 +122,11 @@ export async function createProject(
       io.err(`note: ${POLICY_FILE} ${each}.\n`)
   const risk = explainRegionRisk(options)
   if (risk !== undefined) warnOnStderr(io, 'init')(risk)
-  if (
-    io.nodeVersion !== undefined &&
-    Number.parseInt(io.nodeVersion, 10) < OLDEST_MAINTAINED_NODE
-  ) {
+  if (io.nodeVersion !== undefined && Number.parseInt(io.nodeVersion, 10) < MIN_NODE) {
     warnOnStderr(
       io,
       'init',
-    )(
-      `Node ${io.nodeVersion} gets no more security fixes. Countersign still runs on it, but use Node 22 or 24`,
-    )
+    )(`Countersign is not tested on Node ${io.nodeVersion}, so use Node ${MIN_NODE} or newer`)
   }
   if (hasIgnoreFile) {
     io.err(

@@ -42,7 +42,7 @@ export async function planDeployment(
   const packed = pin.files.map(({ name }) => name)
   const steps = [
     {
-      text: `Install the pinned versions with Node 22 or 24, and commit ${[...packed, 'package-lock.json'].join(' and ')}.`,
+      text: `Install the pinned versions with Node 26, and commit ${[...packed, 'package-lock.json'].join(' and ')}.`,
       commands: [pin.install],
     },
     ...project.registries.steps,

@@ -100,7 +100,7 @@ async function readCurrent({ file, isPackaged }: Target): Promise<Uint8Array | u
 
 /** The packaged copy comes with the metadata of TUF's root role only, so the state has no other. */
 function readPackagedState(): RepositoryState {
-  const root = parseRoleState(loadPublicGoodSeed().newestRoot, 'root')
+  const root = parseRoleState(loadPublicGoodSeed().root, 'root')
   return root === undefined ? {} : { root }
 }
 
@@ -164,11 +164,11 @@ async function offline(target: Target, options: TrustOptions, now: number): Prom
   const { mirror, file } = target
   const report = await onDisk(target, now)
   if (report.status !== 'missing' || options.check || mirror !== PUBLIC_GOOD) return report
-  const { newestRoot, trustedRoot } = loadPublicGoodSeed()
+  const { root, trustedRoot } = loadPublicGoodSeed()
   await writeWhole([
     { file, content: trustedRoot },
     // The only metadata from which the trusted root's age can be determined later.
-    { file: path.join(metadataFolder(file), 'root.json'), content: newestRoot },
+    { file: path.join(metadataFolder(file), 'root.json'), content: root },
   ])
   const metadata = readPackagedState()
   const changes = diffAuthorities([], listAuthorities(trustedRoot))

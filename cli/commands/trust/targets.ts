@@ -80,7 +80,7 @@ async function usesPublicGood(config: Config, folder: string): Promise<boolean> 
   const note = (mirror: string | undefined) => void asked.add(normalizeMirror(mirror))
   // Any root will do, since the policies are not run.
   const anyRoot = fromUtf8(loadPublicGoodSeed().trustedRoot)
-  const options = { trustedRoot: (mirror?: string) => note(mirror) ?? anyRoot, tufRootHash: note }
+  const options = { trustedRoot: (mirror?: string) => note(mirror) ?? anyRoot, tufRootHashes: note }
   try {
     // Every file counts, so that a folder which is refused for now still gets its root.
     const { files } = await readPolicyFolder(resolveFrom(folder, config.policies))

@@ -20,8 +20,7 @@ export interface WebhookSetup {
 
 /** A project, or only some policies with the config that they are meant for, if there is one. */
 export type ProjectOrPolicies =
-  | Deployment
-  | { policies: readonly CompiledPolicy[]; config?: Config | undefined; isPartial: true }
+  Deployment | { policies: readonly CompiledPolicy[]; config?: Config | undefined; isPartial: true }
 
 /**
  * Lists one setup for each group of clusters whose policies are divided into the same webhooks.

@@ -10,10 +10,7 @@ const TRUST_ENDS_SOON_DAYS = 30
 
 /** The kinds of entry in a trusted root. `log` is Rekor and `certificate log` is a CT log. */
 export type AuthorityKind =
-  | 'certificate authority'
-  | 'log'
-  | 'certificate log'
-  | 'timestamp authority'
+  'certificate authority' | 'log' | 'certificate log' | 'timestamp authority'
 
 export interface TrustedAuthority {
   kind: AuthorityKind

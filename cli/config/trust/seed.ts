@@ -1,21 +1,21 @@
 import seeds from '@sigstore/tuf/seeds.json' with { type: 'json' }
-import { type Bytes, fromBase64, utf8 } from '#shared/bytes.ts'
+import { type Bytes, fromBase64 } from '#shared/bytes.ts'
 import { fieldAt } from '#shared/json/fields.ts'
 import type { JsonValue } from '#shared/json.ts'
 import { PUBLIC_GOOD } from './mirror.ts'
-import newestRoot from './newest-root.json' with { type: 'json' }
 
 /** The target of a Sigstore TUF repository that holds its trusted root. */
 export const TRUSTED_ROOT = 'trusted_root.json'
 
+/**
+ * SHA-256 of version 14 of the TUF root, which the package had up to 0.9.0. The packaged root
+ * follows from it, so a policy that names it still loads.
+ */
+export const EARLIER_ROOT_HASH = 'c8c41ec13f06ccabf5b48541ee2550098b4c7b5349e1d180390c29a7d5c2642c'
+
 export interface Seed {
   /** The TUF root that a refresh starts from. It lists the keys that may sign the metadata. */
   root: Bytes
-  /**
-   * The newest TUF root that was published with this trusted root, which tells its age. It is from
-   * `@sigstore/tuf` 5.0.2, which has the same trusted root but needs Node 22.
-   */
-  newestRoot: Bytes
   trustedRoot: Bytes
 }
 
@@ -29,7 +29,7 @@ export function loadPublicGoodSeed(): Seed {
   if (root === undefined || trustedRoot === undefined) {
     throw new TypeError('@sigstore/tuf has no copy of the public-good instance')
   }
-  return { root, newestRoot: utf8(`${JSON.stringify(newestRoot, null, 2)}\n`), trustedRoot }
+  return { root, trustedRoot }
 }
 
 const bytesOf = (value: JsonValue | undefined): Bytes | undefined =>

@@ -16,19 +16,19 @@ import {
   readState,
 } from './metadata.ts'
 import { normalizeMirror, PUBLIC_GOOD } from './mirror.ts'
-import { loadPublicGoodSeed } from './seed.ts'
+import { EARLIER_ROOT_HASH, loadPublicGoodSeed } from './seed.ts'
 
 /** The trusted roots that policies may name by their mirror. */
 export interface TrustStore {
   /** Options for `loadPolicies`. */
-  options: Required<Pick<LoadOptions, 'trustedRoot' | 'tufRootHash'>>
+  options: Required<Pick<LoadOptions, 'trustedRoot' | 'tufRootHashes'>>
   /** Warnings about the roots that policies have used so far. */
   notes(): Diagnostic[]
 }
 
 interface Entry {
   text: string
-  rootHash?: string
+  rootHashes: string[]
   notes: Diagnostic[]
 }
 
@@ -70,21 +70,23 @@ function createStore(known: ReadonlyMap<string, Entry>, now: number): TrustStore
   return {
     options: {
       trustedRoot: (mirror) => find(mirror)?.text,
-      tufRootHash: (mirror) => find(mirror)?.rootHash,
+      tufRootHashes: (mirror) => find(mirror)?.rootHashes,
     },
     notes: () => [...used.values()].flatMap(({ notes }) => notes),
   }
 }
 
+const listPackagedRootHashes = (root: Uint8Array) => [sha256Hex(root), EARLIER_ROOT_HASH]
+
 /** The packaged public-good snapshot. It is read only if a policy needs it. */
 function seedEntry(now: number): Entry {
   const seed = loadPublicGoodSeed()
-  const root = parseRoleState(seed.newestRoot, 'root')
+  const root = parseRoleState(seed.root, 'root')
   const about = 'the trusted root of the public-good instance that came with this package'
   const fix = '`countersign trust` fetches the current one, and adds it to the config'
   return {
     text: fromUtf8(seed.trustedRoot),
-    rootHash: sha256Hex(seed.root),
+    rootHashes: listPackagedRootHashes(seed.root),
     notes: getRootWarnings(seed.trustedRoot, root === undefined ? {} : { root }, now).map(
       (concern) => ({
         path: 'trust',
@@ -114,26 +116,27 @@ async function loadEntry(entry: TrustEntry, loading: Loading): Promise<Entry | u
       throw new AdmissionError('CONFIG_INVALID', `${file}: ${reasons[0]}; ${fix}`)
     return bytes
   })
-  const rootHash = await attempt(at('root'), errors, async () => {
+  const rootHashes = await attempt(at('root'), errors, async () => {
     // Without a root of its own, the public-good instance is refreshed from the packaged one.
     if (entry.root === undefined)
       return normalizeMirror(entry.mirror) === PUBLIC_GOOD
-        ? sha256Hex(loadPublicGoodSeed().root)
-        : undefined
-    return getRootHash(
+        ? listPackagedRootHashes(loadPublicGoodSeed().root)
+        : []
+    const hash = getRootHash(
       await readBounded(
         resolveFrom(folder, entry.root),
         "download the mirror's 1.root.json, or a later root",
       ),
       entry.root,
     )
+    return [hash]
   })
   if (trustedRoot === undefined) return undefined
   const state = await readState(metadataFolder(file))
   const refresh = `\`${formatTrustCommand(entry, folder)}\` refreshes it`
   return {
     text: fromUtf8(trustedRoot),
-    ...(rootHash === undefined ? {} : { rootHash }),
+    rootHashes: rootHashes ?? [],
     notes: getRootWarnings(trustedRoot, state, now).map((concern) => ({
       path: at('trustedRoot'),
       message: `${file}: ${concern}; ${refresh}`,

@@ -57,7 +57,7 @@ async function piped(
   })
   const reader = source.pipeThrough(codec).getReader()
   const chunks: Uint8Array[] = []
-  for (let size = 0; size <= MAX_PLAYGROUND_BYTES; ) {
+  for (let size = 0; size <= MAX_PLAYGROUND_BYTES;) {
     const { done, value } = await reader.read()
     if (done) return concat(...chunks)
     chunks.push(value)

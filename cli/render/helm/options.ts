@@ -82,7 +82,7 @@ function findChartAbove(file: string): string | undefined {
 /** A pull request can replace a file that the workflow names by a link. */
 function refuseLinkOut({ absolute, real }: DiskPath, repository: string, option: string): void {
   if (isInRepository(real, repository)) return
-  for (let folder = path.dirname(absolute); folder !== path.dirname(folder); ) {
+  for (let folder = path.dirname(absolute); folder !== path.dirname(folder);) {
     if (toDiskPath(folder).real === repository)
       throw badInput(`${option}: it is a link that leaves the repository's files`)
     folder = path.dirname(folder)

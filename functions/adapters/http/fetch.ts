@@ -28,7 +28,7 @@ class Connections {
   readonly #idleSince = new WeakMap<Duplex, number>()
 
   constructor(isTls: boolean, trust: Trust, router: ProxyRouter | undefined, now: () => number) {
-    // An `import` of node:http reads all its exports, and from Node 22 on some of them load undici.
+    // An `import` of node:http reads all its exports, and some of them load undici.
     const { Agent, request } = isTls
       ? process.getBuiltinModule('node:https')
       : process.getBuiltinModule('node:http')

@@ -5,8 +5,7 @@ import type { AdmissionError } from '#shared/errors.ts'
 import { unavailable } from '../errors.ts'
 
 export type Fetched =
-  | { status: 'unchanged' }
-  | { status: 'found'; file: Bytes; etag: string | undefined }
+  { status: 'unchanged' } | { status: 'found'; file: Bytes; etag: string | undefined }
 
 export interface FetchContext {
   config: Config

@@ -2,15 +2,16 @@
 // Kubernetes version of `TYPES_MINOR`.
 import { readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { importSource, root } from '../checkout.mjs'
+import {
+  readApiDocuments,
+  startReferenceServer,
+} from '../../../test/cluster/parts/api-documents.ts'
+import { Workspace } from '../../../test/cluster/parts/workspace.ts'
+import { root } from '../checkout.mjs'
 import { goSource } from './go-source.mjs'
 import { tableLines } from './lines.mjs'
 
 async function askServer() {
-  const { Workspace } = await importSource('test/cluster/parts/workspace.ts')
-  const { readApiDocuments, startReferenceServer } = await importSource(
-    'test/cluster/parts/api-documents.ts',
-  )
   const workspace = new Workspace()
   try {
     const api = await startReferenceServer(workspace)

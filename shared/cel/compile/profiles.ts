@@ -61,12 +61,7 @@ export const BASELINE_MINOR = 37
  * - `plain-fields`: no field name is back-quoted (checked on the tokens instead)
  */
 export type Validator =
-  | 'literals'
-  | 'homogeneous'
-  | 'format'
-  | 'format-mixed'
-  | 'network'
-  | 'plain-fields'
+  'literals' | 'homogeneous' | 'format' | 'format-mixed' | 'network' | 'plain-fields'
 
 /** The base declarations of a profile, which `EnvironmentOptions` adds to. */
 export interface ProfileDeclarations {

@@ -72,7 +72,7 @@ export class Backtracker {
     stack[0] = from
     stack[1] = start
     // The array is reused without shrinking; entries from `size` on are stale.
-    for (let size = 2; size > 0; ) {
+    for (let size = 2; size > 0;) {
       let pc = stack[--size] ?? 0
       let at = stack[--size] ?? 0
       if (pc < 0) {

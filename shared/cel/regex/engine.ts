@@ -81,7 +81,7 @@ function allMatches(
 ): Slots[] {
   const found: Slots[] = []
   let end = -1
-  for (let from = 0; from <= text.length && found.length < limit; ) {
+  for (let from = 0; from <= text.length && found.length < limit;) {
     const slots = finder.find(text, from, count)
     if (slots === undefined) break
     const first = slots[0] ?? 0

@@ -59,7 +59,7 @@ export class PikeVm {
     const work = STEP_WORK + slots * SLOT_WORK
     let found: Slots | undefined
     this.#now.count = 0
-    for (let at = from; ; ) {
+    for (let at = from; ;) {
       const before = this.steps
       if (this.#now.count === 0) {
         if (found !== undefined) return found

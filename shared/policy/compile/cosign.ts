@@ -28,7 +28,7 @@ const MAX_KEPT_TRUSTS = 16
 /** Look-ups for trust material from outside the policy. See `LoadOptions`. */
 export interface TrustSources {
   trustedRoot?: (mirror: string | undefined) => string | undefined
-  tufRootHash?: (mirror: string | undefined) => string | undefined
+  tufRootHashes?: (mirror: string | undefined) => readonly string[] | undefined
 }
 
 /** An error attributed to one field of an attestor. */
@@ -246,10 +246,10 @@ async function checkTufRoot(tuf: CosignSpec['tuf'], sources: TrustSources): Prom
   if (data === undefined) return
   const bytes = fromBase64(data.replace(/\s/g, ''))
   if (bytes === undefined) throw invalid('not base64')
-  const known = sources.tufRootHash?.(tuf?.mirror)
-  if (known === toHex(await sha256(bytes))) return
+  const known = sources.tufRootHashes?.(tuf?.mirror) ?? []
+  if (known.includes(toHex(await sha256(bytes)))) return
   throw invalid(
-    known === undefined
+    known.length === 0
       ? 'no TUF root of this mirror is in the config; run countersign trust'
       : 'the saved trusted root of this mirror was fetched with a different TUF root',
   )

@@ -114,7 +114,7 @@ class Loader {
     const isComplete = !this.#hasUnreadDocument && !this.#hasInvalidPolicy
     if (isComplete) for (const policy of policies) this.#addCoverageNotes(policy, policies)
     return {
-      policies: policies.map(toSharedShape),
+      policies,
       background: all.filter(({ admission }) => admission === false),
       errors: this.#errors,
       warnings: this.#warnings,
@@ -323,15 +323,6 @@ class Loader {
     const errors = found.map((error) => locate(file, document, error))
     into.push(...errors.sort((a, b) => a.line - b.line || a.column - b.column))
   }
-}
-
-/**
- * In Node 20, nearly every `{ ...policy, more }` that adds a member gets a hidden class of its own,
- * which slows each loop over all policies. Copies made member by member share theirs.
- */
-function toSharedShape(policy: CompiledPolicy): CompiledPolicy {
-  // The same members, whose types `fromEntries` loses.
-  return Object.fromEntries(Object.entries(policy)) as CompiledPolicy
 }
 
 function locate(file: string, document: SourceDocument, error: DocumentError): PolicyError {

@@ -31,10 +31,10 @@ export interface LoadOptions {
    */
   trustedRoot?: (mirror: string | undefined) => string | undefined
   /**
-   * SHA-256 hex of the TUF root that the mirror's trusted root descends from; undefined where the
+   * SHA-256 hex of the TUF roots that the mirror's trusted root descends from; none where the
    * operator named none. A policy that names another root must not load.
    */
-  tufRootHash?: (mirror: string | undefined) => string | undefined
+  tufRootHashes?: (mirror: string | undefined) => readonly string[] | undefined
   /** The revocation mode of notary attestors whose policy sets none. Default: `skip`. */
   notaryRevocation?: RevocationMode
   /**

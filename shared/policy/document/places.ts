@@ -28,7 +28,7 @@ export class Source {
     this.#lineStarts ??= lineStartsOf(this.text)
     const starts = this.#lineStarts
     let index = 0
-    for (let after = starts.length; after - index > 1; ) {
+    for (let after = starts.length; after - index > 1;) {
       const middle = (index + after) >> 1
       if ((starts[middle] ?? 0) <= offset) index = middle
       else after = middle

@@ -173,7 +173,7 @@ async function examineAll<Content>(
       .catch(examineUnsupported)
       .catch((thrown: unknown) => toAdmissionError(thrown, found.location))
   const queue = signatures.slice()
-  for (let at = 0; at < queue.length; ) {
+  for (let at = 0; at < queue.length;) {
     const usual = at === 0 ? Math.min(likely, SIGNATURE_BATCH) : SIGNATURE_BATCH
     const size = batchAt?.(at) ?? (result.signer === undefined || thorough ? usual : 0)
     if (size === 0) return

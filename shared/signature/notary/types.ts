@@ -68,11 +68,7 @@ export interface NotaryPolicy {
 }
 
 export type NotaryCheck =
-  | 'integrity'
-  | 'authenticity'
-  | 'authenticTimestamp'
-  | 'expiry'
-  | 'revocation'
+  'integrity' | 'authenticity' | 'authenticTimestamp' | 'expiry' | 'revocation'
 
 /** The result of one check, for display. */
 export interface NotaryOutcome {

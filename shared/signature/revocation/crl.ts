@@ -198,7 +198,7 @@ function whyNotInScope(
 function findEntry(entries: Bytes, serial: Bytes): Bytes | undefined {
   const expected = withoutZeros(serial)
   let found: Bytes | undefined
-  for (let at = 0; at < entries.length; ) {
+  for (let at = 0; at < entries.length;) {
     const entry = locate(entries, at, TAG.sequence)
     const number = locate(entries, entry.start, TAG.integer)
     const time = locateElement(entries, number.end)
@@ -215,7 +215,7 @@ function findEntry(entries: Bytes, serial: Bytes): Bytes | undefined {
 function assertSupportedExtensions(entries: Bytes, from: number, end: number): void {
   const list = locate(entries, from, TAG.sequence)
   if (list.end !== end) throw broken()
-  for (let at = list.start; at < list.end; ) {
+  for (let at = list.start; at < list.end;) {
     const extension = locate(entries, at, TAG.sequence)
     const oid = locate(entries, extension.start, TAG.oid)
     if (extension.end > list.end || oid.end > extension.end) throw broken()

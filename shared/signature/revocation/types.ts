@@ -26,9 +26,7 @@ export type CertificateStatus =
 
 /** The revocation status of a whole chain. An unreachable responder gives `unknown`. */
 export type RevocationStatus =
-  | { status: 'good'; detail: string }
-  | { status: 'revoked'; detail: string }
-  | UnknownStatus
+  { status: 'good'; detail: string } | { status: 'revoked'; detail: string } | UnknownStatus
 
 /** Looks up the certificates of a chain by OCSP, falling back to CRLs. */
 export interface RevocationSource {

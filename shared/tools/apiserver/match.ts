@@ -30,8 +30,7 @@ export interface MatchCriteria {
 
 /** `resource` is the version that the rule names, which is not always the request's. */
 export type RequestMatch =
-  | { isMatch: true; resource: ServedResource }
-  | ({ isMatch: false } & Unmatched)
+  { isMatch: true; resource: ServedResource } | ({ isMatch: false } & Unmatched)
 
 export type Unmatched = Pick<TraceStep, 'reason' | 'mismatch'>
 

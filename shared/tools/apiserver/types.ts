@@ -128,8 +128,7 @@ export interface AdmissionChain {
 
 /** A chain, or why an API server would not have stored the objects. */
 export type LoadedChain =
-  | { ok: true; chain: AdmissionChain }
-  | { ok: false; errors: readonly InputError[] }
+  { ok: true; chain: AdmissionChain } | { ok: false; errors: readonly InputError[] }
 
 /** One request and what became of it. A workload is followed by those of its controllers. */
 export interface Simulation {

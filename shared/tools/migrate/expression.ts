@@ -43,7 +43,7 @@ function joined(all: readonly string[], operator: string, neutral: string, decis
 /** An expression without its strings and without what stands in brackets. */
 function outermost(expression: string): string {
   let text = expression.replaceAll(/'[^']*'|"(?:[^"\\]|\\.)*"/g, '')
-  for (let before = ''; before !== text; ) {
+  for (let before = ''; before !== text;) {
     before = text
     text = text.replaceAll(/\([^()[\]]*\)|\[[^()[\]]*\]/g, '')
   }

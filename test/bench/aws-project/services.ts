@@ -38,7 +38,6 @@ export type AwsServices = Awaited<ReturnType<typeof startAwsServices>>
  * needs no key that only a test would set. The delays are added to each request to an API or the registry.
  */
 export async function startAwsServices(workspace: Workspace, delaysMs = { api: 0, registry: 0 }) {
-  process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED ??= 'true'
   const kms = await startKms({ region: REGION })
   workspace.onClose(kms.close)
   await kms.createKey({ spec: 'ECC_NIST_P256', usage: 'SIGN_VERIFY', alias: SIGNING_KEY })

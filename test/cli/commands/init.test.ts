@@ -34,10 +34,13 @@ const listTokens = (cluster = 'my-cluster') => [
 
 describe('init', () => {
   test.each([
-    ['20.19.0', /^countersign init: warning: Node 20\.19\.0 gets no more .* Node 22 or 24\n$/],
-    ['22.0.0', /^$/],
-    ['24.1.0', /^$/],
-  ])('recommends another Node only if %s gets no more fixes', async (nodeVersion, said) => {
+    [
+      '24.1.0',
+      /^countersign init: warning: .* not tested on Node 24\.1\.0, .* Node 26 or newer\n$/,
+    ],
+    ['26.0.0', /^$/],
+    ['28.1.0', /^$/],
+  ])('recommends another Node only if %s is too old', async (nodeVersion, said) => {
     const { code, err } = await countersign(['init', folder], { nodeVersion })
     expect({ code, err }).toEqual({ code: 0, err: expect.stringMatching(said) })
   })

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { parseAllDocuments } from 'yaml'
 import { renderCsv } from '#cli/commands/report/csv.ts'
@@ -160,14 +160,14 @@ describe('folding', () => {
     expect(found).toEqual(expected)
   })
 
-  test('is the same whatever the order of the events', () => {
+  test('is the same whatever the order of the events', async () => {
     const event = fc.record({
       minute: fc.integer({ min: 0, max: 59 }),
       name: fc.constantFrom('a', 'b'),
       operation: fc.constantFrom('CREATE', 'UPDATE', 'DELETE'),
       verdict: fc.constantFrom('allow', 'deny'),
     })
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.uniqueArray(event, { selector: ({ minute }) => minute, maxLength: 12 }),
         (all) => {

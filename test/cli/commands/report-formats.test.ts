@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { parseAllDocuments } from 'yaml'
 import { renderCsv } from '#cli/commands/report/csv.ts'
@@ -160,9 +160,9 @@ describe('PolicyReports and OpenReports', () => {
     expect(text).not.toContain('%YAML')
   })
 
-  test('hold any text, as a key and as a value, for both versions of YAML', () => {
+  test('hold any text, as a key and as a value, for both versions of YAML', async () => {
     const odd = fc.constantFrom('e3', 'E-1', 'Null', 'a #b', 'a\u2028b', '<<x', 'k'.repeat(1024))
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(odd, fc.string({ unit: 'binary' }), fc.string()), (said) => {
         const properties = { [said]: said }
         const { text } = documentsOf('policyreport', [eventWith({ properties })])

@@ -1,5 +1,5 @@
 import { gzipSync } from 'node:zlib'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { eventWith } from '#test/fakes/sink.ts'
 import { testVariants } from '#test/runner/variants.ts'
@@ -152,7 +152,7 @@ describe('no event comes of', () => {
     const parts = fc.constantFrom('{', '}', '[', '"', '\\', ':', ',', '\n', '{"a":', 'H4sIAAAAAAAA')
     const texts = fc.oneof(fc.json(), fc.string(), fc.string({ unit: parts, maxLength: 60 }))
     await fc.assert(
-      fc.asyncProperty(texts, async (text) => {
+      fc.property(texts, async (text) => {
         expect((await readBytes(text, 5)).events).toEqual([])
       }),
     )

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { parse, stringify } from 'yaml'
 import { editConfig } from '#cli/config/edit.ts'
@@ -102,7 +102,7 @@ describe('an edit of the config', () => {
     )
   })
 
-  test('gives any document any value at a key', () => {
+  test('gives any document any value at a key', async () => {
     const key = fc.constantFrom('a', 'b', 'c')
     const { value } = fc.letrec((tie) => ({
       value: fc.oneof(
@@ -125,6 +125,6 @@ describe('an edit of the config', () => {
       const wanted = { first: 1, key: after, last: 1 }
       expect(parse(rewriteYaml(text, wanted))).toEqual(wanted)
     })
-    fc.assert(property, { numRuns: scale(500) })
+    await fc.assert(property, { numRuns: scale(500) })
   })
 })

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { parseConfig } from '#cli/config/parse.ts'
 import { expandEndpoint, getClusterEndpoint } from '#shared/deployment/endpoints.ts'
@@ -408,7 +408,7 @@ describe('parseConfig', () => {
     expect(values.join('\n')).not.toContain(secret)
   })
 
-  test('throws nothing but CONFIG_INVALID', () => {
+  test('throws nothing but CONFIG_INVALID', async () => {
     const keys = fc.constantFrom(
       'policies',
       'outcomes',
@@ -426,7 +426,7 @@ describe('parseConfig', () => {
         fc.dictionary(keys, tie('tree'), { maxKeys: 4 }),
       ),
     }))
-    fc.assert(
+    await fc.assert(
       fc.property(tree, (input) => {
         expect(errorsOf(input).length).toBeGreaterThan(0)
       }),

@@ -1,21 +1,16 @@
-import { existsSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { extensionId } from '#shared/signature/sigstore/fulcio.ts'
 import { succeeded, type Workspace } from '#test/cluster/parts/workspace.ts'
 import type { Answer, Fixture } from './fixture.ts'
 
-const FOLDER = new URL('../sigstore-js/', import.meta.url)
-
-export const HAS_LIBRARY = existsSync(new URL('node_modules', FOLDER))
-
-/** Verifies the fixtures with `@sigstore/verify`, in one process of Node 24. */
+/** Verifies the fixtures with `@sigstore/verify`, in a process of its own. */
 export async function askLibrary(
   workspace: Workspace,
   fixtures: readonly Fixture[],
 ): Promise<Answer[]> {
   const input = workspace.write('library.json', fixtures.map(withExtensionIds))
-  const script = fileURLToPath(new URL('verify.mjs', FOLDER))
-  return JSON.parse(succeeded(await workspace.run('node24', [script, input])).stdout)
+  const script = fileURLToPath(new URL('sigstore-js.mjs', import.meta.url))
+  return JSON.parse(succeeded(await workspace.run(process.execPath, [script, input])).stdout)
 }
 
 /** The library knows Fulcio's extensions by their OIDs only. */

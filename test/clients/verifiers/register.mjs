@@ -1,4 +1,4 @@
-import { register } from 'node:module'
-import '../../runner/register.mjs'
+import { registerHooks } from 'node:module'
+import { load } from './hooks.mjs'
 
-register('./hooks.mjs', import.meta.url)
+registerHooks({ load })

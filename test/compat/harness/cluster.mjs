@@ -2,10 +2,8 @@
 import { randomUUID } from 'node:crypto'
 import { EventEmitter } from 'node:events'
 import https from 'node:https'
-import { importSource } from '../../../infra/scripts/checkout.mjs'
+import { mergePatch } from '../../../shared/tools/apiserver/merge/merge-patch.ts'
 import { listen, readBody, send } from './http.mjs'
-
-const { mergePatch } = await importSource('shared/tools/apiserver/merge/merge-patch.ts')
 
 /** The kinds of each API. A star marks those without a namespace. */
 const KINDS = {

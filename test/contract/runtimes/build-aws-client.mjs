@@ -1,9 +1,7 @@
-// A global setup, because compiling may take longer than a test is given. It runs in vitest's own
-// process, which reads no TypeScript until the hooks are registered.
+import { awsClient, USES_AWS_CLIENT } from './aws-client.ts'
+import { node24 } from './node24.ts'
+
+// A global setup, because compiling may take longer than a test is given.
 export async function setup() {
-  if (process.env.COUNTERSIGN_AWS_CLIENT !== '1') return
-  await import('../../runner/register.mjs')
-  const { awsClient } = await import('./aws-client.ts')
-  const { node24 } = await import('./node24.ts')
-  await awsClient(await node24())
+  if (USES_AWS_CLIENT) await awsClient(await node24())
 }

@@ -1,8 +1,6 @@
 import { readdir, readFile } from 'node:fs/promises'
 import path from 'node:path'
-import { createInterface } from 'node:readline'
-import type { Readable } from 'node:stream'
-import { Log, LogLevel, Miniflare } from 'miniflare'
+import { convertV4MiniflareOptions, Log, LogLevel, Miniflare } from 'miniflare'
 
 /** A Worker in workerd behind a real socket. */
 export interface LocalWorker {
@@ -35,14 +33,10 @@ export async function startWorker(
   bindings: Record<string, string | Record<string, string>> = {},
   { cf = false, r2Buckets = [], outside, ca, services = {} }: WorkerOptions = {},
 ): Promise<LocalWorker> {
-  const outbound = {
-    ...(outside !== undefined && { outboundService: { external: { address: outside, http: {} } } }),
-    ...(ca !== undefined && {
-      outboundService: { network: { allow: ['local'], tlsOptions: { trustedCertificates: [ca] } } },
-    }),
-  }
+  const relays = createRelays(outside, ca)
+  const outbound = relays[0] && { outboundService: relays[0].name }
   const lines: string[] = []
-  const miniflare = new Miniflare({
+  const options = convertV4MiniflareOptions({
     workers: [
       {
         ...(await readWorker(entry)),
@@ -59,16 +53,16 @@ export async function startWorker(
           ...outbound,
         })),
       )),
+      ...relays,
     ],
     host: '127.0.0.1',
     port: 0,
     cf,
     log: new Log(LogLevel.NONE),
     unsafeTriggerHandlers: true,
-    handleRuntimeStdio: (...streams: Readable[]) => {
-      for (const input of streams) createInterface({ input }).on('line', (line) => lines.push(line))
-    },
+    handleStructuredLogs: ({ message }) => lines.push(...message.split('\n')),
   })
+  const miniflare = new Miniflare(options)
   const url = await miniflare.ready
   return {
     url: url.origin,
@@ -81,9 +75,26 @@ export async function startWorker(
       await bound.put(key, content)
     },
     schedule: async (time) =>
-      (await fetch(`${url.origin}/cdn-cgi/handler/scheduled?time=${time}`)).ok,
+      (await fetch(`${url.origin}/cdn-cgi/local/scheduled?time=${time}`)).ok,
     close: () => miniflare.dispose(),
   }
+}
+
+/** Miniflare sends a Worker's requests to a server or a network only through another Worker's binding. */
+function createRelays(outside: string | undefined, ca: string | undefined) {
+  const targets = [
+    ca !== undefined && {
+      network: { allow: ['local'], tlsOptions: { trustedCertificates: [ca] } },
+    },
+    outside !== undefined && { external: { address: outside, http: {} } },
+  ].filter((target) => target !== false)
+  return targets.map((TARGET, index) => ({
+    name: `relay-${index}`,
+    modules: true as const,
+    script: 'export default { fetch: (request, { TARGET }) => TARGET.fetch(request) }',
+    compatibilityDate: '2026-01-01',
+    serviceBindings: { TARGET },
+  }))
 }
 
 async function readWorker(entry: string) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { portableHash } from '#functions/adapters/hash-portable.ts'
@@ -16,22 +16,18 @@ test.each([
     'ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad',
   )
   await fc.assert(
-    fc.asyncProperty(
-      fc.uint8Array({ minLength: 1, maxLength: 100 }),
-      bytes,
-      async (key, message) => {
-        const algorithm = { name: 'HMAC', hash: 'SHA-256' }
-        const imported = await crypto.subtle.importKey('raw', key as Bytes, algorithm, false, [
-          'sign',
-        ])
-        const [digest, mac] = await Promise.all([
-          crypto.subtle.digest('SHA-256', message as Bytes),
-          crypto.subtle.sign('HMAC', imported, message as Bytes),
-        ])
-        expect(hash.sha256(message)).toEqual(new Uint8Array(digest))
-        expect(hash.hmacSha256(key, message)).toEqual(new Uint8Array(mac))
-      },
-    ),
+    fc.property(fc.uint8Array({ minLength: 1, maxLength: 100 }), bytes, async (key, message) => {
+      const algorithm = { name: 'HMAC', hash: 'SHA-256' }
+      const imported = await crypto.subtle.importKey('raw', key as Bytes, algorithm, false, [
+        'sign',
+      ])
+      const [digest, mac] = await Promise.all([
+        crypto.subtle.digest('SHA-256', message as Bytes),
+        crypto.subtle.sign('HMAC', imported, message as Bytes),
+      ])
+      expect(hash.sha256(message)).toEqual(new Uint8Array(digest))
+      expect(hash.hmacSha256(key, message)).toEqual(new Uint8Array(mac))
+    }),
     { numRuns: scale(50) },
   )
 })

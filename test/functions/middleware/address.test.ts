@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { isInRange, parseAddress, parseRange } from '#functions/middleware/address.ts'
 
@@ -52,9 +52,9 @@ describe('parseAddress', () => {
     expect(parseAddress(text)).toBeUndefined()
   })
 
-  test('reads every spelling of the same address alike', () => {
+  test('reads every spelling of the same address alike', async () => {
     const groups = fc.array(fc.integer({ min: 0, max: 0xffff }), { minLength: 8, maxLength: 8 })
-    fc.assert(
+    await fc.assert(
       fc.property(groups, fc.nat(7), fc.nat(8), (numbers, from, length) => {
         const zeroed = numbers.map((n, i) => (i >= from && i < from + length + 1 ? 0 : n))
         const full = zeroed.map((n) => n.toString(16))
@@ -66,9 +66,9 @@ describe('parseAddress', () => {
     )
   })
 
-  test('never throws', () => {
+  test('never throws', async () => {
     const text = fc.oneof(fc.string(), fc.stringMatching(/^[0-9a-f:./]{0,40}$/))
-    fc.assert(
+    await fc.assert(
       fc.property(text, (input) => {
         parseAddress(input)
         parseRange(input)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { parseDuration, timeLeftMs } from '#functions/middleware/deadline.ts'
 
@@ -40,8 +40,8 @@ describe('parseDuration', () => {
     expect(parseDuration(text)).toBeUndefined()
   })
 
-  test('gives a positive number or nothing, whatever comes', () => {
-    fc.assert(
+  test('gives a positive number or nothing, whatever comes', async () => {
+    await fc.assert(
       fc.property(fc.oneof(fc.string(), fc.stringMatching(/^[0-9.nuµmsh]{0,50}$/)), (text) => {
         const ms = parseDuration(text)
         expect(ms === undefined || (ms > 0 && Number.isFinite(ms))).toBe(true)

@@ -11,7 +11,7 @@ import { type RunOptions, succeeded, Workspace } from '#test/cluster/parts/works
 export const HAS_CGROUP_V2 = existsSync('/sys/fs/cgroup/cgroup.controllers')
 
 const PROGRAMS =
-  'buildah busybox containerd crane ctr helm kube-scheduler kubelet node24 runc vault'
+  'buildah busybox containerd crane ctr helm image-node kube-scheduler kubelet runc vault'
 const SCRIPT = fileURLToPath(new URL('sandbox.sh', import.meta.url))
 
 /** nsenter joins namespaces but no cgroups, and a runtime puts containers below its own. */

@@ -11,8 +11,8 @@ const CONTAINERFILE = path.join(ROOT, 'infra/server/Containerfile')
 /** What the Containerfile's steps and the tests run in the image, beside Node. */
 const COMMANDS = ['sh', 'env', 'tar', 'gzip', 'cp', 'ln', 'chmod', 'cat']
 
-/** The conda prefix with Node 24, buildah and its network helper. */
-const findPrefix = () => path.resolve(realpathSync(findProgram('node24')!), '../..')
+/** The conda prefix with Node, buildah and its network helper. */
+const findPrefix = () => path.resolve(realpathSync(findProgram('image-node')!), '../..')
 
 /** Builds the Containerfile with the workspace's config and policies, and pushes the image. */
 export async function buildServerImage(sandbox: Sandbox, image: string): Promise<void> {
@@ -40,12 +40,12 @@ export async function buildServerImage(sandbox: Sandbox, image: string): Promise
   const build = (args: string) =>
     run(`buildah build ${trusting} --pull=never --network=host --isolation=chroot ${args}`, { env })
 
-  await build(`--tag=node:24-slim ${await writeBaseImage(sandbox)}`)
+  await build(`--tag=node:26-slim ${await writeBaseImage(sandbox)}`)
   await build(`--file=${CONTAINERFILE} --tag=${image} ${project.folder}`)
   await run(`buildah push ${trusting} --tls-verify=false --compression-level=1 ${image}`, { env })
 }
 
-/** Writes the sources of a stand-in for `node:24-slim`, and returns their folder. */
+/** Writes the sources of a stand-in for `node:26-slim`, and returns their folder. */
 async function writeBaseImage({ workspace, run }: Sandbox): Promise<string> {
   const folder = path.dirname(
     workspace.write(

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   AUDIT_WARNINGS,
@@ -132,8 +132,8 @@ describe('parseImageReview', () => {
     expect(parseImageReview(parseJson(text))).toEqual({ images: [], annotations: {} })
   })
 
-  test('throws nothing but its codes', () => {
-    fc.assert(
+  test('throws nothing but its codes', async () => {
+    await fc.assert(
       fc.property(fc.jsonValue({ maxDepth: 4 }), (spec) => {
         try {
           parsed(review(spec))

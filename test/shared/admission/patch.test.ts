@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { applyPatch, encodePatch } from '#shared/admission/patch.ts'
 import { escapePointer, unescapePointer } from '#shared/admission/pointer.ts'
@@ -323,8 +323,8 @@ describe('encodePatch', () => {
 })
 
 describe('pointers', () => {
-  test('unescaping undoes escaping', () => {
-    fc.assert(
+  test('unescaping undoes escaping', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: fc.constantFrom('~', '/', '0', '1', 'a') }), (segment) => {
         expect(unescapePointer(escapePointer(segment))).toBe(segment)
         expect(applyPatch({}, [add(`/${escapePointer(segment)}`, 1)])).toEqual({ [segment]: 1 })

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   admitted,
@@ -176,7 +176,7 @@ describe('toReview', () => {
     expect(response.auditAnnotations).toEqual(expected)
   })
 
-  test('whatever a decision holds, the API server accepts the answer', () => {
+  test('whatever a decision holds, the API server accepts the answer', async () => {
     const text = fc.string({ unit: 'binary', maxLength: 400 })
     const decision = fc.record({
       allowed: fc.boolean(),
@@ -196,7 +196,7 @@ describe('toReview', () => {
       auditAnnotations: fc.dictionary(text, text),
       record: fc.constant({}),
     })
-    fc.assert(
+    await fc.assert(
       fc.property(decision, fc.constantFrom<Phase>('mutate', 'validate'), (given, phase) => {
         const answer = received(given as Decision, phase)
         expect(answer.allowed).toBe(given.allowed)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { parseReview, peekUid, readUid } from '#shared/admission/review.ts'
 import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
@@ -356,7 +356,7 @@ describe('parseReview', () => {
     ])
   })
 
-  test('throws nothing but REVIEW_INVALID', () => {
+  test('throws nothing but REVIEW_INVALID', async () => {
     const key = fc.constantFrom(
       'kind',
       'resource',
@@ -368,7 +368,7 @@ describe('parseReview', () => {
       'uid',
       'dryRun',
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.dictionary(key, fc.jsonValue()), (changes) => {
         try {
           parseReview(review(changes as { [key: string]: JsonValue }))

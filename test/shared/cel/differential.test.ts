@@ -1,5 +1,5 @@
 import { Environment } from '@marcbachmann/cel-js'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { DEPLOYMENT, KINDS } from '#test/bench/cel-kinds.ts'
 import { scale } from '#test/runner/random.ts'
@@ -87,8 +87,9 @@ test.each(KINDS)(
 
 test.each(['bool', 'int', 'string'] as const)(
   'cel-js and our CEL give the same value or both fail, on generated expressions of type %s',
-  (type) => {
-    const results = fc.sample(expressions[type], { numRuns: scale(500) }).map((expression) => ({
+  async (type) => {
+    const drawn = await fc.sample(expressions[type], { numRuns: scale(500) })
+    const results = drawn.map((expression) => ({
       expression,
       ours: evaluateWithOurs(expression),
       theirs: evaluateWithCelJs(expression),

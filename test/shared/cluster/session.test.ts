@@ -1,5 +1,5 @@
 import { gzipSync } from 'node:zlib'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { fromBase64, toBase64 } from '#shared/bytes.ts'
 import { randomText } from '#shared/cluster/random.ts'
@@ -201,8 +201,8 @@ describe('randomText', () => {
     '(?i)abc',
     '.',
     '[^a]',
-  ])('what is made for %s it matches', (pattern) => {
-    fc.assert(
+  ])('what is made for %s it matches', async (pattern) => {
+    await fc.assert(
       fc.property(fc.array(fc.nat()), (draws) => {
         let at = 0
         const made = randomText(pattern, (bound) => (draws[at++] ?? 0) % bound)
@@ -215,7 +215,7 @@ describe('randomText', () => {
 
 test('every text comes back out of gzip', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.string({ unit: 'grapheme' }), async (text) => {
+    fc.property(fc.string({ unit: 'grapheme' }), async (text) => {
       const packed = await answer('gzip.compress', [text])
       expect(await answer('gzip.decompress', [packed])).toBe(text)
     }),

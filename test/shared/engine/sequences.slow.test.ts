@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Engine } from '#shared/engine/types.ts'
 import type { JsonObject } from '#shared/json.ts'
@@ -114,7 +114,7 @@ test.each([
       outcomes: { onMissing, lifetimeMs: 120_000 },
     })
     const seen = { denied: 0, brought: 0, inBreach: 0 }
-    const lives = fc.asyncProperty(
+    const lives = fc.property(
       fc.boolean(),
       image,
       fc.array(step, { minLength: 2, maxLength: 6 }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { AdmissionError } from '#shared/errors.ts'
 import { type AddressOptions, createAddressPolicy, isPublicHostName } from '#shared/http/address.ts'
@@ -218,8 +218,8 @@ describe('properties', () => {
   const ipv6 = fc.ipV6().map((address) => `[${address}]`)
   const port = fc.option(fc.integer({ min: 0, max: 65_535 }), { nil: undefined })
 
-  test('no spelling of an address is public', () => {
-    fc.assert(
+  test('no spelling of an address is public', async () => {
+    await fc.assert(
       fc.property(fc.oneof(ipv4, ipv6), port, (address, number) => {
         const host = number === undefined ? address : `${address}:${number}`
         expect(baseOf(host)).toBe(FORBIDDEN)
@@ -228,16 +228,16 @@ describe('properties', () => {
     )
   })
 
-  test('no name under a private suffix is public', () => {
+  test('no name under a private suffix is public', async () => {
     const suffix = fc.constantFrom('localhost', 'local', 'internal', 'svc', 'svc.cluster.local')
-    fc.assert(
+    await fc.assert(
       fc.property(fc.domain(), suffix, (domain, ending) => {
         expect(baseOf(`${domain}.${ending}`)).toBe(FORBIDDEN)
       }),
     )
   })
 
-  test('whatever the text, it is refused or is the very host that will be asked', () => {
+  test('whatever the text, it is refused or is the very host that will be asked', async () => {
     const piece = fc.oneof(
       fc.string({ unit: 'binary', maxLength: 6 }),
       fc.constantFrom(
@@ -254,7 +254,7 @@ describe('properties', () => {
         '\n',
       ),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(piece, { maxLength: 6 }), (pieces) => {
         const host = pieces.join('')
         const base = baseOf(host)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { AdmissionError } from '#shared/errors.ts'
 import { apiHost, isReference, parseReference, withDigest } from '#shared/image/reference.ts'
@@ -127,7 +127,7 @@ describe('parseReference', () => {
     expect(() => parseReference(text)).toThrow(/^.{0,400}$/)
   })
 
-  test('parse after format gives the same parts, and never throws anything else', () => {
+  test('parse after format gives the same parts, and never throws anything else', async () => {
     const piece = fc.constantFrom(
       'a',
       'b1',
@@ -146,7 +146,7 @@ describe('parseReference', () => {
       'library',
       '..',
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(piece, { maxLength: 8 }), (pieces) => {
         const text = pieces.join('')
         try {

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { plainSpellings, spellings } from '#shared/image/spelling.ts'
 
@@ -78,9 +78,9 @@ describe('plainSpellings', () => {
   })
 })
 
-test('any text is its own first spelling, and there are few others', () => {
+test('any text is its own first spelling, and there are few others', async () => {
   const piece = fc.constantFrom('a', 'B', '.', ':', '/', '@', 'docker.io', ':443', 'library/', ' ')
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.oneof(
         fc.string(),

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { Host } from '#shared/cel/types.ts'
 import { type PartialExemption, prepareExceptions } from '#shared/policy/exemption.ts'
@@ -131,14 +131,14 @@ describe('what an image is exempt by', () => {
     })
   })
 
-  test('no pattern about tags exempts a digest that its tag does not mean', () => {
+  test('no pattern about tags exempts a digest that its tag does not mean', async () => {
     const part = fc.stringMatching(/^[a-z0-9]{1,3}$/)
     const pattern = fc
       .array(
         fc.constantFrom('*', '?', 'a', '3', '.', '-', ':', '[a-f]', '[0-9]', '{a,3}', 'sha256:'),
       )
       .map((pieces) => `r.test/aa:${pieces.join('')}`)
-    fc.assert(
+    await fc.assert(
       fc.property(pattern, part, fc.stringMatching(/^[0-9a-f]{64}$/), (glob, tag, hex) => {
         const image = `r.test/aa:${tag}@sha256:${hex}`
         expect(judge([image], [glob], registry('other').host)).toMatchObject({ all: [image] })

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { AdmissionError } from '#shared/errors.ts'
 import { compileGlob, MAX_GLOB_CHARS } from '#shared/policy/glob.ts'
@@ -100,8 +100,8 @@ describe('compileGlob', () => {
     expect(compileGlob(`${'*a'.repeat(200)}b`).matches('a'.repeat(800))).toBe(false)
   })
 
-  test('agrees with a naive matcher on everything', () => {
-    fc.assert(
+  test('agrees with a naive matcher on everything', async () => {
+    await fc.assert(
       fc.property(
         pattern(),
         fc.string({ unit: fc.constantFrom(...'ab/:😀'), maxLength: 8 }),
@@ -115,8 +115,8 @@ describe('compileGlob', () => {
     )
   })
 
-  test('never throws anything but its own error', () => {
-    fc.assert(
+  test('never throws anything but its own error', async () => {
+    await fc.assert(
       fc.property(
         fc.string({ unit: fc.constantFrom(...'ab*?[]{}!-,\\/'), maxLength: 12 }),
         fc.string({ maxLength: 6 }),

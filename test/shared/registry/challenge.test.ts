@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { type Challenge, listScopes, parseChallenges } from '#shared/registry/challenge.ts'
 
@@ -144,20 +144,20 @@ describe('parseChallenges', () => {
     return challenges.map(one).join(', ')
   }
 
-  test('gives back what was formatted', () => {
-    fc.assert(
+  test('gives back what was formatted', async () => {
+    await fc.assert(
       fc.property(parsed, (challenges) => {
         expect(parseChallenges(format(challenges))).toEqual(challenges)
       }),
     )
   })
 
-  test('never throws, and takes no longer for a header made to be slow', () => {
+  test('never throws, and takes no longer for a header made to be slow', async () => {
     const piece = fc.oneof(
       fc.string(),
       fc.constantFrom('Bearer ', 'realm=', '"', '\\', ',', ' ', '=', '==', 'a', '\t', '\u0000'),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(piece, { maxLength: 60 }), (pieces) => {
         expect(() => parseChallenges(pieces.join(''))).not.toThrow()
       }),

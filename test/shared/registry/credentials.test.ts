@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { AdmissionError } from '#shared/errors.ts'
 import type { RegistryCredential } from '#shared/ports.ts'
@@ -345,7 +345,7 @@ describe('properties', () => {
 
   test('a credential written for a host is found there and at no other host', async () => {
     await fc.assert(
-      fc.asyncProperty(host, host, credential, async (written, asked, expected) => {
+      fc.property(host, host, credential, async (written, asked, expected) => {
         const config = JSON.stringify({ auths: { [written]: entryOf(expected) } })
         const lookUp = credentialsFrom(parseDockerConfig(config, 'regcred'))
         expect(await lookUp(written, 'a', signal)).toEqual(expected)
@@ -354,7 +354,7 @@ describe('properties', () => {
     )
   })
 
-  test('parsing never throws but CONFIG_INVALID, without a secret', () => {
+  test('parsing never throws but CONFIG_INVALID, without a secret', async () => {
     const json = fc.oneof(
       fc.string(),
       fc.json(),
@@ -362,7 +362,7 @@ describe('properties', () => {
         .dictionary(fc.oneof(fc.string(), host), fc.jsonValue())
         .map((auths) => JSON.stringify({ auths })),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(json, (text) => {
         try {
           parseDockerConfig(text, 'regcred')
@@ -374,10 +374,10 @@ describe('properties', () => {
     )
   })
 
-  test('a glob matches what a backtracking matcher matches', () => {
+  test('a glob matches what a backtracking matcher matches', async () => {
     const glob = fc.stringMatching(/^[ab*]{1,8}$/)
     const name = fc.stringMatching(/^[ab]{1,8}$/)
-    fc.assert(
+    await fc.assert(
       fc.property(glob, name, (pattern, text) => {
         const oracle = new RegExp(`^${pattern.replaceAll('*', '[ab]*')}$`).test(text)
         expect(matchesHost(parseHostPattern(pattern)!, text, 'a')).toBe(oracle)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { applyPatch } from '#shared/admission/patch.ts'
 import type { JsonPatchOperation } from '#shared/admission/types.ts'
@@ -162,7 +162,7 @@ describe('annotationPatch', () => {
     expect(bytes).toBeLessThanOrEqual(256 * 1024)
   })
 
-  test('afterwards the object has exactly these values, other annotations as they were, and a second patch is empty', () => {
+  test('afterwards the object has exactly these values, other annotations as they were, and a second patch is empty', async () => {
     const text = fc.string({ maxLength: 5 })
     const annotations = fc.dictionary(
       fc.oneof(text, fc.constantFrom(OUTCOMES_ANNOTATION, SEAL_ANNOTATION)),
@@ -175,7 +175,7 @@ describe('annotationPatch', () => {
       annotations.map((a) => ({ annotations: a })),
     )
     const value = fc.option(text, { nil: undefined })
-    fc.assert(
+    await fc.assert(
       fc.property(metadata, fc.record({ outcomes: value, seal: value }), (meta, values) => {
         const before = pod(meta)
         const after = applyPatch(before, annotationPatch(before, values))

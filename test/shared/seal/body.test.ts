@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { fromUtf8, utf8 } from '#shared/bytes.ts'
 import { decodeBody, encodeBody, type SealBody } from '#shared/seal/body.ts'
@@ -69,7 +69,7 @@ describe('the body of a seal', () => {
     })
   })
 
-  test('gives back what was written', () => {
+  test('gives back what was written', async () => {
     const digest = fc
       .uint8Array({ minLength: 32, maxLength: 32 })
       .map((bytes) => `sha256:${Buffer.from(bytes).toString('hex')}`)
@@ -93,7 +93,7 @@ describe('the body of a seal', () => {
         const payload = { digest: blob, size }
         return { ...rest, image, function: 'verifyAttestationSignatures', attestation, payload }
       })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fact, { maxLength: 8 }), (facts) => {
         const body = bodyOf(...facts)
         expect(decodeBody(encodeBody(body))).toEqual(body)

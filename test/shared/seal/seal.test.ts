@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { concat, fromBase64Url, fromUtf8, toBase64Url, utf8 } from '#shared/bytes.ts'
@@ -197,15 +197,11 @@ describe('a seal', () => {
   test('does not count with a single bit flipped, wherever it is', async () => {
     const token = await seal()
     await fc.assert(
-      fc.asyncProperty(
-        fc.nat(token.length - 1),
-        fc.integer({ min: 0, max: 6 }),
-        async (at, bit) => {
-          const flipped = String.fromCharCode(token.charCodeAt(at) ^ (1 << bit))
-          const opened = await open(token.slice(0, at) + flipped + token.slice(at + 1))
-          expect(opened.status).toBe('refused')
-        },
-      ),
+      fc.property(fc.nat(token.length - 1), fc.integer({ min: 0, max: 6 }), async (at, bit) => {
+        const flipped = String.fromCharCode(token.charCodeAt(at) ^ (1 << bit))
+        const opened = await open(token.slice(0, at) + flipped + token.slice(at + 1))
+        expect(opened.status).toBe('refused')
+      }),
       { numRuns: scale(500) },
     )
   })
@@ -227,7 +223,7 @@ describe('a seal', () => {
       fc.string(),
     )
     await fc.assert(
-      fc.asyncProperty(fc.array(piece, { maxLength: 6 }), async (pieces) => {
+      fc.property(fc.array(piece, { maxLength: 6 }), async (pieces) => {
         expect((await open(pieces.join(''))).status).toBe('refused')
       }),
     )
@@ -441,7 +437,7 @@ describe('sealOutcomes', () => {
       facts: fc.array(fact),
     })
     await fc.assert(
-      fc.asyncProperty(outcomes, name, async (given, namespace) => {
+      fc.property(outcomes, name, async (given, namespace) => {
         const context = { ...CONTEXT, namespace }
         const opened = await open(await seal({ outcomes: given, context }), { context })
         expect(opened).toEqual({

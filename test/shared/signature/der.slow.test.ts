@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { fromHex, toHex } from '#shared/bytes.ts'
 import {
@@ -61,9 +61,9 @@ describe('ecdsaSignatureToRaw', () => {
     expect(ecdsaSignatureToRaw(bytes(der), 32)).toBeUndefined()
   })
 
-  test('reads back every pair of numbers that fits, and no other', () => {
+  test('reads back every pair of numbers that fits, and no other', async () => {
     const scalar = fc.bigInt({ min: 1n, max: 2n ** 560n })
-    fc.assert(
+    await fc.assert(
       fc.property(scalar, scalar, fc.constantFrom(32, 48, 66), (r, s, scalarBytes) => {
         const raw = ecdsaSignatureToRaw(bytes(encode(r, s)), scalarBytes)
         const limit = 2n ** BigInt(8 * scalarBytes)
@@ -74,8 +74,8 @@ describe('ecdsaSignatureToRaw', () => {
     )
   })
 
-  test('never throws, and what it accepts has exactly one encoding', () => {
-    fc.assert(
+  test('never throws, and what it accepts has exactly one encoding', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 160 }), (random) => {
         const raw = ecdsaSignatureToRaw(new Uint8Array(random), 32)
         if (raw === undefined) return
@@ -85,9 +85,9 @@ describe('ecdsaSignatureToRaw', () => {
     )
   })
 
-  test('refuses a good signature with any one byte of its framing changed', () => {
+  test('refuses a good signature with any one byte of its framing changed', async () => {
     const good = encode(2n ** 255n + 1n, 2n ** 200n + 1n)
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(good.length / 2 - 1), fc.integer({ min: 1, max: 255 }), (at, mask) => {
         const changed = bytes(good)
         changed[at] = changed[at]! ^ mask
@@ -101,8 +101,8 @@ describe('ecdsaSignatureToRaw', () => {
 })
 
 describe('readDer', () => {
-  test('covers its input completely or gives nothing', () => {
-    fc.assert(
+  test('covers its input completely or gives nothing', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), (random) => {
         const elements = readDer(new Uint8Array(random))
         const content = (elements ?? []).reduce((sum, element) => sum + element.content.length, 0)

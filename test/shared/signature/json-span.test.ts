@@ -1,13 +1,13 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { fromUtf8, toBase64, utf8 } from '#shared/bytes.ts'
 import { IN_TOTO, openEnvelope, readEnveloping } from '#shared/signature/dsse.ts'
 import { readJsonWithout, valueAt } from '#shared/signature/json-span.ts'
 import { scale } from '#test/runner/random.ts'
 
-test('a value is found where a parser finds it, and the rest is parsed without it', () => {
+test('a value is found where a parser finds it, and the rest is parsed without it', async () => {
   const value = fc.jsonValue({ maxDepth: 3, stringUnit: fc.constantFrom(...'a"\\{}[],: é') })
-  fc.assert(
+  await fc.assert(
     fc.property(value, value, value, fc.constantFrom('', ' ', '\t'), (a, wanted, z, space) => {
       const document = { a, outer: { nested: { wanted: a }, wanted, z }, wanted: z }
       const text = JSON.stringify(document, null, space)

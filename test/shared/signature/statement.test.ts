@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { utf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
@@ -54,7 +54,7 @@ describe('readStatement', () => {
     expect(() => read(value)).toThrow(expect.objectContaining({ code: 'SIGNATURE_MALFORMED' }))
   })
 
-  test('throws only its own errors, whatever the bytes or the JSON', () => {
+  test('throws only its own errors, whatever the bytes or the JSON', async () => {
     const errors = (run: () => unknown) => {
       try {
         run()
@@ -64,7 +64,7 @@ describe('readStatement', () => {
       }
     }
     const expected = ['no error', 'SIGNATURE_MALFORMED', 'JSON_INVALID']
-    fc.assert(
+    await fc.assert(
       fc.property(fc.jsonValue(), fc.jsonValue(), (annotations, list) => {
         const values = [
           list,
@@ -74,7 +74,7 @@ describe('readStatement', () => {
         for (const value of values) expect(expected).toContain(errors(() => read(value)))
       }),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array(), (bytes) => {
         const run = () => readStatement(new Uint8Array(bytes), DIGEST, [SIGN_PREDICATE])
         expect(expected).toContain(errors(run))

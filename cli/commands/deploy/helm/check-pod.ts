@@ -153,7 +153,7 @@ export async function waitForCheckPod(
   place: Place,
   name: string,
 ): Promise<JsonObject | undefined> {
-  for (const end = Date.now() + START_TIMEOUT_MS; ; ) {
+  for (const end = Date.now() + START_TIMEOUT_MS; ;) {
     const [pod] = await readObjects(job, place, ['get', 'pod', name])
     const status = objectsAt(pod, 'status', 'containerStatuses').find(
       (each) => each.name === CONTAINER,

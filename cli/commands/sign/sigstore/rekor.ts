@@ -33,7 +33,7 @@ export function createLogWitness(
       `Rekor v2 does not support ${key.name} keys with ${key.hash}: use ECDSA, or RSA of 2048, 3072 or 4096 bits with sha256`,
     )
   }
-  // @sigstore/sign 4.x sends an entry type that Rekor v2 has dropped, and cannot send plain keys.
+  // @sigstore/sign sends an entry type that Rekor v2 has dropped, and cannot send plain keys.
   return {
     async testify(content, signer) {
       const { message, signature } = signedIn(content)

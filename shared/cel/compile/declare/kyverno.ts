@@ -176,13 +176,7 @@ export const KYVERNO_FUNCTIONS: readonly FunctionDeclaration[] = [
  * A group of host functions. An expression that calls one of them lists the port in its `needs`.
  */
 export type KyvernoPort =
-  | 'resource'
-  | 'globalContext'
-  | 'http'
-  | 'yaml'
-  | 'gzip'
-  | 'random'
-  | 'time'
+  'resource' | 'globalContext' | 'http' | 'yaml' | 'gzip' | 'random' | 'time'
 
 /** Host functions by port, so that an environment declares only those its host serves. */
 export const KYVERNO_PORTS: Readonly<Record<KyvernoPort, readonly FunctionDeclaration[]>> = {

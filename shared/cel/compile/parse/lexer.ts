@@ -133,7 +133,7 @@ function prefixedString(source: string, start: number): Token | undefined {
 
 function wordEnd(source: string, start: number): number {
   let end = start + 1
-  for (let code = source.charCodeAt(end); isLetter(code) || isDigit(code); ) {
+  for (let code = source.charCodeAt(end); isLetter(code) || isDigit(code);) {
     code = source.charCodeAt(++end)
   }
   return end

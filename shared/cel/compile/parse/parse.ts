@@ -19,8 +19,7 @@ import { INFIX, LEVEL } from './operators.ts'
 
 /** A parsed expression: macros are expanded, nothing is checked. */
 export type ParseResult =
-  | { ok: true; ast: Node; places: Places }
-  | { ok: false; issues: readonly Issue[] }
+  { ok: true; ast: Node; places: Places } | { ok: false; issues: readonly Issue[] }
 
 /** Macros by function name. */
 export type MacroTable = ReadonlyMap<string, readonly Macro[]>

@@ -64,10 +64,7 @@ export type BlockReason =
   | 'moved-tags'
 
 export type RiskReason =
-  | 'exception-ends'
-  | 'exception-names-tag'
-  | 'injected-image'
-  | 'stored-mutation'
+  'exception-ends' | 'exception-names-tag' | 'injected-image' | 'stored-mutation'
 
 export interface WorkloadGroup<Reason = string> {
   reason: Reason

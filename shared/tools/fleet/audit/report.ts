@@ -72,13 +72,7 @@ export interface UndecidedPolicy {
  * of it. `unknown`: a result could not be determined. `failing`: it fails a policy.
  */
 export type ImageState =
-  | 'verified'
-  | 'onTrial'
-  | 'exempt'
-  | 'excluded'
-  | 'unchecked'
-  | 'unknown'
-  | 'failing'
+  'verified' | 'onTrial' | 'exempt' | 'excluded' | 'unchecked' | 'unknown' | 'failing'
 
 /**
  * How many distinct running images have each state, and how many are covered. A policy covers an

@@ -106,13 +106,7 @@ export interface ListStatus {
 
 /** `static` means that the cluster stores no webhooks of ours, and yet calls the functions. */
 export type WebhooksState =
-  | 'current'
-  | 'static'
-  | 'missing'
-  | 'drifted'
-  | 'failing-open'
-  | 'paused'
-  | 'unknown'
+  'current' | 'static' | 'missing' | 'drifted' | 'failing-open' | 'paused' | 'unknown'
 
 /** One failure makes the cluster `not-protected`, even if other results are unknown. */
 export function getStatus(problems: readonly Problem[]): ClusterStatus['status'] {

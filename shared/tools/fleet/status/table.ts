@@ -19,11 +19,7 @@ const COLUMNS = [
 
 /** The word in the column `Status`. It tells apart clusters that have the same `status` in JSON. */
 export type StatusLabel =
-  | ClusterStatus['status']
-  | 'audit-only'
-  | 'covers-nothing'
-  | 'differs'
-  | 'fails-closed'
+  ClusterStatus['status'] | 'audit-only' | 'covers-nothing' | 'differs' | 'fails-closed'
 
 export function getStatusLabel({
   status,

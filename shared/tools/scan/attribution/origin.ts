@@ -79,9 +79,7 @@ interface TracedList {
 
 /** Where a value comes from: a field as it is, a list made of others, or some function of fields. */
 export type ValueOrigin =
-  | TracedField
-  | TracedList
-  | { type: 'derived'; fields: readonly TracedField[] }
+  TracedField | TracedList | { type: 'derived'; fields: readonly TracedField[] }
 
 export function deriveOrigin(fields: readonly TracedField[]): ValueOrigin {
   return { type: 'derived', fields }

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { chooseNames, chooseVariable } from '#cli/commands/clusters/add/names.ts'
 import { CLUSTER_NAME } from '#cli/config/schema/cluster.ts'
@@ -23,7 +23,7 @@ test.each([
   expect(chooseNames(contexts, taken)).toEqual(names)
 })
 
-test('any contexts get valid names that differ', () => {
+test('any contexts get valid names that differ', async () => {
   const context = fc.oneof(
     fc.string({ unit: 'grapheme', maxLength: 90 }),
     fc.stringMatching(/^[aA_@.]{1,70}$/),
@@ -33,7 +33,7 @@ test('any contexts get valid names that differ', () => {
     for (const name of names) CLUSTER_NAME.parse(name)
     expect(new Set([...names, 'a']).size).toBe(contexts.length + 1)
   })
-  fc.assert(property)
+  await fc.assert(property)
 })
 
 test.each([

@@ -1,18 +1,18 @@
 import { isAscii } from 'node:buffer'
 import vm from 'node:vm'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { embedDeployment, PLACEHOLDER } from '#cli/common/build/embed.ts'
 
 const toFiles = (...texts: string[]) =>
   texts.map((text, at) => ({ name: `${at}.mjs`, contents: Buffer.from(text) }))
 
-test('no text of a deployment can leave its string, or is changed by it', () => {
+test('no text of a deployment can leave its string, or is changed by it', async () => {
   const part = fc.oneof(
     fc.constantFrom("'", '"', '`', '\\', '\n', '\u2028', '\ud800', '$&', PLACEHOLDER),
     fc.string({ unit: 'binary' }),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(part), (parts) => {
       const text = parts.join('')
       const { files, addedBytes } = embedDeployment(toFiles(PLACEHOLDER), text)

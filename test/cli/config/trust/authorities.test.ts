@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   dayOf,
@@ -58,10 +58,10 @@ describe('listAuthorities', () => {
     expect(authority?.until).toBe('2025-06-01T00:00:00.000Z')
   })
 
-  test('throws nothing but CONFIG_INVALID, whatever it is given', () => {
+  test('throws nothing but CONFIG_INVALID, whatever it is given', async () => {
     const members = ['certificateAuthorities', 'tlogs', 'ctlogs', 'timestampAuthorities']
     const document = fc.record(Object.fromEntries(members.map((name) => [name, fc.jsonValue()])))
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(document.map(bytesOf), fc.uint8Array()), (bytes) => {
         try {
           for (const { kind, until } of listAuthorities(bytes)) {
@@ -169,8 +169,8 @@ describe('mirrors', () => {
     expect(normalizeMirror(mirror)).toBe(spelling)
   })
 
-  test('one spelling is enough, and whatever is a mirror stays one', () => {
-    fc.assert(
+  test('one spelling is enough, and whatever is a mirror stays one', async () => {
+    await fc.assert(
       fc.property(fc.oneof(fc.webUrl(), fc.string()), (text) => {
         expect(normalizeMirror(normalizeMirror(text))).toBe(normalizeMirror(text))
         if (isMirror(text)) expect(isMirror(normalizeMirror(text))).toBe(true)

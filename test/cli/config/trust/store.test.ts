@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
@@ -23,6 +23,11 @@ const GITHUB = 'https://tuf-repo.github.com'
 const world = new SigstoreWorld()
 const repository = new TufRepository()
 const hashOf = (bytes: Uint8Array) => createHash('sha256').update(bytes).digest('hex')
+/** A policy may name the packaged TUF root, or the one that releases up to 0.9.0 had. */
+const PACKAGED_HASHES = [
+  loadPublicGoodSeed().root,
+  await readFile(new URL('root-14.json', import.meta.url)),
+].map(hashOf)
 let folder: string
 
 beforeAll(async () => {
@@ -60,7 +65,7 @@ describe('loadTrust', () => {
       const { options } = await load([])
       const seed = loadPublicGoodSeed()
       expect(options.trustedRoot(mirror)).toBe(new TextDecoder().decode(seed.trustedRoot))
-      expect(options.tufRootHash(mirror)).toBe(hashOf(seed.root))
+      expect(options.tufRootHashes(mirror)).toEqual(PACKAGED_HASHES)
     },
   )
 
@@ -78,21 +83,21 @@ describe('loadTrust', () => {
         { ...(mirror && { mirror }), trustedRoot: 'open.json', root: 'tuf-root.json' },
       ])
       expect(JSON.parse(options.trustedRoot(undefined) ?? '').certificateAuthorities).toEqual([])
-      expect(options.tufRootHash(PUBLIC_GOOD)).toBe(hashOf(repository.root))
+      expect(options.tufRootHashes(PUBLIC_GOOD)).toEqual([hashOf(repository.root)])
       expect(notes()).toEqual([])
     },
   )
 
   test('keeps the packaged TUF root for a public-good entry that names none', async () => {
     const { options } = await load([{ trustedRoot: 'open.json' }])
-    expect(options.tufRootHash(undefined)).toBe(hashOf(loadPublicGoodSeed().root))
+    expect(options.tufRootHashes(undefined)).toEqual(PACKAGED_HASHES)
   })
 
   test('finds the root of another mirror, with or without a slash, and no hash without a TUF root', async () => {
     const { options } = await load([{ mirror: GITHUB, trustedRoot: 'root.json' }])
     expect(options.trustedRoot(`${GITHUB}/`)).toBe(options.trustedRoot(GITHUB))
     expect(JSON.parse(options.trustedRoot(GITHUB) ?? '').ctlogs).toHaveLength(1)
-    expect(options.tufRootHash(GITHUB)).toBeUndefined()
+    expect(options.tufRootHashes(GITHUB)).toEqual([])
   })
 
   test.each([
@@ -102,7 +107,7 @@ describe('loadTrust', () => {
     'http://tuf-repo-cdn.sigstore.dev',
   ])('knows nothing of "%s"', async (mirror) => {
     const { options } = await load([{ mirror: GITHUB, trustedRoot: 'root.json' }])
-    expect([options.trustedRoot(mirror), options.tufRootHash(mirror)]).toEqual([
+    expect([options.trustedRoot(mirror), options.tufRootHashes(mirror)]).toEqual([
       undefined,
       undefined,
     ])

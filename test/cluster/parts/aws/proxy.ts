@@ -10,7 +10,6 @@ import { openProxyFiles, type ProxyState } from './proxy-files.ts'
 import type { ProxyPorts, ProxySettings } from './proxy-process.ts'
 
 const PROGRAM = fileURLToPath(new URL('./proxy-process.ts', import.meta.url))
-const LOADER = new URL('../../../runner/register.mjs', import.meta.url)
 
 export type AwsProxy = Awaited<ReturnType<typeof startAwsProxy>>
 
@@ -59,7 +58,7 @@ export async function startAwsProxy(workspace: Workspace, { moto }: Account, reg
 }
 
 async function startProcess(workspace: Workspace, settings: ProxySettings): Promise<ProxyPorts> {
-  const args = [`--import=${LOADER}`, PROGRAM, JSON.stringify(settings)]
+  const args = [PROGRAM, JSON.stringify(settings)]
   const { child, ended } = workspace.start(process.execPath, args, { input: null })
   // A caller would report only a refused connection.
   child.stderr!.pipe(process.stderr, { end: false })

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import https from 'node:https'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest'
 import { createDevCertificates, type DevCertificates } from '#cli/emulators/tls.ts'
 import { createVault, type VaultOptions } from '#functions/adapters/kms/vault/keys.ts'
@@ -393,7 +393,7 @@ describe('createVault', () => {
       fc.string(),
     )
     await fc.assert(
-      fc.asyncProperty(body, async (text) => {
+      fc.property(body, async (text) => {
         const port = portOf({ fetch: async () => new Response(text) })
         const answer: unknown = await port.getPublicKey(keyOf(), SIGNAL()).catch((thrown) => thrown)
         if (answer instanceof AdmissionError) expect(answer.code).toBe('KMS_UNAVAILABLE')

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { getAmazonCredentials } from '#functions/adapters/registry-credentials/amazon.ts'
 import {
@@ -32,8 +32,8 @@ describe('the host of a registry', () => {
     expect(PROVIDERS.filter((provider) => isHostOf(provider, host))).toHaveLength(1)
   })
 
-  test('is of no provider with anything behind it, or before it and a dot', () => {
-    fc.assert(
+  test('is of no provider with anything behind it, or before it and a dot', async () => {
+    await fc.assert(
       fc.property(fc.constantFrom(...HOSTS), text, (host, more) => {
         for (const other of [`${host}${more}`, `${more}.${host}`, `${more}@${host}`]) {
           expect(PROVIDERS.filter((provider) => isHostOf(provider, other))).toEqual([])
@@ -43,13 +43,13 @@ describe('the host of a registry', () => {
     )
   })
 
-  test('is never taken for another that a URL makes of it', () => {
+  test('is never taken for another that a URL makes of it', async () => {
     const label = fc.stringMatching(/^[a-z0-9.:@/-]{1,12}$/)
     const host = fc.oneof(
       fc.tuple(label, fc.constantFrom('azurecr.io', 'gcr.io', 'docker.pkg.dev', 'ecr.aws')),
       fc.tuple(label, fc.constantFrom('amazonaws.com', 'amazonaws.com.cn')),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(host, fc.constantFrom('.', '-', ''), ([before, name], between) => {
         const whole = `${before}${between}${name}`
         if (!PROVIDERS.some((provider) => isHostOf(provider, whole))) return

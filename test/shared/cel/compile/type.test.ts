@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { parseType, printDeclaredType, printType } from '#shared/cel/compile/type.ts'
 
@@ -34,7 +34,7 @@ describe('type names', () => {
     },
   )
 
-  test('a printed type reads back the same', () => {
+  test('a printed type reads back the same', async () => {
     const { type } = fc.letrec<{ type: string; leaf: string }>((tie) => ({
       leaf: fc.constantFrom('int', 'dyn', 'string', 'null', 'duration', 'a.b.C', 'wrapper(bool)'),
       type: fc.oneof(
@@ -46,15 +46,15 @@ describe('type names', () => {
         tie('type').map((t) => `type(${t})`),
       ),
     }))
-    fc.assert(
+    await fc.assert(
       fc.property(type, (text) => {
         expect(printType(parseType(text))).toBe(text)
       }),
     )
   })
 
-  test('any other text is a type or a TypeError', () => {
-    fc.assert(
+  test('any other text is a type or a TypeError', async () => {
+    await fc.assert(
       fc.property(fc.string(), (text) => {
         try {
           parseType(text)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { compile } from '#shared/cel/compile/compile.ts'
 import { createEnvironment } from '#shared/cel/compile/environment.ts'
@@ -148,6 +148,6 @@ const { tagged } = fc.letrec<{ tagged: TaggedValue }>((tie) => ({
   ),
 }))
 
-test('what is read is written the same', () => {
-  fc.assert(fc.property(tagged, (value) => sameTagged(toTagged(fromTagged(value)), value)))
+test('what is read is written the same', async () => {
+  await fc.assert(fc.property(tagged, (value) => sameTagged(toTagged(fromTagged(value)), value)))
 })

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { RE2JS } from 're2js'
 import { describe, expect, test } from 'vitest'
 import { Dfa } from '#shared/cel/regex/dfa.ts'
@@ -135,8 +135,8 @@ const texts = fc.array(
 const RUNS = { numRuns: scale(1000, 400) }
 
 describe('beside another RE2', () => {
-  test('the same patterns are taken, and refused in the same words', () => {
-    fc.assert(
+  test('the same patterns are taken, and refused in the same words', async () => {
+    await fc.assert(
       fc.property(
         fc.oneof(pattern, broken, fc.string({ unit: 'binary', maxLength: 8 })),
         (each) => {
@@ -150,8 +150,8 @@ describe('beside another RE2', () => {
     )
   })
 
-  test('the same matches with the same groups are found', () => {
-    fc.assert(
+  test('the same matches with the same groups are found', async () => {
+    await fc.assert(
       fc.property(pattern, texts, (each, all) => {
         const ours = attempt(() => compileRegex(each))
         const theirs = attempt(() => reference(each))
@@ -165,8 +165,8 @@ describe('beside another RE2', () => {
     )
   })
 
-  test('what is for long texts and for many agrees with what is for short ones', () => {
-    fc.assert(
+  test('what is for long texts and for many agrees with what is for short ones', async () => {
+    await fc.assert(
       fc.property(pattern, texts, (each, all) => {
         const compiled = attempt(() => compileRegex(each))
         if (!('value' in compiled)) return
@@ -185,8 +185,8 @@ describe('beside another RE2', () => {
     )
   })
 
-  test('a replacement by the whole match changes nothing, one by marks shows where matches are', () => {
-    fc.assert(
+  test('a replacement by the whole match changes nothing, one by marks shows where matches are', async () => {
+    await fc.assert(
       fc.property(pattern, texts, (each, all) => {
         const compiled = attempt(() => compileRegex(each))
         if (!('value' in compiled)) return

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { compile } from '#shared/cel/compile/compile.ts'
 import { kubernetesLibrary } from '#shared/cel/library/extended.ts'
@@ -153,9 +153,9 @@ describe('integers', () => {
     { operator: '*', exact: (a: bigint, b: bigint) => a * b },
     { operator: '/', exact: (a: bigint, b: bigint) => (b === 0n ? undefined : a / b) },
     { operator: '%', exact: (a: bigint, b: bigint) => (b === 0n ? undefined : a % b) },
-  ])('x $operator y is exact or an error', ({ operator, exact }) => {
+  ])('x $operator y is exact or an error', async ({ operator, exact }) => {
     const program = programOf(`x ${operator} y`)
-    fc.assert(
+    await fc.assert(
       fc.property(near, near, (a, b) => {
         const result = exact(a, b)
         const overflow =
@@ -168,9 +168,9 @@ describe('integers', () => {
     )
   })
 
-  test('comparison agrees with that of unbounded integers', () => {
+  test('comparison agrees with that of unbounded integers', async () => {
     const program = programOf('x < y')
-    fc.assert(
+    await fc.assert(
       fc.property(near, near, (a, b) => {
         expect(show(program.evaluate({ x: normalInt(a), y: normalInt(b) }))).toBe(String(a < b))
       }),
@@ -179,11 +179,11 @@ describe('integers', () => {
 })
 
 describe('texts', () => {
-  test('their order is that of their code points', () => {
+  test('their order is that of their code points', async () => {
     const program = programOf('x < y')
     const points = (text: string) => Array.from(text, (point) => point.codePointAt(0) ?? 0)
     const text = fc.string({ unit: 'grapheme' })
-    fc.assert(
+    await fc.assert(
       fc.property(text, text, (x, y) => {
         const [a, b] = [points(x), points(y)]
         const at = a.findIndex((point, i) => point !== b[i])
@@ -193,11 +193,11 @@ describe('texts', () => {
     )
   })
 
-  test('joined texts cost a tenth of their code points, those that meet halfway included', () => {
+  test('joined texts cost a tenth of their code points, those that meet halfway included', async () => {
     const program = programOf('string(x) + string(y) + string(x)')
     const points = (text: string) => Array.from(text).length
     const text = fc.array(fc.constantFrom('a', 'ü', '🚀', '\ud83d', '\ude80', 'long enough'))
-    fc.assert(
+    await fc.assert(
       fc.property(text, text, (xs, ys) => {
         const [x, y] = [xs.join(''), ys.join('')]
         const first = Math.ceil((points(x) + points(y)) * 0.1)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { InjectedFailure } from '#cli/emulators/registry/failures.ts'
 import { callFor, type KeyName, podWith, policyText, requestFor } from '#test/fakes/world.ts'
@@ -117,7 +117,7 @@ describe('an inconclusive signature', () => {
     const lookIn = (table: readonly Answer[]) => (image: string, attestor: string) =>
       table[(image === 'app' ? 0 : 3) + KEYS.indexOf(attestor as KeyName)] ?? 'no'
     await fc.assert(
-      fc.asyncProperty(expression, answers, async (source, table) => {
+      fc.property(expression, answers, async (source, table) => {
         if (!(await verdictOf(source, lookIn(table))).allowed) return
         for (const possible of outcomes(table)) {
           expect((await verdictOf(source, lookIn(possible))).allowed).toBe(true)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { toReview } from '#shared/admission/response.ts'
 import { isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
@@ -113,7 +113,7 @@ describe('an object of any shape', () => {
       spec: fc.oneof({ weight: 9, arbitrary: spec }, junk),
     })
     await fc.assert(
-      fc.asyncProperty(pod, async (fields) => {
+      fc.property(pod, async (fields) => {
         const object = { apiVersion: 'v1', kind: 'Pod', ...fields } as JsonObject
         const request = { ...requestFor(podWith([GOOD])), object }
         const mutated = await engine.mutate(request, callFor())

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { Submission } from '#cli/http/submission.ts'
 import type { EngineCall } from '#shared/engine/types.ts'
 import type { JsonObject } from '#shared/json.ts'

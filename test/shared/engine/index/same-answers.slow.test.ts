@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Submission } from '#cli/http/submission.ts'
 import type { Engine, EngineCall, EngineDecision } from '#shared/engine/types.ts'
@@ -64,36 +64,30 @@ test('the index changes no verdict, patch, message, log line or event', async ()
   })
   const onMissing = fc.constantFrom('verify', 'verify', 'deny' as const)
   await fc.assert(
-    fc.asyncProperty(
-      drawProject(world, pushed),
-      onMissing,
-      requests,
-      async (documents, how, all) => {
-        const policies = await compile(documents)
-        const index = await createPolicyIndex(policies)
-        const indexed = startEngine(world, index, how)
-        const plain = startEngine(world, withoutIndex(policies), how)
-        for (const [submission, call] of all) {
-          const expected = await admit(plain, submission, call)
-          expect(
-            await admit(indexed, submission, call),
-            JSON.stringify([submission, call]),
-          ).toEqual(expected)
-          const text = JSON.stringify(expected.validated)
-          tally.add({
-            'a group of several policies': index.groups.some(({ members }) => members.length > 2),
-            'a policy outside the groups': index.always.some(({ name }) => /^p\d/.test(name)),
-            'admitted with a pin':
-              expected.validated.allowed && Boolean(expected.mutated.record.pinned),
-            denied: !expected.validated.allowed,
-            rewritten: expected.rewritten.patch.length > 0,
-            exempt: text.includes('let-in'),
-            'an error in a match condition': text.includes('match condition team'),
-            'no evidence for required': text.includes('no policy performed'),
-          })
-        }
-      },
-    ),
+    fc.property(drawProject(world, pushed), onMissing, requests, async (documents, how, all) => {
+      const policies = await compile(documents)
+      const index = await createPolicyIndex(policies)
+      const indexed = startEngine(world, index, how)
+      const plain = startEngine(world, withoutIndex(policies), how)
+      for (const [submission, call] of all) {
+        const expected = await admit(plain, submission, call)
+        expect(await admit(indexed, submission, call), JSON.stringify([submission, call])).toEqual(
+          expected,
+        )
+        const text = JSON.stringify(expected.validated)
+        tally.add({
+          'a group of several policies': index.groups.some(({ members }) => members.length > 2),
+          'a policy outside the groups': index.always.some(({ name }) => /^p\d/.test(name)),
+          'admitted with a pin':
+            expected.validated.allowed && Boolean(expected.mutated.record.pinned),
+          denied: !expected.validated.allowed,
+          rewritten: expected.rewritten.patch.length > 0,
+          exempt: text.includes('let-in'),
+          'an error in a match condition': text.includes('match condition team'),
+          'no evidence for required': text.includes('no policy performed'),
+        })
+      }
+    }),
     { numRuns: scale(40), endOnFailure: true },
   )
   tally.expectAllReached()

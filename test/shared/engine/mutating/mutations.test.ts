@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { Fold } from '#cli/commands/report/fold.ts'
 import { createPatch } from '#shared/admission/diff.ts'
@@ -427,7 +427,7 @@ test.each([
   expect(listed((await load([mutating('a', [mark('a')], spec)]))[list]).join()).toContain(text)
 })
 
-test('the patch between any two objects turns the one into the other', () => {
+test('the patch between any two objects turns the one into the other', async () => {
   const key = fc.constantFrom('a', 'b', '', 'a/b', '~0', 'constructor')
   const object = fc
     .object({ key, values: [fc.constantFrom(null, 1, 'a')], maxDepth: 3 })
@@ -435,5 +435,5 @@ test('the patch between any two objects turns the one into the other', () => {
   const roundTrip = fc.property(object, object, (before, after) => {
     expect(applyPatch(before, createPatch(before, after))).toEqual(after)
   })
-  fc.assert(roundTrip, { numRuns: scale(300) })
+  await fc.assert(roundTrip, { numRuns: scale(300) })
 })

@@ -14,8 +14,8 @@ const TUF_ROOT = btoa('a TUF root')
 const CONFIG: LoadOptions = {
   kmsRegion: 'eu-west-1',
   trustedRoot: (mirror) => (mirror === undefined ? ROOT : mirror === MIRROR ? OTHER : undefined),
-  tufRootHash: (mirror) =>
-    mirror === MIRROR ? createHash('sha256').update('a TUF root').digest('hex') : undefined,
+  tufRootHashes: (mirror) =>
+    mirror === MIRROR ? [createHash('sha256').update('a TUF root').digest('hex')] : undefined,
 }
 
 const ca = mintRoot({ keyName: 'policy ca' })

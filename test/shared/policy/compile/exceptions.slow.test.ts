@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
@@ -408,7 +408,7 @@ test('no value in an exception makes loading throw, and what has an error exempt
   const fields = ['policyRefs', 'matchConditions', 'images', 'allowedValues', 'reportResult']
   const field = fc.constantFrom(...fields, 'expiresAt', 'evaluationMode', 'properties', 'other')
   await fc.assert(
-    fc.asyncProperty(field, value, async (name, odd) => {
+    fc.property(field, value, async (name, odd) => {
       const { policies, errors } = await load([
         exceptionDocument({ [name]: odd }),
         policyDocument(),

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { AdmissionError } from '#shared/errors.ts'
 import { parseKmsReference } from '#shared/signature/keys/kms-reference.ts'
@@ -241,15 +241,15 @@ describe('parseKmsReference', () => {
     vault.map((vaultKey) => ({ vaultKey })),
   )
 
-  test('reads back whatever was formatted', () => {
-    fc.assert(
+  test('reads back whatever was formatted', async () => {
+    await fc.assert(
       fc.property(reference, (parts) => {
         expect(parseKmsReference(formatKmsReference(parts))).toEqual(parts)
       }),
     )
   })
 
-  test('fails with AdmissionError only, and gives only what formats to the same key', () => {
+  test('fails with AdmissionError only, and gives only what formats to the same key', async () => {
     const near = fc
       .tuple(reference, fc.nat(), fc.string({ maxLength: 3 }))
       .map(([parts, at, text]) => {
@@ -257,7 +257,7 @@ describe('parseKmsReference', () => {
         const cut = at % (whole.length + 1)
         return whole.slice(0, cut) + text + whole.slice(cut)
       })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(fc.string(), near), (text) => {
         try {
           const parts = parseKmsReference(text)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { fromHex } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
@@ -65,8 +65,8 @@ describe('decodeCbor', () => {
     expect(() => decodeCbor(bytes(hex))).toThrow(new AdmissionError('SIGNATURE_MALFORMED', message))
   })
 
-  test('throws nothing but its code, whatever the bytes', () => {
-    fc.assert(
+  test('throws nothing but its code, whatever the bytes', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (input) => {
         try {
           decodeCbor(new Uint8Array(input))
@@ -78,8 +78,8 @@ describe('decodeCbor', () => {
     )
   })
 
-  test('gives back what was written', () => {
-    fc.assert(
+  test('gives back what was written', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 70_000 }), fc.string(), fc.nat(), (raw, text, n) => {
         expect(decodeCbor(encodeString(raw))).toEqual(new Uint8Array(raw))
         expect(decodeCbor(encodeString(text))).toBe(text)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { isTrustedIdentity } from '#shared/signature/notary/identity.ts'
 import { parseIdentities } from '#shared/signature/notary/parse-identities.ts'
@@ -83,8 +83,8 @@ describe('trusted identities', () => {
     )
   })
 
-  test('throws nothing but its code, whatever the text', () => {
-    fc.assert(
+  test('throws nothing but its code, whatever the text', async () => {
+    await fc.assert(
       fc.property(fc.string(), (text) => {
         try {
           parseIdentities([`x509.subject: C=US, ST=WA, O=${text}`])
@@ -95,8 +95,8 @@ describe('trusted identities', () => {
     )
   })
 
-  test('a value that is escaped matches itself and nothing else', () => {
-    fc.assert(
+  test('a value that is escaped matches itself and nothing else', async () => {
+    await fc.assert(
       fc.property(fc.string({ minLength: 1 }), (raw) => {
         const value = raw.replace(/^[ #]+| +$/g, '_')
         const escaped = value.replace(/[\\,+"<>;=]/g, '\\$&')

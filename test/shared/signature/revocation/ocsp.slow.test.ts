@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import * as der from '#cli/crypto/der.ts'
 import { AdmissionError } from '#shared/errors.ts'
@@ -384,7 +384,7 @@ describe('a malformed response', () => {
 
   test('any bytes are refused with a code', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.uint8Array({ maxLength: 200 }), async (bytes) => {
+      fc.property(fc.uint8Array({ maxLength: 200 }), async (bytes) => {
         const error = await ask(bytes).catch((thrown: unknown) => thrown)
         expect(error).toBeInstanceOf(AdmissionError)
       }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import * as der from '#cli/crypto/der.ts'
 import { type Bytes, concat, utf8 } from '#shared/bytes.ts'
@@ -85,8 +85,8 @@ describe('the identity of a certificate', () => {
     expect(errorOf(() => readIdentity(certificateWith(options)))).toBe('SIGNATURE_MALFORMED')
   })
 
-  test('is read or malformed, whatever bytes its names hold', () => {
-    fc.assert(
+  test('is read or malformed, whatever bytes its names hold', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 40 }), (names) =>
         [undefined, 'SIGNATURE_MALFORMED'].includes(
           errorOf(() => readIdentity(certificateWith({ names: names as Bytes }))),

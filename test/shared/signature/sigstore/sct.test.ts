@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import * as der from '#cli/crypto/der.ts'
 import {
@@ -180,7 +180,7 @@ test.each([
 
 test('a list of arbitrary bytes', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.uint8Array({ maxLength: 200 }), async (bytes) => {
+    fc.property(fc.uint8Array({ maxLength: 200 }), async (bytes) => {
       const { status } = await judge({ sctValue: der.octets(bytes) })
       return status === 'rejected'
     }),

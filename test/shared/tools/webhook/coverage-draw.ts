@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { WebhookOptions } from '#shared/tools/webhook/types.ts'
 import type { Asked } from './api-server.ts'
 

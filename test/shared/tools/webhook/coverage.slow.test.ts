@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { NEWEST_MINOR } from '#shared/cel/compile/profiles.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
@@ -163,16 +163,11 @@ async function checkAll(texts: readonly object[], how: WebhookOptions, requests:
 describe('the webhooks of any set of policies', () => {
   test('a policy is asked about whatever it is about, once, in the form that it wants, and never in a namespace that is left out', async () => {
     await fc.assert(
-      fc.asyncProperty(
-        documents,
-        options,
-        fc.array(asked, { minLength: 20, maxLength: 20 }),
-        checkAll,
-      ),
+      fc.property(documents, options, fc.array(asked, { minLength: 20, maxLength: 20 }), checkAll),
       { numRuns: scale(60, 20) },
     )
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         converted,
         options,
         fc.array(askedOf(FORMS), { minLength: 20, maxLength: 20 }),
@@ -184,7 +179,7 @@ describe('the webhooks of any set of policies', () => {
 
   test('the companion never refuses what the mutate phase itself wrote', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         documents,
         options,
         fc.array(asked, { minLength: 20, maxLength: 20 }),
@@ -211,14 +206,14 @@ describe('the webhooks of any set of policies', () => {
 
   test('what is written is the same to the byte for any order, and within every bound', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         documents,
         options,
-        fc.infiniteStream(fc.nat()),
+        fc.iterator(fc.nat(), { minLength: Number.POSITIVE_INFINITY }),
         async (texts, how, order) => {
           const policies = await loaded(texts as PolicyText[])
           const shuffled = policies
-            .map((policy) => ({ policy, at: order.next().value }))
+            .map((policy) => ({ policy, at: order.next().value! }))
             .sort((a, b) => a.at - b.at)
             .map(({ policy }) => policy)
           const [once, again] = [
@@ -258,7 +253,7 @@ describe('applied webhooks, compared with what policies need', () => {
 
   test('fall short of nothing while the policies are the same', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.oneof(documents, converted), options, async (texts, how) => {
+      fc.property(fc.oneof(documents, converted), options, async (texts, how) => {
         const found = await compared(texts, texts, how)
         expect(found.flatMap(({ unsent, weaker }) => [...unsent, ...weaker])).toEqual([])
       }),
@@ -285,7 +280,7 @@ describe('applied webhooks, compared with what policies need', () => {
   test('fall short whenever an edit needs a request that they do not send', async () => {
     let missed = 0
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.tuple(spec, spec, fc.nat()),
         options,
         fc.array(asked, { minLength: 40, maxLength: 40 }),

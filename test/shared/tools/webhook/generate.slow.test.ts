@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { beforeAll, describe, expect, test } from 'vitest'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { generateWebhooks } from '#shared/tools/webhook/generate.ts'
@@ -176,7 +176,7 @@ describe('generateWebhooks', () => {
       for (const options of [OPTIONS, UPSTREAM]) {
         const wanted = JSON.stringify(await generateWebhooks(policies, options))
         await fc.assert(
-          fc.asyncProperty(
+          fc.property(
             fc.shuffledSubarray(policies, { minLength: policies.length }),
             async (shuffled) => {
               expect(JSON.stringify(await generateWebhooks(shuffled, options))).toBe(wanted)

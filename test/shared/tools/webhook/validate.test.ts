@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { WebhookConfiguration } from '#shared/tools/webhook/types.ts'
 import { findUrlErrors, validateWebhookConfiguration } from '#shared/tools/webhook/validate.ts'
@@ -248,8 +248,8 @@ describe('validateWebhookConfiguration', () => {
     ])
   })
 
-  test('nothing that is given to it makes it throw', () => {
-    fc.assert(
+  test('nothing that is given to it makes it throw', async () => {
+    await fc.assert(
       fc.property(fc.jsonValue(), fc.anything(), (value, webhook) => {
         expect(messages(value).length).toBeGreaterThan(0)
         messages({ ...configuration(), webhooks: [webhook] })

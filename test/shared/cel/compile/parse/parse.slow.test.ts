@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { Node } from '#shared/cel/ast.ts'
 import { createEnvironment } from '#shared/cel/compile/environment.ts'
@@ -332,8 +332,8 @@ describe('any text at all', () => {
     ],
   )
 
-  test('parses or is refused with places inside it', () => {
-    fc.assert(
+  test('parses or is refused with places inside it', async () => {
+    await fc.assert(
       fc.property(fc.array(piece, { maxLength: 40 }), (pieces) => {
         const source = pieces.join('')
         const result = parseOnly(source, environment)

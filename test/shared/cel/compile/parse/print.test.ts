@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { Node } from '#shared/cel/ast.ts'
 import { createEnvironment } from '#shared/cel/compile/environment.ts'
@@ -113,8 +113,8 @@ const { expression } = fc.letrec<{ expression: string; name: string }>((tie) => 
   }
 })
 
-test('what is printed parses to the same tree', () => {
-  fc.assert(
+test('what is printed parses to the same tree', async () => {
+  await fc.assert(
     fc.property(expression, (source) => {
       const result = parseOnly(source, environment)
       fc.pre(result.ok)

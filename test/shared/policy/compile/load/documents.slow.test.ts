@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { MAX_POLICY_BYTES } from '#shared/limits/inputs.ts'
 import { MAX_ERRORS, MAX_LISTED_ERRORS } from '#shared/limits/review.ts'
@@ -403,14 +403,11 @@ describe('text that is not a document', () => {
       '\ud800',
     )
     await fc.assert(
-      fc.asyncProperty(
-        fc.array(fc.oneof(pieces, fc.string()), { maxLength: 12 }),
-        async (lines) => {
-          const { policies, errors } = await yaml(lines.join('\n'))
-          for (const error of errors) expect(error.line >= 0 && error.column >= 0).toBe(true)
-          expect(policies).toEqual([])
-        },
-      ),
+      fc.property(fc.array(fc.oneof(pieces, fc.string()), { maxLength: 12 }), async (lines) => {
+        const { policies, errors } = await yaml(lines.join('\n'))
+        for (const error of errors) expect(error.line >= 0 && error.column >= 0).toBe(true)
+        expect(policies).toEqual([])
+      }),
       { numRuns: scale(200) },
     )
   })

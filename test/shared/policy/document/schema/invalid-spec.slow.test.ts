@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { scale } from '#test/runner/random.ts'
 import { keyAttestor, load, PEM, POD_RULE, policyDocument, said } from '../../documents.ts'
@@ -548,7 +548,7 @@ test('no value anywhere makes reading throw', async () => {
     fc.constantFrom('*', '', ' ', 'true', '(', [], {}, [{}], [null], { key: {} }, { name: 'a' }),
   )
   await fc.assert(
-    fc.asyncProperty(fc.constantFrom(...pathsOf(document)), value, async (path, replacement) => {
+    fc.property(fc.constantFrom(...pathsOf(document)), value, async (path, replacement) => {
       const { policies, errors } = await load([replaced(document, path, replacement) as object])
       expect(policies.length === 1).toBe(errors.length === 0)
     }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { envelopeBundle, signStatement } from '#cli/emulators/publish/formats.ts'
 import { utf8 } from '#shared/bytes.ts'
@@ -21,7 +21,7 @@ describe('readBundle', () => {
   test('fails with AdmissionError only, on any bytes and any JSON', async () => {
     const json = fc.jsonValue().map((value) => Buffer.from(JSON.stringify(value)))
     await fc.assert(
-      fc.asyncProperty(fc.oneof(fc.uint8Array({ maxLength: 200 }), json), async (bytes) => {
+      fc.property(fc.oneof(fc.uint8Array({ maxLength: 200 }), json), async (bytes) => {
         expect(await outcomeOf(bytes)).toBeInstanceOf(AdmissionError)
       }),
     )
@@ -42,7 +42,7 @@ describe('readBundle', () => {
       },
     }
     expect(await outcomeOf(bytesOf({ ...good, messageSignature: undefined }))).toBe('read')
-    const part = <K extends string>(...names: K[]) =>
+    const part = (...names: string[]) =>
       fc.dictionary(fc.constantFrom(...names), fc.jsonValue(), { maxKeys: 2 })
     const changed = fc
       .tuple(
@@ -58,7 +58,7 @@ describe('readBundle', () => {
         ...top,
       }))
     await fc.assert(
-      fc.asyncProperty(changed, async (bundle) => {
+      fc.property(changed, async (bundle) => {
         const outcome = await outcomeOf(bytesOf(bundle))
         expect(outcome === 'read' || outcome instanceof AdmissionError).toBe(true)
       }),
@@ -68,7 +68,7 @@ describe('readBundle', () => {
   test('fails with AdmissionError only, on statements with any part replaced by any JSON', async () => {
     const names = fc.constantFrom('_type', 'subject', 'predicateType', 'predicate')
     await fc.assert(
-      fc.asyncProperty(fc.dictionary(names, fc.jsonValue()), async (change) => {
+      fc.property(fc.dictionary(names, fc.jsonValue()), async (change) => {
         const bundle = await envelopeBundle(bytesOf({ ...signStatement(digest), ...change }), ours)
         const outcome = await outcomeOf(bytesOf(bundle))
         const harmless = Object.keys(change).every((name) => name === 'predicate')

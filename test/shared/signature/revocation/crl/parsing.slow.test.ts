@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import * as der from '#cli/crypto/der.ts'
 import { concat } from '#shared/bytes.ts'
@@ -105,7 +105,7 @@ describe('a malformed CRL', () => {
 
   test('any bytes are refused with a code', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.uint8Array({ maxLength: 200 }), async (bytes) => {
+      fc.property(fc.uint8Array({ maxLength: 200 }), async (bytes) => {
         const error = await ask(bytes).catch((thrown: unknown) => thrown)
         expect(error).toBeInstanceOf(AdmissionError)
       }),
@@ -114,7 +114,7 @@ describe('a malformed CRL', () => {
 
   test('signed entries of arbitrary bytes throw an AdmissionError, or leave the status good', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.uint8Array({ maxLength: 60 }), async (bytes) => {
+      fc.property(fc.uint8Array({ maxLength: 60 }), async (bytes) => {
         const found = await list({ entries: der.sequence(bytes) }).catch(
           (thrown: unknown) => thrown,
         )

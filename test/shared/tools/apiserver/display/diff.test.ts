@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { JsonDouble, type JsonObject, type JsonValue, parseJson } from '#shared/json.ts'
 import { diffObjects } from '#shared/tools/apiserver/display/diff.ts'
@@ -35,7 +35,7 @@ test.each<[string, JsonObject | null, JsonObject | null, string[]]>([
   expect(diffObjects(before, after).map(({ sign, text }) => sign + text)).toEqual(expected)
 })
 
-test('each side of a diff reads back as its object', () => {
+test('each side of a diff reads back as its object', async () => {
   const { map } = fc.letrec<{ value: JsonValue; map: JsonObject }>((tie) => ({
     value: fc.oneof(
       { maxDepth: 4 },
@@ -52,7 +52,7 @@ test('each side of a diff reads back as its object', () => {
       lines.flatMap(({ sign, text }) => (sign === other ? [] : text))
     expect(['+', '-'].flatMap((other) => parseYaml(without(other).join('\n')))).toEqual(sides)
   })
-  fc.assert(property, { numRuns: scale(200) })
+  await fc.assert(property, { numRuns: scale(200) })
 })
 
 test('a long list that was reversed needs no search', () => {

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, onTestFinished, test } from 'vitest'
 import { formatUnifiedDiff, MAX_DIFF_EDITS } from '#shared/tools/scan/fix/diff.ts'
 import { scale } from '#test/runner/random.ts'
@@ -45,7 +45,7 @@ test('a tab ends a name with spaces, as patch needs it', () => {
   )
 })
 
-test('git applies the diffs, whatever the names and line ends', () => {
+test('git applies the diffs, whatever the names and line ends', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'diff-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   const text = fc.string({
@@ -54,9 +54,12 @@ test('git applies the diffs, whatever the names and line ends', () => {
     size: 'max',
   })
   const names = ['app', 'my app', 'é', 'a"b\tc']
-  const files = [MANY, TOO_MANY, ...fc.sample(fc.tuple(text, text), { numRuns: scale(60) })].map(
-    ([before, after], index) => ({ name: `${names[index % names.length]}${index}`, before, after }),
-  )
+  const drawn = await fc.sample(fc.tuple(text, text), { numRuns: scale(60) })
+  const files = [MANY, TOO_MANY, ...drawn].map(([before, after], index) => ({
+    name: `${names[index % names.length]}${index}`,
+    before,
+    after,
+  }))
   for (const { name, before } of files) writeFileSync(join(folder, name), before)
   const input = files
     .map(({ name, before, after }) => formatUnifiedDiff(name, before, after))

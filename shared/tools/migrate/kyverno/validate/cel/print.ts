@@ -119,7 +119,7 @@ export function parenthesize(text: string): string {
 function blankInner(text: string): string {
   const blank = (part: string) => '_'.repeat(part.length)
   let rest = text.replaceAll(/'[^']*'|"(?:[^"\\]|\\.)*"/g, blank)
-  for (let before = ''; before !== rest; ) {
+  for (let before = ''; before !== rest;) {
     before = rest
     rest = rest.replaceAll(/[([{][^()[\]{}]*[)\]}]/g, blank)
   }

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Document, isNode, parse, parseDocument, visit } from 'yaml'
 import { createOverlapTest, type FieldEdit } from '#shared/tools/scan/fix/edit.ts'
@@ -36,7 +36,7 @@ const style = fc.record({
   indent: fc.integer({ min: 2, max: 4 }),
   indentSeq: fc.boolean(),
   newline: fc.constantFrom('\n', '\r\n'),
-  dice: fc.infiniteStream(fc.nat(5)),
+  dice: fc.iterator(fc.nat(5), { minLength: Number.POSITIVE_INFINITY }),
 })
 type Style = typeof style extends fc.Arbitrary<infer T> ? T : never
 
@@ -90,7 +90,7 @@ function expectedOf(object: object, edits: FieldEdit[]): unknown {
   return document.toJS()
 }
 
-test('any edits in any style give the intended object, and keep comments and line ends', () => {
+test('any edits in any style give the intended object, and keep comments and line ends', async () => {
   const property = fc.property(tree(3), tree(3), scalar, style, (a, b, value, how) => {
     const object = { apiVersion: 'v1', kind: 'Pod', spec: { a, b } }
     const before = written(object, how)
@@ -98,7 +98,7 @@ test('any edits in any style give the intended object, and keep comments and lin
     fc.pre(parseDocument(before).errors.length === 0)
     const edits: FieldEdit[] = []
     for (const edit of possibleEdits(object.spec, ['spec'], value)) {
-      if (how.dice.next().value < 2 && !createOverlapTest(edits)(edit)) edits.push(edit)
+      if (how.dice.next().value! < 2 && !createOverlapTest(edits)(edit)) edits.push(edit)
     }
     const { text, refused } = edited(before, edits)
     const context = `${before}\n${JSON.stringify(edits)}\n${text}`
@@ -109,5 +109,5 @@ test('any edits in any style give the intended object, and keep comments and lin
     expect(text.match(/# note\d+/g), context).toEqual(before.match(/# note\d+/g))
     expect(text.replaceAll(how.newline, ''), context).not.toMatch(/[\r\n]/)
   })
-  fc.assert(property, { numRuns: scale(60) })
+  await fc.assert(property, { numRuns: scale(60) })
 })

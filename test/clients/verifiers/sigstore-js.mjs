@@ -1,4 +1,4 @@
-// Reads a list of fixtures (../verifiers/fixture.ts) from the file that is named, and prints what @sigstore/verify says of each.
+// Reads a list of fixtures (fixture.ts) from the file that is named, and prints what @sigstore/verify says of each.
 import { createHash, createPublicKey, X509Certificate } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { bundleFromJSON } from '@sigstore/bundle'
