@@ -10,6 +10,9 @@ const MAX_CONTENT_CODINGS = 5
 /** The tiny chunks of a compressed body, each of which takes a trip to another thread. */
 const MAX_PACKED_CHUNKS = 10_000
 
+/** How much longer than twice its content a compressed body may be. This covers what waits to be unpacked. */
+const MAX_PADDING_BYTES = 1024 * 1024
+
 type Chunk = Awaited<ReturnType<ChunkReader['read']>>
 
 const UNPACKERS = new Map<string, 'createUnzip' | 'createBrotliDecompress'>([
@@ -36,15 +39,18 @@ export class ReceivedBody implements ChunkReader {
     const fail = (cause: Error) => this.#fail(cause)
     let source: Readable = received.on('error', fail)
     let packedChunks = 0
+    let packedBytes = 0
     let unpackedBytes = 0
     if (this.#unpackers.length > 0) {
       // Proxies label empty bodies as compressed too, which zlib takes for a truncated stream.
       received.on('end', () => received.readableDidRead || this.stop({}))
-      // The reader cannot count these chunks, which may unpack to nothing.
-      received.on('data', () => {
+      // The reader cannot count these chunks and bytes, which may unpack to nothing.
+      received.on('data', (chunk: Uint8Array) => {
         packedChunks++
-        if (!this.#end && hasTinyChunks(packedChunks, unpackedBytes, MAX_PACKED_CHUNKS))
-          fail(new ChunksError())
+        packedBytes += chunk.length
+        if (this.#end) return
+        if (hasTinyChunks(packedChunks, unpackedBytes, MAX_PACKED_CHUNKS)) fail(new ChunksError())
+        else if (packedBytes > MAX_PADDING_BYTES + 2 * unpackedBytes) fail(createPaddingError())
       })
     }
     for (const unpacker of this.#unpackers) source = source.pipe(unpacker).on('error', fail)
@@ -103,6 +109,11 @@ export class ReceivedBody implements ChunkReader {
     else received.destroy()
     this.#wake?.()
   }
+}
+
+function createPaddingError(): Error {
+  const error = new Error('the compressed body is far longer than its content')
+  return Object.assign(error, { code: 'COMPRESSED_BODY_UNPACKS_TO_NOTHING' })
 }
 
 /** None if a coding is unknown: the body is then given as it came, as the Fetch standard says. */

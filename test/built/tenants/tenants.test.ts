@@ -107,18 +107,18 @@ const CHUNKS = /too many chunks/
 const TOO_LARGE = /more than \d+ bytes|much larger than the declared/
 
 /** workerd unpacks a body before the Worker can count its chunks. */
-const ON_NODE: BadBody = [
+const onNode = (denial: RegExp): BadBody => [
   'a manifest in tiny chunks that unpack to nothing',
   { fault: FAULTS.tinyChunksOfGzip },
-  CHUNKS,
+  denial,
 ]
 
 /** The functions must end these responses themselves, and not leave that to a timeout. */
-function testBadBodies(pods: number, ...more: BadBody[]): void {
+function testBadBodies(pods: number, chunksDenial: RegExp, ...more: BadBody[]): void {
   const { tinyChunks, neverEnds, unpacksToGigabytes } = FAULTS
   test.each<BadBody>([
-    ['a manifest in chunks of one byte', { fault: tinyChunks }, CHUNKS],
-    ['an SBOM in chunks of one byte', { fault: tinyChunks, bytes: 4 * MB }, CHUNKS],
+    ['a manifest in chunks of one byte', { fault: tinyChunks }, chunksDenial],
+    ['an SBOM in chunks of one byte', { fault: tinyChunks, bytes: 4 * MB }, chunksDenial],
     ['a manifest that never ends', { fault: neverEnds }, TOO_LARGE],
     ['an SBOM that never ends', { fault: neverEnds, bytes: 4 * MB }, TOO_LARGE],
     ['a manifest that unpacks to gigabytes', { fault: unpacksToGigabytes }, TOO_LARGE],
@@ -159,7 +159,8 @@ function testLargeSbom(megabytes: number): void {
 
 describe('serve with a heap of 512 MB', () => {
   useRuntime(() => startServe(workspace, CLI))
-  testBadBodies(5, ON_NODE)
+  // Node 26 joins the chunks that arrive together, so the limits on bytes end these bodies.
+  testBadBodies(5, TOO_LARGE, onNode(/UNPACKS_TO_NOTHING/))
   testHeld([
     ['SBOMs that hang before their body', 20, { fault: FAULTS.hangs, bytes: 15 * MB }, 2 * MB],
     ['SBOMs that hang in their body', 20, { fault: FAULTS.hangsInBody, bytes: 15 * MB }, 2 * MB],
@@ -212,7 +213,7 @@ describe('serve with a heap of 512 MB', () => {
 // An instance takes one request at a time, so no Pod can be in another's way.
 describe('Lambda on Node 24', () => {
   useRuntime(startLambdas)
-  testBadBodies(1, ON_NODE)
+  testBadBodies(1, CHUNKS, onNode(CHUNKS))
   testLargeSbom(15)
 
   test('an SBOM that hangs leaves nothing behind for the next Pod', async () => {
@@ -226,7 +227,7 @@ describe('Lambda on Node 24', () => {
 
 describe('the Worker in workerd', () => {
   useRuntime(startWorkerd)
-  testBadBodies(1)
+  testBadBodies(1, CHUNKS)
   testHeld([
     ['SBOMs that hang before their body', 10, { fault: FAULTS.hangs, bytes: 8 * MB }, 2 * MB],
     ['whole SBOMs left open', 10, { fault: FAULTS.hangsAfterLastByte, bytes: 8 * MB }, 2 * MB],

@@ -1,11 +1,15 @@
+import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import http, { type IncomingMessage, type RequestListener, type ServerResponse } from 'node:http'
 import https from 'node:https'
 import type { Socket } from 'node:net'
+import { Readable } from 'node:stream'
+import { ReadableStream } from 'node:stream/web'
 import { brotliCompressSync, createGzip, deflateSync, gzipSync } from 'node:zlib'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { createDevCertificates, type DevCertificates } from '#cli/emulators/tls.ts'
 import { closeServer, listenLocally, readRequestBody, streamForever } from '#cli/http/loopback.ts'
+import { ReceivedBody } from '#functions/adapters/http/body.ts'
 import { createNodeFetch, IDLE_CONNECTION_FOR_WRITES_MS } from '#functions/adapters/http/fetch.ts'
 import { shareLookups } from '#functions/adapters/http/lookup.ts'
 import { nodeFetch, overrideFetch, trustingFetch } from '#functions/adapters/network-node.ts'
@@ -248,17 +252,15 @@ describe('the fetch of Node', () => {
 
 describe('what would cost far more than its length', () => {
   const brotli = brotliCompressSync('hello')
-  const tiny = expect.stringMatching(/too many chunks.*buffer it/)
   const unasked = ' (UNASKED_BROTLI_ENCODING)'
   test.each<[string, RequestListener, string, unknown]>([
-    ['refuses a long body in tiny chunks', inChunks(150_000), 'gzip', tiny],
-    [
-      'refuses tiny chunks that unpack to nothing',
-      inGzipChunks(Buffer.from(LONG_NAME)),
-      'gzip',
-      tiny,
-    ],
     ['reads a short gzip body in tiny chunks', inGzipChunks(gzipSync('hello')), 'gzip', 'hello'],
+    [
+      'refuses a long body that unpacks to nothing',
+      packed('gzip', Buffer.concat([Buffer.from(LONG_NAME), Buffer.alloc(2_000_000, 1)])),
+      'gzip',
+      ' (COMPRESSED_BODY_UNPACKS_TO_NOTHING)',
+    ],
     ['refuses Brotli that it has not asked for', packed('br', brotli), 'gzip', unasked],
     ['refuses Brotli in Brotli', packed('br, br', brotliCompressSync(brotli)), 'br', unasked],
     ['reads Brotli that it has asked for', packed('br', brotli), 'gzip, br', 'hello'],
@@ -266,6 +268,30 @@ describe('what would cost far more than its length', () => {
     const { url } = await serve(listener)
     const answer = nodeFetch(url, { headers: { 'Accept-Encoding': accepted } })
     expect(await textOf(answer).catch(describeNetworkCode)).toEqual(expected)
+  })
+
+  test('reads a long gzip body that does not compress', async () => {
+    const noise = randomBytes(8_000_000)
+    const { url } = await serve(packed('gzip', gzipSync(noise)))
+    const reader = { signal: new AbortController().signal, onBytes() {} }
+    const name = { what: 'body', code: 'REGISTRY_TOO_LARGE' } as const
+    const body = await readResponseBody(await nodeFetch(url, {}), noise.length, reader, name)
+    expect(noise.equals(body)).toBe(true)
+  })
+
+  // Node 26 joins the chunks that arrive together, so no socket can deliver these one by one.
+  const byteByByte = (bytes: Iterable<number>) =>
+    Iterator.from(bytes).map((byte) => Buffer.of(byte))
+  test.each([
+    ['a long body in tiny chunks', () => ReadableStream.from(byteByByte(Buffer.alloc(150_000)))],
+    [
+      'tiny chunks that unpack to nothing',
+      () =>
+        new ReceivedBody(Readable.from(byteByByte(LONG_NAME)) as IncomingMessage, 'gzip', 'gzip'),
+    ],
+  ])('refuses %s', async (_, createBody) => {
+    const text = textOf({ status: 200, headers: new Headers(), body: createBody() })
+    expect(await text.catch(describeNetworkCode)).toMatch(/too many chunks.*buffer it/)
   })
 })
 
