@@ -40,11 +40,22 @@ function openChain(borrow: Borrow, profile: string | undefined): Chain {
   // The chain drops the error of a provider when it tries the next one. Only its log has them all.
   let log: string[] = []
   const debug = (line: unknown) => typeof line === 'string' && log.push(line)
-  const load = borrow({ debug, info() {}, warn() {}, error() {} })
+  const open = () => borrow({ debug, info() {}, warn() {}, error() {} })
+  let chain = open()
+  // After a failure, the SDK repeats its error for seconds, or returns expired credentials for a
+  // minute or more, without asking again. A new chain asks at once.
+  async function load(): Promise<AwsCredentials> {
+    const credentials = await chain()
+    if ((credentials.expiration?.getTime() ?? Number.POSITIVE_INFINITY) > Date.now())
+      return credentials
+    chain = open()
+    return chain()
+  }
   let pending: Promise<AwsCredentials> | undefined
   return () => {
     pending ??= load()
       .catch((thrown: unknown) => {
+        chain = open()
         throw explainChainError(thrown, log, profile)
       })
       .finally(() => {

@@ -71,14 +71,13 @@ export function getAwsClient<Client extends SdkClient>(
   const { env = {}, profile, credentials = profile ? undefined : getCredentials(env) } = platform
   const { region, endpoint, fips, dualStack } = target
   const client = keep(platform, [service.id, region, endpoint, fips, dualStack], () => {
-    const requestHandler = createRequestHandler(
-      platform.fetch ?? ((url, init) => fetch(url, init)),
-      service,
-    )
+    const send: FetchPort = platform.fetch ?? ((url, init) => fetch(url, init))
+    const requestHandler = createRequestHandler(send, service)
+    const forCredentials = { requestHandler: createRequestHandler(send) }
     const sts = { region: getRegion(env) ?? region, ...(profile && { profile }) }
     // The chain is borrowed from a client, as a Worker's bundle cannot import it.
     const borrow = (logger: SdkLogger) =>
-      service.create({ ...sts, logger, requestHandler, clientConfig: { requestHandler } }, sts)
+      service.create({ ...sts, logger, ...forCredentials, clientConfig: forCredentials }, sts)
         .config.credentials
     const defaultChain = async () =>
       (await import('./chain.ts')).loadFromChain(platform, sts, borrow)

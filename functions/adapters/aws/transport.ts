@@ -7,8 +7,8 @@ import type { FetchPort } from '#shared/ports.ts'
 import { withTimeout } from '#shared/timeout.ts'
 
 /**
- * Timeout of a request for role credentials, milliseconds. The SDK sets none, and all calls of a
- * client wait for that one request.
+ * Timeout of a request for role credentials, milliseconds. The SDK would wait a minute, and all
+ * calls of a client wait for that one request.
  */
 export const AWS_CREDENTIALS_TIMEOUT_MS = 3000
 
@@ -48,13 +48,14 @@ const RESPONSE_HEADERS = [
 
 /**
  * The SDK's request handler on a FetchPort, so that AWS is called as every other host is: through
- * the same proxy, with bounded bodies and without following redirects.
+ * the same proxy, with bounded bodies and without following redirects. Without `rules`, it is for
+ * the SDK's own requests for credentials, to STS or SSO.
  */
-export function createRequestHandler(fetch: FetchPort, rules: ResponseRules) {
+export function createRequestHandler(fetch: FetchPort, rules?: ResponseRules) {
   return {
     async handle(request: SignedRequest, { abortSignal }: { abortSignal?: unknown } = {}) {
-      if (abortSignal instanceof AbortSignal) return send(fetch, request, rules, abortSignal)
-      // Our calls all have a signal. This one is the SDK's own, to STS or SSO for credentials.
+      if (rules && abortSignal instanceof AbortSignal)
+        return send(fetch, request, rules, abortSignal)
       return withTimeout(
         new AbortController().signal,
         AWS_CREDENTIALS_TIMEOUT_MS,

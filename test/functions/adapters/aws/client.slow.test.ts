@@ -217,6 +217,25 @@ describe.each(SERVICES)('$id', ({ id, call, usual, fips, dualStack }) => {
     expect(hosts.at(-1)).toBe(usual)
   })
 
+  test('is never called with expired credentials, and is called once STS has renewed them', async () => {
+    useWebIdentity()
+    vi.useFakeTimers({ toFake: ['Date'] })
+    let isDown = false
+    const { platform, hosts } = platformWith({}, (host) =>
+      isDown && host.startsWith('sts.') ? new Response('', { status: 404 }) : undefined,
+    )
+    await call(platform, 'us-east-2')
+    vi.setSystemTime(Date.now() + 2 * HOUR_MS)
+    hosts.length = 0
+    isDown = true
+    await expect(call(platform, 'us-east-2')).rejects.toThrow('404')
+    expect(hosts).not.toContain(usual)
+    hosts.length = 0
+    isDown = false
+    await call(platform, 'us-east-2')
+    expect(hosts).toEqual(['sts.us-east-2.amazonaws.com', usual])
+  })
+
   test('follows no redirect', async () => {
     const { platform, hosts } = platformWith(KEYS, () =>
       Response.redirect('https://elsewhere.example/', 307),
