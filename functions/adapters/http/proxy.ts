@@ -1,3 +1,4 @@
+import { once } from 'node:events'
 import type { Agent, RequestOptions } from 'node:http'
 import { connect, isIP, type Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
@@ -42,7 +43,11 @@ export class ProxyRouter {
       const proxy = this.#find(destination)
       if (proxy === undefined) return createConnection.call(agent, options)
       const socket = await openConnection(proxy, destination, options.proxySignal)
-      return isTls ? createConnection.call(agent, { ...options, socket }) : socket
+      if (!isTls) return socket
+      return finishHandshake(
+        createConnection.call(agent, { ...options, socket }),
+        options.proxySignal,
+      )
     }
     return Object.assign(agent, {
       createConnection(options: ProxiedRequest, done: (error: unknown, socket?: Duplex) => void) {
@@ -107,6 +112,20 @@ export async function openConnection(
     // The cause is left out, because the SOCKS client's errors hold its options.
     const code = readNetworkError(thrown).text ?? 'no tunnel was opened'
     throw new ProxyError(`${nameOf(proxy)} failed: ${code}; check ${proxy.setting}`)
+  }
+}
+
+/**
+ * Node 26 refuses to start a request on a connected socket with unread bytes. Through a quick proxy,
+ * those can be the server's part of the handshake.
+ */
+async function finishHandshake(socket: Duplex, signal: AbortSignal | undefined): Promise<Duplex> {
+  try {
+    await once(socket, 'secureConnect', { signal })
+    return socket
+  } catch (thrown) {
+    socket.destroy()
+    throw thrown
   }
 }
 

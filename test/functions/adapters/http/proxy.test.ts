@@ -1,13 +1,15 @@
 import { once } from 'node:events'
 import { createServer, type RequestListener } from 'node:http'
-import { createServer as createTlsServer } from 'node:https'
+import { Agent, createServer as createTlsServer, get } from 'node:https'
 import { type AddressInfo, connect, createServer as createTcpServer } from 'node:net'
 import { inspect } from 'node:util'
+import { Worker } from 'node:worker_threads'
 import { afterAll, beforeEach, expect, it, onTestFinished } from 'vitest'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { createGlobalFetch } from '#cli/http/global-fetch.ts'
 import { closeServer, listenLocally } from '#cli/http/loopback.ts'
 import { createNodeFetch } from '#functions/adapters/http/fetch.ts'
+import { ProxyRouter } from '#functions/adapters/http/proxy.ts'
 import { createAwsKms } from '#functions/adapters/kms/aws.ts'
 import { createVault } from '#functions/adapters/kms/vault/keys.ts'
 import { describeNetworkCode } from '#shared/http/errors.ts'
@@ -169,6 +171,40 @@ it('closes the connection to a silent proxy when the call is given up', async ()
   ending.abort(new Error('too late'))
   await expect(call).rejects.toThrow('too late')
   await expect.poll(() => [...proxy.tunnels].filter((each) => !before.has(each))).toEqual([])
+})
+
+it('uses a tunnel whose server has answered before the request has its socket', async () => {
+  const greeted = new Int32Array(new SharedArrayBuffer(4))
+  const workerData = { key: tls.key, cert: tls.cert, greeted }
+  const quick = new Worker(new URL('quick-proxy.ts', import.meta.url), { workerData })
+  onTestFinished(async () => void (await quick.terminate()))
+  const [port] = await once(quick, 'message')
+  class BusyAgent extends Agent {
+    override createConnection(...call: Parameters<Agent['createConnection']>) {
+      const socket = super.createConnection(...call)
+      expect(Atomics.wait(greeted, 0, 0, 60_000)).not.toBe('timed-out')
+      return socket
+    }
+  }
+  const router = new ProxyRouter(envOf(`http://127.0.0.1:${port}`))
+  const agent = router.attach(new BusyAgent({ ca: tls.ca }))
+  const [response] = await once(get('https://app.test/', { agent }), 'response')
+  expect(response.resume().statusCode).toBe(200)
+})
+
+it('closes a tunnel whose server is silent when the call is given up', async () => {
+  const silent = createTcpServer().listen(0, '127.0.0.1')
+  onTestFinished(() => void silent.close())
+  await once(silent, 'listening')
+  const own = await startProxy({ 'app.test:443': (silent.address() as AddressInfo).port })
+  onTestFinished(own.close)
+  const ending = new AbortController()
+  const call = fetchBy(own.host)('https://app.test/', { signal: ending.signal })
+  const [socket] = await once(silent, 'connection')
+  await once(socket, 'data')
+  ending.abort(new Error('too late'))
+  await expect(call).rejects.toThrow('too late')
+  await once(socket, 'close')
 })
 
 it('lets a SOCKS proxy resolve the name, and logs in there', async () => {
