@@ -280,7 +280,8 @@ describe.skipIf(withoutTools || MISSING.length > 0)(suite('deploy, with wrangler
   test("somebody else's deployment during the check keeps the traffic", FULL_ONLY, async () => {
     const [old, next] = listNumbers()
     cloudflare.habits.beforeCall = async (call) => {
-      if (call === 'GET services' && cloudflare.isStaged(next)) cloudflare.promote(old - 1)
+      if (call === 'GET scripts/deployments' && cloudflare.isStaged(next))
+        cloudflare.promote(old - 1)
     }
     const { code, text } = await shell('npm run deploy')
     expect(code, text).toBe(2)
