@@ -74,7 +74,9 @@ describeSigning('Azure Key Vault, as the fake has it', [], () => {
     const older = Array.from({ length: 30 }, () => clouds.keyVault.addVersion(login))
     Object.assign(older[0]!.attributes, { enabled: false, exp: 1_800_000_000 })
     const { version, publicKey } = clouds.keyVault.addVersion(login, kind)
-    const env = { ...forNode, ...(login === 'secret' ? SECRET : workloadIdentity()) }
+    // On Node 26, the SDK's tunnels through a quick proxy can hang up. Its connections end at the fake without one.
+    const direct = { ...forNode, HTTPS_PROXY: '', HTTP_PROXY: '' }
+    const env = { ...direct, ...(login === 'secret' ? SECRET : workloadIdentity()) }
     const args = [path.join(SDKS, 'azure.mjs'), login, vault, login, algorithm, 'message']
     const seen = JSON.parse(await passes(workspace.run(process.execPath, args, { env })))
     expect(seen).toMatchObject({

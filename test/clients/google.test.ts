@@ -96,7 +96,8 @@ describeSigning('Google Cloud KMS, as the fake has it', [], () => {
           pem,
           algorithm,
           checksum: computeCrc32c(Buffer.from(pem)),
-          disabled: expect.stringContaining('FAILED_PRECONDITION'),
+          // gRPC's code FAILED_PRECONDITION.
+          disabled: 9,
         })
         const bytes = Buffer.from(signature, 'base64')
         expect(verify('sha384', Buffer.from('text'), pem, bytes)).toBe(true)

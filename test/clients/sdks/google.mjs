@@ -37,7 +37,7 @@ for (const login of logins) {
     algorithm,
     checksum: String(pemCrc32c.value),
     signature: Buffer.from(signature).toString('base64'),
-    disabled: await disabled.catch(({ message }) => message),
+    disabled: await disabled.catch(({ code }) => code),
   })
 }
 console.log(JSON.stringify(seen))
