@@ -55,7 +55,7 @@ export async function installWith(home: Scratch, manager: 'npm' | 'pnpm', { spec
     succeeded(await project.start('npm', ['install'], { ...env }))
   } else {
     // pnpm builds a package from git only if the project allows that.
-    project.write({ 'pnpm-workspace.yaml': `onlyBuiltDependencies: ['countersign@${spec}']\n` })
+    project.write({ 'pnpm-workspace.yaml': `allowBuilds: { 'countersign@${spec}': true }\n` })
     const own = { npm_config_store_dir: project.path('store'), npm_config_update_notifier: 'false' }
     succeeded(await project.start(`${TOOLS}/.bin/pnpm`, ['install'], { ...env, ...own }))
   }

@@ -17,6 +17,6 @@ export default suiteConfig('test/shared/signature', {
   ...SHARED_PROCESS,
   exclude: LEFT_OUT.map((files) => `test/shared/signature/${files}`),
   // The list of differences names tests, so their names must not be cut.
-  chaiConfig: { truncateThreshold: 0 },
+  taskTitleValueFormatTruncate: Number.POSITIVE_INFINITY,
   execArgv: ['--import', new URL('./register.mjs', import.meta.url).href],
 })
