@@ -1,5 +1,6 @@
 // @module-tag full
-import { readdirSync, readFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs'
+import { delimiter } from 'node:path'
 import { beforeAll, expect, test } from 'vitest'
 import { type Result, succeeded } from '#test/cluster/parts/workspace.ts'
 import { installsIn } from './installs.ts'
@@ -10,7 +11,10 @@ type Changes = Record<string, string | null>
 
 const ours = scratch()
 const home = scratch()
-const env = { PRE_COMMIT_HOME: home.path('cache') }
+const env = {
+  PRE_COMMIT_HOME: home.path('cache'),
+  PATH: `${home.path('bin')}${delimiter}${process.env.PATH}`,
+}
 const OTHER_YAML = { 'mkdocs.yml': 'site_name: Shop\n' }
 let documented: string
 
@@ -39,6 +43,9 @@ function installHooks(repository: Scratch, tries = 3): Result {
 }
 
 beforeAll(() => {
+  // pre-commit prefers a `nodejs` to `node`, and the system's may be an older one.
+  mkdirSync(home.path('bin'))
+  symlinkSync(process.execPath, home.path('bin/nodejs'))
   copySources(ours)
   ours.output('git', 'init')
   succeeded(commit(ours))
