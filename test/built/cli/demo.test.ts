@@ -161,7 +161,7 @@ const OUTCOMES: Readonly<Record<string, readonly Outcome[]>> = {
       phases: both,
       message: unverifiable(
         'tampered',
-        'content hashes to sha256:[0-9a-f]{7}…, expected sha256:[0-9a-f]{7}…$',
+        'content hashes to sha256:[0-9a-f]{7}…, expected sha256:[0-9a-f]{7}…; the image is in container app$',
       ),
     },
   ],
