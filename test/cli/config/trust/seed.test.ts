@@ -25,3 +25,9 @@ test('a copy of it with a later expiry does not', () => {
   const changed = packaged.toString().replace('"expires": "2', '"expires": "3')
   expect(() => followChain(Buffer.from(changed))).toThrow(/signed by 0/)
 })
+
+test('the trusted root is the one that `@sigstore/tuf` 5.0.2 has', () => {
+  expect(createHash('sha256').update(loadPublicGoodSeed().trustedRoot).digest('hex')).toBe(
+    '6494e21ea73fa7ee769f85f57d5a3e6a08725eae1e38c755fc3517c9e6bc0b66',
+  )
+})
