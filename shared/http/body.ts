@@ -10,12 +10,13 @@ import { Collector } from './collector.ts'
 const MAX_CHUNKS = 100_000
 const BYTES_PER_CHUNK = 64
 
-/** It is reported like a broken connection. */
-export class ChunksError extends Error {
-  override readonly name = 'ChunksError'
-  override readonly message =
-    'the response has too many chunks of a few bytes; let the server or its proxy buffer it'
+/** A body that would cost too much to read. It is reported like a broken connection, with its message. */
+export class BodyError extends Error {
+  override readonly name = 'BodyError'
 }
+
+export const TINY_CHUNKS =
+  'the response has too many chunks of a few bytes; let the server or its proxy buffer it'
 
 export function hasTinyChunks(chunks: number, bytes: number, most = MAX_CHUNKS): boolean {
   return chunks > most + bytes / BYTES_PER_CHUNK
@@ -77,7 +78,7 @@ async function readUpTo(
   try {
     const body = new Collector()
     for (let chunks = 0; body.length <= maxBytes; chunks++) {
-      if (hasTinyChunks(chunks, body.length)) throw new ChunksError()
+      if (hasTinyChunks(chunks, body.length)) throw new BodyError(TINY_CHUNKS)
       const { done, value } = await reader.read()
       // A cancelled reader reports `done`, just like a complete body.
       signal.throwIfAborted()

@@ -16,12 +16,12 @@ export function sameCode(code: ErrorCode): CallCodes {
 
 /**
  * What the platform says about a failed connection: its error code, which distinguishes DNS, TLS
- * and connection failures, or in words a proxy's failure or a body's tiny chunks.
+ * and connection failures, or in words why a proxy failed or a body was refused.
  */
 export function readNetworkError(thrown: unknown): { code?: string; text?: string } {
   // Platforms wrap the error that has the code, so follow `cause` a few levels.
   for (let at = thrown, depth = 0; at instanceof Error && depth < 4; at = at.cause, depth++) {
-    if (at.name === 'ProxyError' || at.name === 'ChunksError') return { text: at.message }
+    if (at.name === 'ProxyError' || at.name === 'BodyError') return { text: at.message }
     const code = 'code' in at ? at.code : undefined
     if (typeof code === 'string' && /^[A-Z][A-Z0-9_]{2,60}$/.test(code)) return { code, text: code }
   }

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http'
 import type { Readable, Transform } from 'node:stream'
-import { ChunksError, hasTinyChunks } from '#shared/http/body.ts'
+import { BodyError, hasTinyChunks, TINY_CHUNKS } from '#shared/http/body.ts'
 import { BODY_READ_AHEAD_BYTES } from '#shared/limits/registry.ts'
 import type { ChunkReader } from '#shared/ports.ts'
 
@@ -49,8 +49,11 @@ export class ReceivedBody implements ChunkReader {
         packedChunks++
         packedBytes += chunk.length
         if (this.#end) return
-        if (hasTinyChunks(packedChunks, unpackedBytes, MAX_PACKED_CHUNKS)) fail(new ChunksError())
-        else if (packedBytes > MAX_PADDING_BYTES + 2 * unpackedBytes) fail(createPaddingError())
+        if (hasTinyChunks(packedChunks, unpackedBytes, MAX_PACKED_CHUNKS)) {
+          fail(new BodyError(TINY_CHUNKS))
+        } else if (packedBytes > MAX_PADDING_BYTES + 2 * unpackedBytes) {
+          fail(createCompressionError('is far longer than what it unpacks to'))
+        }
       })
     }
     for (const unpacker of this.#unpackers) source = source.pipe(unpacker).on('error', fail)
@@ -111,23 +114,23 @@ export class ReceivedBody implements ChunkReader {
   }
 }
 
-function createPaddingError(): Error {
-  const error = new Error('the compressed body is far longer than its content')
-  return Object.assign(error, { code: 'COMPRESSED_BODY_UNPACKS_TO_NOTHING' })
+function createCompressionError(problem: string): BodyError {
+  return new BodyError(`the response ${problem}; turn off compression in the server or its proxy`)
 }
 
 /** None if a coding is unknown: the body is then given as it came, as the Fetch standard says. */
 function createDecoders(encoding: string, accepted: string): Transform[] {
   const codings = encoding.toLowerCase().split(',')
   if (codings.length > MAX_CONTENT_CODINGS) {
-    throw new Error(`more than ${MAX_CONTENT_CODINGS} content codings`)
+    throw createCompressionError(`is compressed more than ${MAX_CONTENT_CODINGS} times`)
   }
   const makers = codings.flatMap((coding) => UNPACKERS.get(coding.trim()) ?? [])
   if (makers.length < codings.length) return []
   // A few bytes can make a Brotli decoder take 16 MiB, which nothing counts.
   const brotlis = makers.filter((maker) => maker === 'createBrotliDecompress').length
-  if (brotlis > (/\bbr\b/i.test(accepted) ? 1 : 0))
-    throw Object.assign(new Error('Brotli was not asked for'), { code: 'UNASKED_BROTLI_ENCODING' })
+  if (brotlis > (/\bbr\b/i.test(accepted) ? 1 : 0)) {
+    throw createCompressionError('has Brotli compression that was not asked for')
+  }
   const zlib = process.getBuiltinModule('node:zlib')
   return makers.reverse().map((maker) => zlib[maker]())
 }

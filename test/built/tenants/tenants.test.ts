@@ -160,7 +160,7 @@ function testLargeSbom(megabytes: number): void {
 describe('serve with a heap of 512 MB', () => {
   useRuntime(() => startServe(workspace, CLI))
   // Node 26 joins the chunks that arrive together, so the limits on bytes end these bodies.
-  testBadBodies(5, TOO_LARGE, onNode(/UNPACKS_TO_NOTHING/))
+  testBadBodies(5, TOO_LARGE, onNode(/far longer than what it unpacks to/))
   testHeld([
     ['SBOMs that hang before their body', 20, { fault: FAULTS.hangs, bytes: 15 * MB }, 2 * MB],
     ['SBOMs that hang in their body', 20, { fault: FAULTS.hangsInBody, bytes: 15 * MB }, 2 * MB],

@@ -252,14 +252,22 @@ describe('the fetch of Node', () => {
 
 describe('what would cost far more than its length', () => {
   const brotli = brotliCompressSync('hello')
-  const unasked = ' (UNASKED_BROTLI_ENCODING)'
+  const refused = (problem: string) =>
+    ` (the response ${problem}; turn off compression in the server or its proxy)`
+  const unasked = refused('has Brotli compression that was not asked for')
   test.each<[string, RequestListener, string, unknown]>([
     ['reads a short gzip body in tiny chunks', inGzipChunks(gzipSync('hello')), 'gzip', 'hello'],
     [
       'refuses a long body that unpacks to nothing',
       packed('gzip', Buffer.concat([Buffer.from(LONG_NAME), Buffer.alloc(2_000_000, 1)])),
       'gzip',
-      ' (COMPRESSED_BODY_UNPACKS_TO_NOTHING)',
+      refused('is far longer than what it unpacks to'),
+    ],
+    [
+      'refuses a body that is compressed six times',
+      packed(Array(6).fill('gzip').join(), gzipSync('hello')),
+      'gzip',
+      refused('is compressed more than 5 times'),
     ],
     ['refuses Brotli that it has not asked for', packed('br', brotli), 'gzip', unasked],
     ['refuses Brotli in Brotli', packed('br, br', brotliCompressSync(brotli)), 'br', unasked],
