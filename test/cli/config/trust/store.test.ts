@@ -10,6 +10,7 @@ import { loadTrustedRoots } from '#shared/signature/sigstore/trusted-root.ts'
 import { PACKAGED_ROOT_ENDS } from '#test/fakes/packaged-root.ts'
 import { SIGNED_AT, SigstoreWorld } from '#test/fakes/sigstore.ts'
 import { TufRepository } from '#test/fakes/tuf.ts'
+import { load as loadDocuments, policyDocument } from '#test/shared/policy/documents.ts'
 
 const DAY = 86_400_000
 const HOUR = 3_600_000
@@ -24,10 +25,8 @@ const world = new SigstoreWorld()
 const repository = new TufRepository()
 const hashOf = (bytes: Uint8Array) => createHash('sha256').update(bytes).digest('hex')
 /** A policy may name the packaged TUF root, or the one that releases up to 0.9.0 had. */
-const PACKAGED_HASHES = [
-  loadPublicGoodSeed().root,
-  await readFile(new URL('root-14.json', import.meta.url)),
-].map(hashOf)
+const EARLIER_ROOT = await readFile(new URL('root-14.json', import.meta.url))
+const PACKAGED_HASHES = [loadPublicGoodSeed().root, EARLIER_ROOT].map(hashOf)
 let folder: string
 
 beforeAll(async () => {
@@ -68,6 +67,24 @@ describe('loadTrust', () => {
       expect(options.tufRootHashes(mirror)).toEqual(PACKAGED_HASHES)
     },
   )
+
+  test.each([
+    ['loads a policy that names the packaged TUF root', loadPublicGoodSeed().root, []],
+    ['loads a policy that names the TUF root of 0.9.0', EARLIER_ROOT, []],
+    [
+      "refuses a policy that names a stranger's TUF root",
+      repository.root,
+      [expect.stringContaining('a different TUF root')],
+    ],
+  ])('%s', async (_, root, expected) => {
+    const cosign = {
+      keyless: { identities: [{ issuer: 'https://issuer.example.com', subject: 'me' }] },
+      tuf: { root: { data: Buffer.from(root).toString('base64') } },
+    }
+    const policy = policyDocument({ attestors: [{ name: 'a', cosign }] })
+    const { errors } = await loadDocuments([policy], (await load([])).options)
+    expect(errors.map(({ message }) => message)).toEqual(expected)
+  })
 
   test('has a public-good root that the functions can read', async () => {
     const { trustedRoot } = loadPublicGoodSeed()
