@@ -12,6 +12,15 @@ test('the manual names the oldest Node that the packages accept', () => {
   }
 })
 
+test.each([
+  ['cli/commands/init/project.ts', /MIN_NODE = (\d+)/],
+  ['cli/commands/init/steps.ts', /with Node (\d+)/],
+  ['infra/scripts/setup.mjs', /MIN_NODE = (\d+)/],
+  ['infra/github-action/install.sh', /process\.versions\.node\) >= (\d+)/],
+])('%s asks for the oldest Node that the package accepts', (file, version) => {
+  expect(`>=${version.exec(readPage(file))?.[1]}`).toBe(manifests[0].engines.node)
+})
+
 test('every dependency is pinned to an exact version', () => {
   const pins = manifests.flatMap(({ dependencies, devDependencies }) =>
     Object.entries<string>({ ...dependencies, ...devDependencies }),
