@@ -33,8 +33,8 @@ export async function startWorker(
   bindings: Record<string, string | Record<string, string>> = {},
   { cf = false, r2Buckets = [], outside, ca, services = {} }: WorkerOptions = {},
 ): Promise<LocalWorker> {
-  const relays = createRelays(outside, ca)
-  const outbound = relays[0] && { outboundService: relays[0].name }
+  const relay = createRelay(outside, ca)
+  const outbound = relay && { outboundService: relay.name }
   const lines: string[] = []
   const options = convertV4MiniflareOptions({
     workers: [
@@ -53,7 +53,7 @@ export async function startWorker(
           ...outbound,
         })),
       )),
-      ...relays,
+      ...(relay ? [relay] : []),
     ],
     host: '127.0.0.1',
     port: 0,
@@ -81,20 +81,19 @@ export async function startWorker(
 }
 
 /** Miniflare sends a Worker's requests to a server or a network only through another Worker's binding. */
-function createRelays(outside: string | undefined, ca: string | undefined) {
-  const targets = [
-    ca !== undefined && {
-      network: { allow: ['local'], tlsOptions: { trustedCertificates: [ca] } },
-    },
-    outside !== undefined && { external: { address: outside, http: {} } },
-  ].filter((target) => target !== false)
-  return targets.map((TARGET, index) => ({
-    name: `relay-${index}`,
+function createRelay(outside: string | undefined, ca: string | undefined) {
+  const TARGET =
+    ca === undefined
+      ? outside !== undefined && { external: { address: outside, http: {} } }
+      : { network: { allow: ['local'], tlsOptions: { trustedCertificates: [ca] } } }
+  if (TARGET === false) return undefined
+  return {
+    name: 'relay',
     modules: true as const,
     script: 'export default { fetch: (request, { TARGET }) => TARGET.fetch(request) }',
     compatibilityDate: '2026-01-01',
     serviceBindings: { TARGET },
-  }))
+  }
 }
 
 async function readWorker(entry: string) {
