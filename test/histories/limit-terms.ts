@@ -189,3 +189,18 @@ export const needsSealedAbsence = (question: Question) =>
       (policy) =>
         policy.kind === 'image policy' && policy.checks.some((check) => 'notSignedBy' in check),
     )
+
+/** A policy's first check is written negated, and Countersign cannot tell of a negated payload that more signatures only help. */
+export const needsExactCount = ({ message }: Attempt, question: Question) =>
+  question.files.config.onMissing &&
+  message.includes('sealed no result') &&
+  question.images
+    .flatMap((image) => listDeciding(image, question))
+    .some(
+      (policy) =>
+        policy.kind === 'image policy' &&
+        'passed' in policy.checks[0]! &&
+        policy.checks.some((check) =>
+          Object.values(check).some((keys) => Array.isArray(keys) && keys.length > 1),
+        ),
+    )

@@ -21,6 +21,7 @@ import {
   lacksOnlyDigest,
   listRewrites,
   mayBePinned,
+  needsExactCount,
   needsLateSidecar,
   needsSealedAbsence,
   readsDigest,
@@ -270,6 +271,11 @@ export const LIMITS: Record<string, Limit> = {
     says: ['guides/verifying.md', 'A block list does not work with `outcomes.onMissing: deny`.'],
     refuses: (_, question) => needsSealedAbsence(question),
     surprises: (_, question) => needsSealedAbsence(question),
+  },
+  'an exact count under onMissing: deny': {
+    says: ['guides/verifying.md', 'denies an image that only one of those attestors has signed.'],
+    refuses: needsExactCount,
+    surprises: needsExactCount,
   },
   'nothing orders the attestations of a copy and its origin': {
     says: ['guides/copies.md', '| Any other | Is inconclusive |'],

@@ -26,7 +26,7 @@ import { findExceptionNotes, findNeedlessEntries } from './exceptions.ts'
 import { type Finding, toNote } from './finding.ts'
 import { type ExaminedFolder, selectLinted } from './folders.ts'
 import { findKyvernoNotes } from './kyverno-notes.ts'
-import { findBlockListNotes, findMistakes, findNewestMistakes } from './mistakes/find.ts'
+import { findAbsenceNotes, findMistakes, findNewestMistakes } from './mistakes/find.ts'
 import { findNameMistakes } from './names/find.ts'
 import { findAbsentKeys, findOwnersWithoutNumber } from './older-project.ts'
 import { findHiddenReferrers } from './referrers.ts'
@@ -137,7 +137,7 @@ export async function lintFiles(
     ...kyverno.notes.map(locatePolicyError).map(toNote),
     ...(warnsOfNew ? [] : newFindings.map(toNote)),
     ...[...(warnsOfNewest ? [] : newestFindings), ...ofNames.notes, ...ignored.notes].map(toNote),
-    ...findBlockListNotes(loaded, files, config?.read?.config).map(toNote),
+    ...findAbsenceNotes(loaded, files, config?.read?.config).map(toNote),
     ...(await lintDigestMap(deployment)),
     ...(await lintBudgets(deployment)),
     ...[...ofDefaultDeny.notes, ...(await lintSignerAnnotations(loaded))].map(toNote),

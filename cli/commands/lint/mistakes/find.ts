@@ -3,8 +3,8 @@ import type { Config } from '#shared/deployment/config.ts'
 import { type CompiledPolicy, type LoadedPolicies, policyId } from '#shared/policy/types.ts'
 import type { Finding } from '../finding.ts'
 import { findAbsentNames } from './absent-names.ts'
+import { findNeededAbsences } from './absent-signatures.ts'
 import { findIdentityMistakes, findLoneRoots, findOpenWorkflows } from './attestors.ts'
-import { findBlockLists } from './block-lists.ts'
 import { createLocator } from './locate.ts'
 import { findLookupMistakes } from './lookups.ts'
 import type { Mistake } from './mistake.ts'
@@ -56,8 +56,8 @@ export async function findNewestMistakes(
   return (await Promise.all(found)).flat()
 }
 
-/** Finds the block lists that cannot work. They are only notes, so that a released config still passes `--strict`. */
-export function findBlockListNotes(
+/** Finds the policies that cannot work with the seal alone. These are only notes, so that a released config still passes `--strict`. */
+export function findAbsenceNotes(
   { policies }: LoadedPolicies,
   files: readonly TextFile[],
   config: Config | undefined,
@@ -66,7 +66,7 @@ export function findBlockListNotes(
   const locate = createLocator(files)
   return policies
     .filter(({ autogen }) => autogen === undefined)
-    .flatMap((policy) => findBlockLists(policy).flatMap((mistake) => locate(policy, mistake)))
+    .flatMap((policy) => findNeededAbsences(policy).flatMap((mistake) => locate(policy, mistake)))
 }
 
 /** A mistake in a condition belongs to the exceptions that have it, if any do. They share its expression. */
