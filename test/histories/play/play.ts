@@ -1,5 +1,14 @@
 import type { Deployment } from '#shared/deployment/deployment.ts'
-import type { Attempt, Change, Files, History, RegistryStep, Situation, Step } from '../history.ts'
+import type {
+  Attempt,
+  Change,
+  Document,
+  Files,
+  History,
+  RegistryStep,
+  Situation,
+  Step,
+} from '../history.ts'
 import { hasUnorderedTests } from '../limit-terms.ts'
 import { ask, isAllowed, isLockedOut } from '../rules.ts'
 import type { ApiServer } from './api-server.ts'
@@ -24,6 +33,8 @@ interface Forecast {
   workloads: string[]
   /** The audit has found a fault. So the functions may deny a Pod, and the next refresh remove its entry. */
   hasFindings?: boolean
+  /** The audit has warned that these workloads need an exception that ends soon. */
+  ending?: string[]
 }
 
 /** The steps that leave a forecast standing. */
@@ -279,11 +290,13 @@ class Play {
     }
     if (replacements === undefined || replacements.isUpperBound) return
     const blocked = replacements.blocked.flatMap((group) => group.workloads.map(({ name }) => name))
+    const ending = replacements.atRisk?.filter(({ reason }) => reason === 'exception-ends') ?? []
     this.#forecasts.push({
       by: 'outage forecast',
       files,
       workloads: seen.filter((name) => !blocked.includes(name)),
       hasFindings: exitCode !== 0,
+      ending: ending.flatMap((group) => group.workloads.map(({ name }) => name)),
     })
     this.#network.outage = { of: 'functions', how: 'hang' }
     await this.#workloads.askForPods(' in an outage')
@@ -324,7 +337,11 @@ class Play {
   #record({ workload, title, ...answered }: Answered): void {
     const { mutate, validate, synced } = this.#state
     const { outage } = this.#network
-    const isInForce = ({ files, by, hasFindings }: Forecast) =>
+    const now = this.#clock.getHours()
+    const hasEnded = (each: Document) =>
+      each.kind === 'exception' && now >= (each.endsAfterHours ?? Number.POSITIVE_INFINITY)
+    const isInForce = ({ files, by, hasFindings, ending }: Forecast) =>
+      !(ending?.includes(workload) && files.documents.some(hasEnded)) &&
       (!hasFindings || outage?.of === 'functions') &&
       !isLockedOut({ outage }) &&
       [mutate, validate, synced].every((each) => each === files) &&
@@ -335,7 +352,7 @@ class Play {
       ...answered,
       ...this.#state,
       title: `step ${this.#step}, ${title}`,
-      now: this.#clock.getHours(),
+      now,
       registry: this.#registries.known,
       outage,
       foretoldBy: forecast?.by,
