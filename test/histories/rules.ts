@@ -386,8 +386,14 @@ function objectToStart(files: Files, attempt: Attempt): Objection[] {
     }
   })
   const question = { ...meant, images }
-  const isAsMeant = images.every(({ name }, at) => name === meant.images[at]!.name)
-  const hidden = isAsMeant ? listEscapes(question) : listObjections(meant)
+  const isAsMeant = ({ name }: Running, at: number) => name === meant.images[at]!.name
+  // An image that has started under its own name counts with the build that has started.
+  const rewritten = meant.images.map((image, at) =>
+    isAsMeant(images[at]!, at) ? { ...image, build: images[at]!.build } : image,
+  )
+  const hidden = images.every(isAsMeant)
+    ? listEscapes(question)
+    : listObjections({ ...meant, images: rewritten })
   // A tag that does not exist starts nothing.
   return [...listObjections(question), ...hidden].filter(
     ({ image }) => image.build && !image.isRunning,
