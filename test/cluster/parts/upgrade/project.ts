@@ -2,9 +2,11 @@ import { appendFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { packPackage } from '#cli/commands/init/pack.ts'
 import { packageVersion } from '#cli/common/package.ts'
+import { node24 } from '#test/contract/runtimes/node24.ts'
 import { ROOT } from '#test/docs/pages.ts'
 import { Scratch } from '#test/package/scratch.ts'
 import { buildRelease, commitGood } from '../going-back.ts'
+import { SEARCH_PATH } from '../programs.ts'
 import { waitForRbac } from '../rbac.ts'
 import type { Story } from '../story/story.ts'
 import { OWN } from '../story/workloads.ts'
@@ -18,20 +20,29 @@ export function record(text: string): void {
 }
 
 /** Runs a command of the manual with the Countersign that the project has installed. */
-export async function run({ project, stage }: Story, command: string): Promise<Result> {
-  if (command === DEPLOY) return project.deploy()
-  const { workspace } = stage
+export async function run(story: Story, command: string): Promise<Result> {
+  if (command === DEPLOY) return story.project.deploy()
+  const { workspace } = story.stage
   const line = command
     .replace('VERSION', packageVersion())
     .replace('--context prod-eu', '--context test')
   const args = ['-c', `cd '${workspace.folder}' && PATH=node_modules/.bin:$PATH && ${line}`]
+  const isNpm = line.startsWith('npm ')
   // Only npm sees the settings of whoever runs the test.
-  const result = await (line.startsWith('npm ')
+  const result = await (isNpm
     ? new Scratch(workspace.folder, 'npm-').start('sh', args, {})
     : workspace.run('sh', args))
   const { code, stdout, stderr } = result
   record(`$ ${line}\n${stdout}${stderr}[exit code ${code}, ${new Date().toISOString()}]`)
+  if (isNpm && code === 0) await switchNode(story)
   return result
+}
+
+/** Runs the last release on Node 24, as the runbook says. On Node 26, its calls through a proxy can fail. */
+async function switchNode({ project, stage }: Story): Promise<void> {
+  const { version } = JSON.parse(project.read('node_modules/countersign/package.json'))
+  const node = version === packageVersion() ? process.execPath : await node24()
+  stage.workspace.env.PATH = path.dirname(node) + path.delimiter + SEARCH_PATH
 }
 
 export async function waitUntilInForce({ stage }: Story): Promise<void> {
