@@ -190,7 +190,10 @@ export const needsSealedAbsence = (question: Question) =>
         policy.kind === 'image policy' && policy.checks.some((check) => 'notSignedBy' in check),
     )
 
-/** A policy's first check is written negated, and Countersign cannot tell of a negated payload that more signatures only help. */
+/**
+ * True if a policy accepts either of two keys, and its first check reads an attestation. The player
+ * writes that check as `!(…)`, so Countersign assumes that the policy needs the exact count.
+ */
 export const needsExactCount = ({ message }: Attempt, question: Question) =>
   question.files.config.onMissing &&
   message.includes('sealed no result') &&

@@ -113,7 +113,7 @@ const onNode = (denial: RegExp): BadBody => [
   denial,
 ]
 
-/** Each row's denial has to name what ended the response, so that a timeout cannot hide a missing limit. */
+/** A limit has to end these responses, unless `chunksDenial` also accepts a timeout. */
 function testBadBodies(pods: number, chunksDenial: RegExp, ...more: BadBody[]): void {
   const { tinyChunks, neverEnds, unpacksToGigabytes } = FAULTS
   test.each<BadBody>([

@@ -24,8 +24,8 @@ const GITHUB = 'https://tuf-repo.github.com'
 const world = new SigstoreWorld()
 const repository = new TufRepository()
 const hashOf = (bytes: Uint8Array) => createHash('sha256').update(bytes).digest('hex')
-/** A policy may name the packaged TUF root, or the one that releases up to 0.9.0 had. */
 const EARLIER_ROOT = await readFile(new URL('root-14.json', import.meta.url))
+/** A policy may name the packaged TUF root, or the one that releases up to 0.9.0 had. */
 const PACKAGED_HASHES = [loadPublicGoodSeed().root, EARLIER_ROOT].map(hashOf)
 let folder: string
 
