@@ -4,6 +4,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import path from 'node:path'
 import { closeServer, listenLocally, readRequestBody } from '#cli/http/loopback.ts'
 import { type Lambda, type LambdaOptions, startLambda } from '#test/contract/runtimes/lambda.ts'
+import { node24 } from '#test/contract/runtimes/node24.ts'
 import type { Functions } from '../functions.ts'
 import { succeeded, type Workspace } from '../workspace.ts'
 import type { Account } from './account.ts'
@@ -23,7 +24,7 @@ interface Options {
 }
 
 /**
- * moto runs no code. This stands in front of its Lambda and its IAM: it runs an invoked version, gives
+ * moto runs no code. This stands in front of its Lambda and its IAM: it runs an invoked version on Node 24, gives
  * `functions` the version that an alias moves to, and gives the proxy each policy that a role gets.
  * It refuses what Lambda would refuse. Returns the variables that lead a tool here.
  */
@@ -51,7 +52,8 @@ export async function runLambdas(
     callers.set(Role.split('/').at(-1), kind)
     const login = proxy.assumeRole(kind, await account.readRole(Role))
     const env = { ...Environment.Variables, ...login, ...settings?.env }
-    return { folder, kind, options: { timeoutMs: Timeout * 1000, ...settings, env } }
+    const options = { node: await node24(), timeoutMs: Timeout * 1000, ...settings, env }
+    return { folder, kind, options }
   }
 
   async function start(name: string, version: string): Promise<Lambda> {
