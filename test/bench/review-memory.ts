@@ -7,6 +7,9 @@ import { estimateMemory, type JsonObject, parseJson } from '#shared/json.ts'
 import { arrayOf, JSON_SHAPES } from '#test/fakes/json-shapes.ts'
 import { ordinaryIngress, ordinaryPod } from '#test/fakes/listed-objects.ts'
 
+/** The heap also moves by what V8 compiles meanwhile, and the estimate for long strings has no room to spare. */
+const HEAP_NOISE_BYTES = 16 * 1024
+
 const held: unknown[] = []
 
 function heapUsed(): number {
@@ -34,7 +37,7 @@ for (const [name, item] of Object.entries(JSON_SHAPES)) {
   console.log(
     `${name}: ×${plain}, by the exact parser ×${exact}, estimated ×${estimate.toFixed(1)}`,
   )
-  if (Math.max(...measured) > estimate) process.exitCode = 1
+  if (Math.max(...measured) > estimate + HEAP_NOISE_BYTES / chars) process.exitCode = 1
 }
 
 /** The bytes that 10,000 listed objects take, and what they are counted at. */
