@@ -1,4 +1,6 @@
 import type { RequestOptions } from 'node:https'
+import { isIP } from 'node:net'
+import { checkServerIdentity } from 'node:tls'
 import { createNodeFetch } from '#functions/adapters/http/fetch.ts'
 import { KubeClient, type KubeTransport } from '#shared/cluster/kube-client.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
@@ -38,14 +40,14 @@ export async function createTransport(context: Context, access: Access): Promise
   // A plugin may wait for a person, which takes longer than a request may.
   let credential: Credential = await login.get()
   const ca = cluster['certificate-authority-data']
+  const naming = toNameOptions(cluster['tls-server-name'])
   const fetch = createNodeFetch({
     ...(ca && { ca }),
     env: access.io.env,
     proxyUrl: cluster['proxy-url'],
     amend: (request: RequestOptions) => {
       const { authorization, cert, key } = credential
-      const servername = cluster['tls-server-name']
-      Object.assign(request, { cert, key }, servername && { servername })
+      Object.assign(request, { cert, key }, naming)
       request.rejectUnauthorized = cluster['insecure-skip-tls-verify'] !== true
       Object.assign(request.headers ?? {}, toImpersonationHeaders(user))
       if (authorization) Object.assign(request.headers ?? {}, { authorization })
@@ -62,6 +64,13 @@ export async function createTransport(context: Context, access: Access): Promise
     await response.body?.cancel()
     return (await send(path, init)).response
   }
+}
+
+/** TLS cannot send an IP address as the server's name. Like kubectl, this then only checks the certificate for it. */
+function toNameOptions(name: string | undefined): RequestOptions {
+  if (!name) return {}
+  if (isIP(name) === 0) return { servername: name }
+  return { servername: '', checkServerIdentity: (_, cert) => checkServerIdentity(name, cert) }
 }
 
 function toImpersonationHeaders(user: Context['user']): Record<string, string | string[]> {

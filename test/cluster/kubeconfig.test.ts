@@ -20,7 +20,9 @@ async function listen(server: Server): Promise<string> {
   return `127.0.0.1:${(server.address() as AddressInfo).port}`
 }
 
-const tls = await createDevCertificates({ hosts: ['127.0.0.1', 'api.test'] })
+const tls = await createDevCertificates({
+  hosts: ['127.0.0.1', 'api.test', '10.96.0.1', 'fd00::1'],
+})
 const alice = await createDevCertificates({ hosts: ['alice'] })
 
 /** Answers with what it has seen of the request. */
@@ -106,6 +108,12 @@ async function ask({ user = {}, cluster, env, context }: Given) {
 const bearer = (token: string) => ({ authorization: [`Bearer ${token}`] })
 const byName = { server: 'https://api.test' }
 const proxied = { host: ['api.test'] }
+/** The certificate does not have this server's name. */
+const behindTunnel = (name: string) => ({
+  server: 'https://tunnel.test',
+  'proxy-url': `http://${httpProxy}`,
+  'tls-server-name': name,
+})
 const JWT = `e30.${Buffer.from('{"exp":9999999999}').toString('base64url')}.e30`
 
 describe.skipIf(isMissing('kubectl'))('a kubeconfig', () => {
@@ -161,6 +169,12 @@ describe.skipIf(isMissing('kubectl'))('a kubeconfig', () => {
       { url: '/k8s/version' },
     ],
     ['a server name', { cluster: { 'tls-server-name': 'api.test' } }, { servername: 'api.test' }],
+    [
+      'an IPv4 address as server name',
+      { cluster: behindTunnel('10.96.0.1') },
+      { servername: false },
+    ],
+    ['an IPv6 address as server name', { cluster: behindTunnel('fd00::1') }, { servername: false }],
     [
       'no verification',
       { cluster: { 'certificate-authority-data': '', 'insecure-skip-tls-verify': true } },
@@ -220,6 +234,11 @@ describe.skipIf(isMissing('kubectl'))('a kubeconfig', () => {
       KUBECONFIG_SAYS.needsTerminal,
     ],
     ['the CA is another', { cluster: { 'certificate-authority-data': btoa(alice.ca) } }, /certif/],
+    [
+      'the certificate has the address of the URL, but not that of the server name',
+      { cluster: { 'tls-server-name': '10.96.0.2' } },
+      /10\.96\.0\.2 is not in the cert/,
+    ],
   ])('fails without a secret in the message when %s', async (_name, given, message) => {
     const thrown = String(await ask(given).catch((error: Error) => error))
     expect(thrown).toMatch(message)
