@@ -71,7 +71,7 @@ describe.skipIf(LACKS_TERRAFORM)('a first deployment with Terraform', () => {
   beforeAll(async () => {
     workspace = new Workspace()
     // No image is verified, so nothing listens at the registry's address.
-    cloud = await startCloud(workspace, '127.0.0.1:1', (call) => faults?.(call))
+    cloud = await startCloud(workspace, '127.0.0.1:1', { faults: (call) => faults?.(call) })
     project = await createTerraformProject(workspace, cloud.tofu, 'project')
     // With an endpoint, the deployment that succeeds is one apply and not two.
     editConfig(project.folder, { endpoint: 'https://admission.shop.test' }, [])

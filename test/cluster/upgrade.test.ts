@@ -22,7 +22,14 @@ import {
   skipExceptions,
 } from './parts/upgrade/defaults.ts'
 import { follow } from './parts/upgrade/manual.ts'
-import { commitProject, DEPLOY, initWithRelease, run, runAll } from './parts/upgrade/project.ts'
+import {
+  commitProject,
+  DEPLOY,
+  initWithRelease,
+  NODE_OF_RELEASE,
+  run,
+  runAll,
+} from './parts/upgrade/project.ts'
 import { protectCluster } from './parts/upgrade/signers.ts'
 
 // The steps are those of the changelog and the guides. Each release brings them up to date.
@@ -139,4 +146,5 @@ const STEPS: Step[] = [
 tellStory('the upgrade from the previous release, and back', STEPS, {
   variants: [{ pin: 'pods', uploads: false }],
   check: checkStarts,
+  nodeVersion: NODE_OF_RELEASE,
 })

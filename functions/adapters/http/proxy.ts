@@ -116,7 +116,7 @@ export async function openConnection(
 }
 
 /**
- * Node 26 refuses to start a request on a connected socket with unread bytes. Through a quick proxy,
+ * Since 24.24, Node refuses to start a request on a connected socket with unread bytes. Through a quick proxy,
  * those can be the server's part of the handshake.
  */
 async function finishHandshake(socket: Duplex, signal: AbortSignal | undefined): Promise<Duplex> {

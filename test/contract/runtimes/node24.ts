@@ -2,22 +2,23 @@ import { execFile } from 'node:child_process'
 import { tmpdir } from 'node:os'
 import { promisify } from 'node:util'
 
-let found: Promise<string> | undefined
+const found = new Map<string, Promise<string>>()
 
 /**
  * A Node 24, Lambda's runtime, fetched by npx when this is another one and kept in npm's cache from then on. Rejects where it cannot be
- * fetched.
+ * fetched. `version` can name one release of it.
  */
-export function node24(): Promise<string> {
+export function node24(version = '24'): Promise<string> {
   // Each run of npx takes a second.
-  found ??= fetchNode24()
-  return found
+  const node = found.get(version) ?? fetchNode(version)
+  found.set(version, node)
+  return node
 }
 
-async function fetchNode24(): Promise<string> {
-  if (process.versions.node.startsWith('24.')) return process.execPath
+async function fetchNode(version: string): Promise<string> {
+  if (`${process.versions.node}.`.startsWith(`${version}.`)) return process.execPath
   // The package of the platform itself: `node` would fetch it in an install script.
-  const name = `node-${process.platform.replace('win32', 'win')}-${process.arch}@24`
+  const name = `node-${process.platform.replace('win32', 'win')}-${process.arch}@${version}`
   const { stdout } = await promisify(execFile)(
     'npx',
     ['--yes', `--package=${name}`, '--', 'node', '-p', 'process.execPath'],

@@ -7,8 +7,7 @@ import { startFunctions } from '../functions.ts'
 import { startTofu } from '../terraform.ts'
 import type { Workspace } from '../workspace.ts'
 import { ACCOUNT, ECR, openAccount, REGION } from './account.ts'
-import { runLambdas } from './lambda.ts'
-import type { Faults } from './lambda-rules.ts'
+import { type Options, runLambdas } from './lambda.ts'
 import { startAwsProxy } from './proxy.ts'
 
 export type Cloud = Awaited<ReturnType<typeof startCloud>>
@@ -17,7 +16,11 @@ export type Cloud = Awaited<ReturnType<typeof startCloud>>
  * An AWS account that OpenTofu can deploy to, and ECR in front of a registry. The hosts of ECR and of
  * Function URLs keep their names and have trusted certificates, so a config needs no key that only a test would set.
  */
-export async function startCloud(workspace: Workspace, registryHost: string, faults?: Faults) {
+export async function startCloud(
+  workspace: Workspace,
+  registryHost: string,
+  options: Pick<Options, 'faults' | 'nodeVersion'> = {},
+) {
   const tofu = await startTofu(workspace)
   const account = openAccount(tofu.moto)
   const aws = await startAwsProxy(workspace, account, registryHost)
@@ -37,7 +40,7 @@ export async function startCloud(workspace: Workspace, registryHost: string, fau
     account,
     proxy: aws,
     functions,
-    faults,
+    ...options,
     settings: { env: { ...network, NODE_OPTIONS: '' }, frontDoor: 'function-url' },
   })
   return {

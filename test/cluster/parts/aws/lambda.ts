@@ -13,7 +13,7 @@ import type { AwsProxy } from './proxy.ts'
 
 const FUNCTIONS = '/2015-03-31/functions'
 
-interface Options {
+export interface Options {
   account: Account
   proxy: AwsProxy
   /** Where the clusters call the aliases. */
@@ -21,6 +21,8 @@ interface Options {
   /** Further settings of every instance. */
   settings?: Partial<LambdaOptions>
   faults?: Faults | undefined
+  /** The release of Node 24 that runs the functions, in place of the newest. */
+  nodeVersion?: string | undefined
 }
 
 /**
@@ -30,7 +32,7 @@ interface Options {
  */
 export async function runLambdas(
   workspace: Workspace,
-  { account, proxy, functions, settings, faults }: Options,
+  { account, proxy, functions, settings, faults, nodeVersion }: Options,
 ): Promise<Record<string, string>> {
   const root = path.join(workspace.folder, 'versions')
   /** By role: the function that has it. */
@@ -52,8 +54,8 @@ export async function runLambdas(
     callers.set(Role.split('/').at(-1), kind)
     const login = proxy.assumeRole(kind, await account.readRole(Role))
     const env = { ...Environment.Variables, ...login, ...settings?.env }
-    const options = { node: await node24(), timeoutMs: Timeout * 1000, ...settings, env }
-    return { folder, kind, options }
+    const node = await node24(nodeVersion)
+    return { folder, kind, options: { node, timeoutMs: Timeout * 1000, ...settings, env } }
   }
 
   async function start(name: string, version: string): Promise<Lambda> {

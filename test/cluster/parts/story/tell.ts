@@ -22,6 +22,8 @@ interface Telling {
   variants?: readonly Variant[]
   /** It runs after every step. */
   check?: typeof checkInvariants
+  /** The release of Node 24 that runs the functions, in place of the newest. */
+  nodeVersion?: string
 }
 
 export const VARIANTS: Variant[] = [
@@ -35,17 +37,17 @@ const LACKS_PROGRAMS = LACKS_TERRAFORM || ['helm', 'helm3'].some(isMissing)
 export function tellStory(
   title: string,
   steps: readonly Step[],
-  { variants = VARIANTS, check = checkInvariants }: Telling = {},
+  { variants = VARIANTS, ...telling }: Telling = {},
 ): void {
   describe.skipIf(LACKS_PROGRAMS)(title, () => {
-    describeVariants(variants)('with pin: $pin', (variant) => tellVariant(variant, steps, check))
+    describeVariants(variants)('with pin: $pin', (variant) => tellVariant(variant, steps, telling))
   })
 }
 
 function tellVariant(
   variant: Variant,
   steps: readonly Step[],
-  check: typeof checkInvariants,
+  { check = checkInvariants, nodeVersion }: Telling,
 ): void {
   const { pin } = variant
   let cloud: Cloud
@@ -54,7 +56,7 @@ function tellVariant(
 
   /** The API server and the user's commands reach the Function URLs, and the commands reach moto. */
   async function openAccount({ workspace, registry }: Outside): Promise<string[]> {
-    cloud = await startCloud(workspace, registry.host)
+    cloud = await startCloud(workspace, registry.host, { nodeVersion })
     Object.assign(workspace.env, cloud.network, { AWS_ENDPOINT_URL: cloud.tofu.moto })
     // Otherwise the API server would refuse a privileged Pod before any policy does.
     return ['--allow-privileged=true']

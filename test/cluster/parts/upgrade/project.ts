@@ -14,6 +14,9 @@ import { type Result, succeeded } from '../workspace.ts'
 
 export const DEPLOY = 'npm run deploy'
 
+/** On a later Node, the calls of 0.9.0 through the test's proxy can fail with "socket hang up". */
+export const NODE_OF_RELEASE = '24.23.0'
+
 /** `STEPS_LOG=FILE` records what the commands print, the controller's runs and the Pods that were tried. */
 export function record(text: string): void {
   if (process.env.STEPS_LOG) appendFileSync(process.env.STEPS_LOG, `${text}\n\n`)
@@ -38,10 +41,10 @@ export async function run(story: Story, command: string): Promise<Result> {
   return result
 }
 
-/** Runs the last release on Node 24, as the runbook says. On Node 26, its calls through a proxy can fail. */
+/** Runs the last release on an earlier Node, as the runbook says. */
 async function switchNode({ project, stage }: Story): Promise<void> {
   const { version } = JSON.parse(project.read('node_modules/countersign/package.json'))
-  const node = version === packageVersion() ? process.execPath : await node24()
+  const node = version === packageVersion() ? process.execPath : await node24(NODE_OF_RELEASE)
   stage.workspace.env.PATH = path.dirname(node) + path.delimiter + SEARCH_PATH
 }
 
