@@ -558,9 +558,12 @@ export const LIMITS: Record<string, Limit> = {
             !('inShop' in each) || each.inShop !== 'by label' || each.kind !== 'image policy',
         ),
       }
+      // The digest that the signer's policy adds can be what makes default deny apply.
       return (
         !config.hasApiLogin &&
-        listObjections({ ...question, files }).some(({ why }) => why === 'has no signer')
+        [question, withDigests(question)].some(({ images }) =>
+          listObjections({ ...question, files, images }).some(({ why }) => why === 'has no signer'),
+        )
       )
     },
   },
