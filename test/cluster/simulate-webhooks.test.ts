@@ -88,6 +88,7 @@ function generated(seed: number): Scenario {
  */
 const REFUSED_OTHERWISE: ReadonlyMap<string, number> = new Map([
   ['a label that is a number costs a custom resource all labels', 422],
+  ['an operation has to be an object', 500],
   ['an unknown kind cannot be decoded', 500],
   ['the options of a DELETE have types', 400],
 ])

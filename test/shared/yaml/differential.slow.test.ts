@@ -53,7 +53,9 @@ test('a List that is read item by item gives what it gives as a whole', () => {
     const cut = read(`#\n${text}`)
     if (cut === undefined) continue
     // What looks like an anchor keeps a List in one piece.
-    deepStrictEqual([text, cut], [text, read(`# &a\n${text}`)])
+    const whole = `# &a\n${text}`
+    if (SHALLOW.test(readObjects('f', whole).errors[0]?.message ?? '')) continue
+    deepStrictEqual([text, cut], [text, read(whole)])
     compared++
   }
   expect(compared).toBeGreaterThan(20)

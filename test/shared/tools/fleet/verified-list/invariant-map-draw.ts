@@ -129,6 +129,9 @@ export function createInjector(): JsonObject {
   return { ...withMetadata(whole, { name: INJECTOR }), webhooks }
 }
 
+/** Ends the word for an injector that waits until the API server calls it a second time. */
+export const LATE = 'once there is a digest'
+
 /** What the injector does to a Pod, and a word for that. */
 export function drawInjection(random: Random, supply: Supply): [string, OtherWebhook] {
   const { tagged } = random.pick([...supply.signed, supply.unsigned[0]!])
@@ -140,10 +143,7 @@ export function drawInjection(random: Random, supply: Supply): [string, OtherWeb
   }
   return random.pick<[string, OtherWebhook]>([
     [`adds ${tagged}`, adding],
-    [
-      `adds ${tagged} once there is a digest`,
-      (pod) => (listImages(pod).some(isPinned) ? adding(pod) : pod),
-    ],
+    [`adds ${tagged} ${LATE}`, (pod) => (listImages(pod).some(isPinned) ? adding(pod) : pod)],
     ['replaces the annotations', (pod) => withMetadata(pod, { annotations: { injected: 'yes' } })],
   ])
 }

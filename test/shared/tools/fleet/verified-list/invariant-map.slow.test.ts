@@ -2,12 +2,12 @@ import { afterAll, expect, test } from 'vitest'
 import { type OtherWebhook, toReply } from '#cli/emulators/apiserver/server.ts'
 import { parseWebhookPath } from '#functions/middleware/webhook-url.ts'
 import { MARK, MARK_ANNOTATION, readMark } from '#shared/admission/digest-mark.ts'
-import { isPinned } from '#shared/image/pin.ts'
+import { isPinned, withoutDigest } from '#shared/image/pin.ts'
 import { objectAt, objectsAt, stringAt, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import type { AdmissionChain, ChainResult } from '#shared/tools/apiserver/types.ts'
 import type { WebhookClient } from '#shared/tools/apiserver/webhook-client.ts'
-import { listImages } from '#shared/tools/pod-images.ts'
+import { listImages, listPlacedImages } from '#shared/tools/pod-images.ts'
 import {
   formatMapRules,
   listOwnerKeys,
@@ -28,6 +28,7 @@ import {
   forgeMark,
   forgeOwner,
   INJECTOR,
+  LATE,
   listRareProjects,
   signedBy,
   toHostileMap,
@@ -49,8 +50,10 @@ afterAll(() => world.close())
 const seen = new Map<string, number>()
 const count = (what: string) => seen.set(what, (seen.get(what) ?? 0) + 1)
 
-function describeEnd({ verdict, object }: ChainResult) {
-  return verdict === 'admitted' ? listImages(object!) : verdict
+/** The verdict, or the admitted images. `mayStay` is a tag that counts the same with a digest. */
+function describeEnd({ verdict, object }: ChainResult, mayStay?: string) {
+  if (verdict !== 'admitted') return verdict
+  return listImages(object!).map((image) => (withoutDigest(image) === mayStay ? mayStay : image))
 }
 
 /** Checks that each twin for marked Pods has only policies with `verifyDigest`. */
@@ -153,7 +156,13 @@ async function check(cluster: Cluster, drawn: Case): Promise<void> {
   const isUsed = mark?.state === MARK.used && readMark(pod)?.state !== MARK.used
   if (outage === 'none' && !isForged && result.isAnswered) {
     const without = await send(cluster, cluster.unmapped, drawn)
-    expect(describeEnd(result), about).toEqual(describeEnd(without))
+    // The API server calls a twin again only if it has called it before. So only a marked Pod gets
+    // the digest of an exempt tag that is injected late.
+    const isLate = injection?.[0].endsWith(LATE) && without.verdict === 'admitted'
+    const sidecar = listPlacedImages(isLate ? without.object! : {}).find(
+      ({ place }) => place === 'container sidecar',
+    )?.image
+    expect(describeEnd(result, sidecar), about).toEqual(describeEnd(without, sidecar))
     if (mark) count(`decided by mutate, ${map} map`)
     if (mark && injection) count('decided by mutate, injected')
     if (mark?.state === MARK.refused) count('a deleted tag')
