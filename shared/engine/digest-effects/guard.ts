@@ -39,8 +39,8 @@ export interface Guarded {
 
 /** Pins and evaluates a request for which digests change the reach of a denying policy. */
 export async function pinAndGuard(unguarded: Unguarded, run: CachedRun): Promise<Guarded> {
-  const { matched, incoming } = unguarded
-  const { pinned, forms, effects } = await pinForAll(unguarded, [], run)
+  const { incoming } = unguarded
+  const { pinned, forms, effects, matched } = await pinForAll(unguarded, [], run)
   const guarded = await evaluateTakenOut(effects, { forms, pinned, incoming }, run)
   const own = await evaluateForSeal(matched, pinned, incoming, run)
   const findings = guarded.flatMap((each) => each.findings)
@@ -60,23 +60,51 @@ export async function pinAndGuard(unguarded: Unguarded, run: CachedRun): Promise
 
 /**
  * Also pins the tags of the policies that the digests take images out of, whose own webhook may not be
- * called any more. Those digests can take images out of further policies.
+ * called any more, and those of the policies whose exception the digests end. Those digests can do the
+ * same to further policies.
  */
 export async function pinForAll(
   unguarded: Unguarded,
   known: readonly DigestEffect[],
   run: CachedRun,
-): Promise<{ pinned: Pinned; forms: BothForms; effects: DigestEffect[] }> {
+): Promise<{ pinned: Pinned; forms: BothForms; effects: DigestEffect[]; matched: Applied }> {
   const { written, view, matched, incoming, resolve } = unguarded
   const others = await applyPolicies(known.map(withoutConditions), view, run)
   const resolved = await pinTags(mergeApplied([matched, others]), view, incoming, run, resolve)
   const pins = await keepExemptTags({ ...resolved, written, view }, run)
   const forms = { written, pinned: patchView(view, writePins(pins, resolved.digests)) }
-  const effects = (await findDigestEffects(forms, run)).filter(takesImagesOut)
+  const all = await findDigestEffects(forms, run)
+  const effects = all.filter(takesImagesOut)
   const further = effects.filter((each) => !known.some((other) => isSamePolicy(each, other)))
-  return further.length === 0
-    ? { pinned: { ...resolved, pins }, forms, effects }
-    : pinForAll(unguarded, [...known, ...further], run)
+  const unskipped = await applySkippedAgain(matched, all, forms.pinned, run)
+  return further.length === 0 && unskipped === matched
+    ? { pinned: { ...resolved, pins }, forms, effects, matched }
+    : pinForAll({ ...unguarded, matched: unskipped }, [...known, ...further], run)
+}
+
+/**
+ * Adds the policies that an exception skips only until the digests are written. The API server does
+ * not call a webhook again for its own patch, so nothing else would pin their tags. Returns `matched`
+ * itself if there are none.
+ */
+async function applySkippedAgain(
+  matched: Applied,
+  effects: readonly DigestEffect[],
+  pinned: RequestView,
+  run: CachedRun,
+): Promise<Applied> {
+  const skipped = matched.findings
+    .filter(({ exempt }) => exempt)
+    .filter((each) => effects.some((other) => other.ended.length > 0 && isSamePolicy(each, other)))
+    .map(({ prepared }) => prepared)
+  if (skipped.length === 0) return matched
+  const { policies, exemptions } = await applyPolicies(skipped, pinned, run)
+  if (policies.length === 0) return matched
+  const findings = matched.findings.filter(({ prepared }) => !policies.includes(prepared))
+  return mergeApplied([
+    { ...matched, findings },
+    { policies, exemptions, findings: [] },
+  ])
 }
 
 function isSamePolicy(a: Pick<Finding, 'prepared'>, b: Pick<Finding, 'prepared'>): boolean {

@@ -24,8 +24,11 @@ export function describeDigestExceptions(
   const found = prepared.exceptions && getImages(prepared, view)
   if (found?.status !== 'ok') return []
   const tags = found.all.filter((image) => !isPinned(image) && isReference(image))
+  // An exception's condition can also read the images that the policy does not cover.
+  const others = view.extraction.status === 'error' ? [] : view.extraction.found.images
+  const pinned = [...found.all, ...others.map(({ image }) => image)].filter(isPinned)
   return [
-    ...describeEndedByDigest(prepared, found.all.filter(isPinned), view, valid),
+    ...describeEndedByDigest(prepared, pinned, view, valid),
     ...(isImagePolicy(prepared.policy) ? describeWantingDigest(prepared, tags, view, valid) : []),
   ]
 }

@@ -195,6 +195,24 @@ describe('a digest that would end an exception', () => {
     expect(await (await open(documents))(podWith([unsigned.tagged]))).toMatch(NAMED)
   })
 
+  const ofVendor = (spec = {}) => signer('vendor', 'other', spec)
+  const skipsBesideVendor = exception(['shop'], ifAny(`c.image == '${vendor.tagged}'`))
+
+  test.each<[string, object[], Settings?]>([
+    ['both policies share a webhook', [base, ofVendor()]],
+    ['each policy has its own webhook', [base, ofVendor(OWN_WEBHOOK)]],
+    ['only the seal is trusted', [base, ofVendor()], { config: SEAL_ONLY }],
+    ['default deny needs both policies', [base, ofVendor(), defaultDeny()]],
+  ])('brings back the skipped policy, which pins its tags, if %s', async (_, more, settings) => {
+    const send = await open([...more, skipsBesideVendor], settings)
+    expect(await send(podWith([signed.tagged, vendor.tagged]))).toBe(
+      `${signed.pinned},${vendor.pinned}`,
+    )
+    const denial = await send(podWith([unsigned.tagged, vendor.tagged]))
+    expect(denial).toMatch(UNSIGNED)
+    expect(denial).toMatch(NAMED)
+  })
+
   test('is added if it is blocked', async () => {
     const send = await open([base, ofDigest(unsigned.digest), exempt(['shop'])])
     expect(await send(podWith([unsigned.tagged]))).toMatch(/^403 /)

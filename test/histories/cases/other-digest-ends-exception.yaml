@@ -1,0 +1,14 @@
+# the digest of a vendor's image ends an exception, also for a tag that an extractor would lose with its own
+files:
+  config: {}
+  documents:
+    - {kind: image policy, name: signed, images: [shop.example.com/*], checks: [{signedBy: [second]}], extracts: {has: version}}
+    - {kind: exception, name: by-name, policies: [signed], ifEvery: {has: version}}
+    - {kind: image policy, name: vendor, images: [stranger.example.com/shell:*], checks: [{signedBy: [second]}]}
+steps:
+  - {do: tag, image: shop.example.com/app:1.0, build: b1}
+  - {do: sign, image: stranger.example.com/shell@b1, by: second}
+  - {do: tag, image: stranger.example.com/shell:1.0, build: b1}
+  - {do: apply, name: w2, kind: Job, containers: [shop.example.com/app:1.0, stranger.example.com/shell:1.0]}
+  - {do: deploy}
+  - {do: sync}
