@@ -1,9 +1,11 @@
 // The random histories run on a model of the API server. These few run on the real one too.
+import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { parse } from 'yaml'
 import { DIGEST_MAP_MINOR } from '#shared/tools/webhook/digest-map/format.ts'
 import { checkHistory } from '#test/histories/check.ts'
 import { drawHistory } from '#test/histories/draw/history.ts'
-import type { Attempt } from '#test/histories/history.ts'
+import type { Attempt, History } from '#test/histories/history.ts'
 import { ModelApiServer } from '#test/histories/play/model.ts'
 import { Stage } from '#test/histories/play/play.ts'
 import { printHistory } from '#test/histories/print.ts'
@@ -12,6 +14,14 @@ import { startRealApiServer } from './parts/histories/real.ts'
 import { MISSING } from './parts/programs.ts'
 import { SERVER_MINOR } from './parts/version.ts'
 import { Workspace } from './parts/workspace.ts'
+
+/** This saved history depends on when the API server calls a webhook again. */
+const SAVED = new URL('../histories/cases/other-digest-brings-back-policy.yaml', import.meta.url)
+
+const HISTORIES: [string, History][] = [
+  ...listSeeds(10, 5).map((seed): [string, History] => [`seed ${seed}`, drawHistory(seed)]),
+  ['an exception that a digest ends', parse(readFileSync(SAVED, 'utf8'))],
+]
 
 const toVerdict = ({ title, code, admitted }: Attempt) =>
   `${title}: ${code} ${admitted?.join(', ') ?? 'refused'}`
@@ -44,10 +54,9 @@ describe.skipIf(MISSING.length > 0 || SERVER_MINOR < DIGEST_MAP_MINOR)('random h
     await workspace.close()
   })
 
-  test.each(listSeeds(10, 5))(
-    'that of seed %i keeps every promise on the real API server, and gets the verdicts of the model',
-    async (seed) => {
-      const history = drawHistory(seed)
+  test.each(HISTORIES)(
+    'that of %s keeps every promise on the real API server, and gets the verdicts of the model',
+    async (_, history) => {
       const onModel = await checkHistory(model, history)
       const onReal = await checkHistory(real, history)
       const about = printHistory(history)
