@@ -25,7 +25,7 @@ const KEYS_LEFT_OUT: Record<string, string> = {
     'outcomes.lifetimeSeconds registries.tagCacheSeconds clusters.limits',
   'it only reports': 'contact events metrics clusters.events clusters.webhooks.companion',
   'it chooses the files that are in force, as an edit does':
-    'ignoreOtherKinds validatingPolicies mutatingPolicies exceptions.maxDays exceptions.crossNamespace policyBundle clusters.policies clusters.exceptions',
+    'ignoreOtherKinds exceptions.maxDays exceptions.crossNamespace policyBundle clusters.policies clusters.exceptions',
   'a drawn key has the same effect':
     'clusters.pin clusters.platform clusters.webhooks.objectSelector.matchExpressions.values clusters.webhooks.safeSelectors',
   'it is about other requests than those for Pods and workloads':

@@ -46,7 +46,7 @@ export async function printController(): Promise<boolean> {
   const controller = { server: api.url, tokenEnv: 'KUBE', replacements: true }
   const deployment = await deploymentOf(
     [parse(renderPolicy({ publicKey: world.keys.release, action: 'Deny' }))],
-    { registries: { allow: [host], plainHttp: [host] }, staleWebhooks: 'evaluate' },
+    { registries: { allow: [host], plainHttp: [host] } },
     { replacements: { validHours: 24 }, controller },
   )
   const platform = { env, log: () => undefined, hash: nodeHash, maxBodyBytes: 1e6 }

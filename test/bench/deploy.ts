@@ -161,9 +161,6 @@ function writeConfig(workspace: Workspace, host: string, names: readonly string[
   return workspace.write('countersign.yaml', {
     policies: 'policies',
     pin: 'pods',
-    staleWebhooks: 'evaluate',
-    trialUntilDeny: true,
-    deployCheck: 'stop',
     endpoint: 'https://admission.shop.dev',
     outcomes: { key: { secrets: [{ id: 'a', env: 'SEAL' }] } },
     registries: { plainHttp: [host], credentials },

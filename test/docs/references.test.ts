@@ -43,18 +43,6 @@ describe('references', () => {
   })
 
   test.each([
-    'defaults',
-    'settings-that-an-older-project-lacks',
-    'pin',
-    'stalewebhooks',
-    'trialuntildeny',
-    'deploycheck',
-  ])('the page about upgrading keeps the anchor %s, which released messages name', (anchor) => {
-    const withLink = new Map([...project, ['docs/a.md', `[x](guides/upgrading.md#${anchor})`]])
-    expect(deadReferences('docs/a.md', withLink)).toEqual([])
-  })
-
-  test.each([
     ['a link to a section', 'docs/a.md', '[x](b.md#the-seal)', []],
     ['a link to a missing page', 'docs/a.md', '[x](c.md)', ['c.md']],
     ['a link to a missing section', 'docs/a.md', '[x](b.md#keys)', ['b.md#keys']],

@@ -31,11 +31,8 @@ export interface Files {
 
 /** Without a member, the config is as `init` writes it. */
 export interface Config {
-  defaults?: 'none' | '0.8' | '0.9'
   pin?: 'workloads'
   onMissing?: 'deny'
-  staleWebhooks?: 'deny'
-  trialUntilDeny?: false
   mode?: 'audit'
   /** The verified list. With `tags` it has the digest map. */
   list?: 'digests' | 'tags'
@@ -146,6 +143,8 @@ export interface Exception {
   images?: string[]
   /** It applies only there. It is kept in that namespace, or else in `shop`. */
   namespace?: Namespace
+  /** With a `namespace`, it is kept in that of `exceptions.central` instead. */
+  isCentral?: true
   /** Without a `namespace`, the config lists it in `exceptions.clusterWide`: by default by its name. */
   listed?: 'by its namespace' | 'nowhere'
   ifStrict?: true

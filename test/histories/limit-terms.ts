@@ -1,14 +1,5 @@
 // The terms in which `limits.ts` says when a limit applies.
-import type {
-  Attempt,
-  Config,
-  Document,
-  Files,
-  Image,
-  NameTest,
-  Policy,
-  Request,
-} from './history.ts'
+import type { Attempt, Document, Files, Image, NameTest, Policy, Request } from './history.ts'
 import {
   applies,
   type Broken,
@@ -21,17 +12,11 @@ import {
   listPolicies,
   type Objection,
   PROMISES,
-  passes,
   type Question,
   type Running,
   resolveTag,
 } from './rules.ts'
 
-export const hasTrials = ({ defaults, trialUntilDeny }: Config) =>
-  defaults !== 'none' && trialUntilDeny !== false
-export const deniesStale = ({ defaults, staleWebhooks }: Config) =>
-  defaults === 'none' || staleWebhooks === 'deny'
-export const isBefore09 = ({ defaults }: Config) => defaults === 'none' || defaults === '0.8'
 export const isSame = (a: unknown, b: unknown) => JSON.stringify(a) === JSON.stringify(b)
 export const readsDigest = (test: NameTest | undefined) => test !== undefined && !test.ignoresDigest
 export const isDown = ({ outage }: Attempt) =>
@@ -43,12 +28,11 @@ export const isPinnedByMap = ({ promise, attempt }: Broken, { files }: Question)
 
 /** True if a policy of the files may give the image a digest, or has done so earlier. */
 export function mayBePinned(image: Running, question: Question): boolean {
-  const { config } = question.files
   const pins = (policy: Policy) =>
     (policy.kind === 'image policy'
       ? !policy.digests
       : policy.kind === 'block' || 'pins' in policy) &&
-    (!policy.isOnTrial || config.defaults !== undefined || !hasTrials(config)) &&
+    !policy.isOnTrial &&
     applies(policy, question) &&
     covers(policy, image) &&
     !(question.request.owner === 'Database' && isSkipped(policy, image, question))
@@ -99,19 +83,6 @@ export function withEarlierDigests(question: Question, image: Running): Question
 /** True if the objection is to the image in the cache, and the one that has started was not sent there. */
 export const isNotRewritten = ({ image, question }: Objection, { admitted }: Attempt) =>
   image.name.startsWith(CACHE) && !admitted![question.images.indexOf(image)]!.startsWith(CACHE)
-
-export function isVouchedByAttestation(image: Running, question: Question): boolean {
-  return (
-    isBefore09(question.files.config) &&
-    listDeciding(image, question).some(
-      (policy) =>
-        policy.kind === 'image policy' &&
-        policy.inShop !== 'namespaced' &&
-        policy.checks.some((check) => 'passed' in check) &&
-        passes(policy, image, question),
-    )
-  )
-}
 
 export const wantsDigest = (policy: Policy) =>
   policy.kind === 'rule' && policy.every?.has === 'digest'

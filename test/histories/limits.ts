@@ -4,11 +4,8 @@
 import type { Attempt } from './history.ts'
 import {
   asExtractorsSee,
-  deniesStale,
   hasOpenDenial,
-  hasTrials,
   hasUnorderedTests,
-  isBefore09,
   isDown,
   isInNoTemplate,
   isNotRewritten,
@@ -17,7 +14,6 @@ import {
   isSame,
   isSignedAsTag,
   isSkipped,
-  isVouchedByAttestation,
   lacksOnlyDigest,
   listRewrites,
   mayBePinned,
@@ -318,7 +314,6 @@ export const LIMITS: Record<string, Limit> = {
     refuses: ({ code, mutate, validate, synced, request }, { files }) => {
       const { config } = files
       const mayLackMark = config.vendors || hasOpenDenial(files)
-      const isLeftByOlder = config.defaults && request.owner === 'Database'
       const isDebugged =
         request.kind === 'debug' &&
         listPolicies(synced!).some(({ isOnTrial }) => !isOnTrial) &&
@@ -330,11 +325,7 @@ export const LIMITS: Record<string, Limit> = {
       return (
         code === 503 &&
         mutate !== validate &&
-        (config.onMissing ||
-          deniesStale(config) ||
-          isLeftByOlder ||
-          isDebugged ||
-          (isGoingBack && mayLackMark))
+        (config.onMissing || isDebugged || (isGoingBack && mayLackMark))
       )
     },
   },
@@ -422,17 +413,6 @@ export const LIMITS: Record<string, Limit> = {
   'the forecast adds up no timeouts of policies that fail open': {
     says: ['reference/verified-list.md', '`audit` does not add them up'],
     surprises: ({ code }, { files }) => code === 504 && hasOpenDenial(files),
-  },
-  'any attestation names a signer under older settings': {
-    says: [
-      'guides/older-projects.md',
-      'Any attestation counts if its policy requires no signature and shares the webhook of the default-deny policy.',
-    ],
-    admits: ({ why, image, question }) =>
-      why === 'has no signer' && isVouchedByAttestation(image, question),
-    differs: ({ promise }, question) =>
-      promise === PROMISES.strictness &&
-      question.images.some((image) => isVouchedByAttestation(image, question)),
   },
   'a digest makes a condition true': {
     says: [
@@ -668,17 +648,6 @@ export const LIMITS: Record<string, Limit> = {
           listPolicies(refresh.files).every(({ kind }) => ['default deny', 'rule'].includes(kind)),
       ),
   },
-  'a stale webhook under older settings': {
-    says: [
-      'guides/older-projects.md',
-      "With `deny`, the functions evaluate only the policies that a webhook's URL names.",
-    ],
-    admits: ({ policy, question }, attempt) =>
-      deniesStale(question.files.config) &&
-      !isInStep(attempt) &&
-      !listPolicies(attempt.synced!).some((each) => isSame(each, policy)),
-    refuses: (attempt, { files }) => deniesStale(files.config) && !isInStep(attempt),
-  },
   'a deployment goes on past a block': {
     says: [
       'guides/deploying.md',
@@ -747,32 +716,5 @@ export const LIMITS: Record<string, Limit> = {
     ],
     // A further webhook sends more requests. That must not stop one which all of the files allow.
     differs: ({ attempt }) => !isInStep(attempt) && (attempt.admitted || !isAllowedByAll(attempt)),
-  },
-  'an emptied exception under older settings': {
-    says: [
-      'guides/older-projects.md',
-      'It skips the whole policy. `lint` warns of an empty list of `images`.',
-    ],
-    admits: ({ policy, question: { files } }) =>
-      isBefore09(files.config) &&
-      files.documents.some(
-        (each) =>
-          each.kind === 'exception' &&
-          each.policies.includes(policy.name) &&
-          each.images?.length === 0,
-      ),
-  },
-  'a variable in a glob under older settings': {
-    says: ['guides/older-projects.md', 'It loads as it is written, with a warning'],
-    admits: ({ policy, question }) =>
-      question.files.config.defaults === 'none' && 'hasVariable' in policy,
-    refuses: (_, { files }) =>
-      files.config.defaults === 'none' && files.documents.some((each) => 'hasVariable' in each),
-  },
-  'a trial pins under older settings': {
-    says: ['guides/upgrading.md', 'It pins the Pods that no operator controls.'],
-    differs: ({ promise }, { files }) =>
-      promise === PROMISES.trial &&
-      (files.config.defaults !== undefined || !hasTrials(files.config)),
   },
 }

@@ -124,15 +124,24 @@ export function covers(policy: Policy, image: Running): boolean {
   )
 }
 
+/** The namespace that `exceptions.central` names. */
+export const CENTRAL = 'governance'
+
+/** The namespace in which an exception is kept. */
+export const getHome = ({ namespace, isCentral }: Exception) =>
+  namespace && isCentral ? CENTRAL : (namespace ?? 'shop')
+
 export function listExceptions(policy: Policy, image: Running, question: Question): Exception[] {
   const { files, request, now, registry } = question
   const { exceptionsFrom } = files.config
   return files.documents
     .filter((each) => each.kind === 'exception')
-    .filter(({ policies, namespace, ifStrict, ifEvery, endsAfterHours, images }) => {
-      const home = namespace ?? 'shop'
+    .filter((exception) => {
+      const { policies, namespace, ifStrict, ifEvery, endsAfterHours, images } = exception
+      const home = getHome(exception)
       return (
         policies.includes(policy.name) &&
+        (policy.inShop !== 'namespaced' || home === 'shop') &&
         (exceptionsFrom ?? home) === home &&
         (namespace ?? request.namespace) === request.namespace &&
         (!ifStrict || request.isStrict) &&

@@ -31,10 +31,8 @@ export function writeProject(workspace: Workspace, project: Project): string {
   writeDocuments(workspace, 'policies', documents)
   for (const name of clusters) workspace.write(`tokens/${name}.token`, getToken(name))
   return workspace.write('countersign.yaml', {
-    defaults: '0.7',
     policies: 'policies',
-    validatingPolicies: true,
-    exceptions: { namespaces: ['platform'] },
+    exceptions: { central: 'platform' },
     endpoint: `https://127.0.0.1:${port}`,
     outcomes: { key: { secrets: [{ id: 'a', env: 'SEAL' }] } },
     registries: { allow: [registry], plainHttp: [registry] },

@@ -129,7 +129,7 @@ async function startProject(
       kubernetes: SERVER_VERSION,
       webhooks: { caFile: workspace.write('ca.pem', tls.ca) },
     },
-    settings: { defaults: '0.9', pin: 'pods' },
+    settings: { pin: 'pods' },
   })
   // A build for Lambda refuses an endpoint with a port.
   workspace.write('aws.yaml', readFileSync(config, 'utf8').replace(`:${port}"`, '"'))

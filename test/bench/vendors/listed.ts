@@ -85,7 +85,7 @@ async function syncProject(bench: Bench, count: number): Promise<void> {
   const { documents } = createDocuments({ scale: 0, library: undefined, registry, publicKey })
   writeProject(workspace, {
     documents: [...documents, createDefaultDeny(), ...createExceptions(workloads)],
-    ...{ registry, port, clusters: [CLUSTER], settings: { defaults: '0.9' } },
+    ...{ registry, port, clusters: [CLUSTER] },
     cluster: {
       kubernetes: SERVER_VERSION,
       webhooks: { caFile: workspace.write('ca.pem', tls.ca) },

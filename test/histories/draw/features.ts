@@ -84,6 +84,7 @@ function except(
       name,
       policies: random.chance(0.45) ? fit : [random.pick(fit)],
       ...maybe(random, 0.6, { namespace: random.pick(['shop', 'shop', 'shop', 'lab'] as const) }),
+      ...maybe(random, 0.25, { isCentral: true }),
       ...own,
     })
   }
@@ -364,23 +365,9 @@ export const FEATURES = {
       ),
     appliesTo: hasSetting('onMissing'),
   },
-  'older settings': {
-    weight: 2,
-    draw: set((random) =>
-      random.pick<Config>([
-        { defaults: '0.9' },
-        { defaults: '0.9' },
-        { defaults: '0.8' },
-        { defaults: 'none' },
-        { staleWebhooks: 'deny' },
-        { trialUntilDeny: false },
-        { mode: 'audit' },
-      ]),
-    ),
-    appliesTo: (met) =>
-      (['defaults', 'staleWebhooks', 'trialUntilDeny', 'mode'] as const).some((key) =>
-        hasSetting(key)(met),
-      ),
+  'audit mode': {
+    draw: set(() => ({ mode: 'audit' })),
+    appliesTo: hasSetting('mode'),
   },
   'no match conditions': {
     weight: 3,

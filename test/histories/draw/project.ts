@@ -33,7 +33,6 @@ const THEMES: Theme[] = [
       'a scan or a test',
       'failurePolicy',
       'a label',
-      'older settings',
     ],
   },
   // The same in a refresh.
@@ -123,14 +122,7 @@ const THEMES: Theme[] = [
   // Who pins and seals.
   {
     always: ['a trial'],
-    often: [
-      'onMissing',
-      'older settings',
-      'default deny',
-      'pinned workloads',
-      'many vendors',
-      'a second signer',
-    ],
+    often: ['onMissing', 'default deny', 'pinned workloads', 'many vendors', 'a second signer'],
   },
   // These apply to few requests, and would otherwise hardly ever meet.
   {
@@ -150,7 +142,7 @@ const THEMES: Theme[] = [
       'provenance',
       'platforms',
       'many vendors',
-      'older settings',
+      'audit mode',
       'a cache',
       'a label',
       'an extractor',

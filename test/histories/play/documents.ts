@@ -17,7 +17,7 @@ import type {
   Rewrite,
   Rule,
 } from '../history.ts'
-import { CACHE, listPolicies, ORIGIN } from '../rules.ts'
+import { CACHE, getHome, listPolicies, ORIGIN } from '../rules.ts'
 import { HOUR_MS } from './clock.ts'
 import { getDigest, KEYS, withDigests } from './images.ts'
 import { CLAIMS } from './registries.ts'
@@ -220,7 +220,7 @@ function writeException(exception: Exception, files: Files, start: number) {
   const { name, namespace, images, ifStrict, ifEvery, endsAfterHours } = exception
   const policyRefs = listPolicies(files)
     .filter((each) => exception.policies.includes(each.name))
-    .filter(({ inShop }) => inShop !== 'namespaced' || namespace !== 'lab')
+    .filter(({ inShop }) => inShop !== 'namespaced' || getHome(exception) === 'shop')
     .map((each) => ({ name: each.name, kind: getKind(each) }))
   const matchConditions = [
     ...(namespace
@@ -233,7 +233,7 @@ function writeException(exception: Exception, files: Files, start: number) {
   const document = {
     apiVersion: 'policies.kyverno.io/v1',
     kind: 'PolicyException',
-    metadata: { name, namespace: namespace ?? 'shop' },
+    metadata: { name, namespace: getHome(exception) },
     spec: { policyRefs, matchConditions, images: images?.map(withDigests), expiresAt },
   }
   return policyRefs.length > 0 ? [document] : []

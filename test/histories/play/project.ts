@@ -2,13 +2,12 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { loadDeployment } from '#cli/common/deployment.ts'
-import { NEWEST_DEFAULTS } from '#shared/deployment/defaults.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { TOKEN } from '#test/contract/deploy.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import type { Files } from '../history.ts'
-import { CACHE, listPolicies, ORIGIN } from '../rules.ts'
+import { CACHE, CENTRAL, listPolicies, ORIGIN } from '../rules.ts'
 import { writeDocuments } from './documents.ts'
 
 /** Where the cluster and the functions find each other. */
@@ -29,8 +28,10 @@ function writeExceptions(files: Files) {
   const entries = listWide(files).flatMap(({ name, listed }) =>
     listed === 'nowhere' ? [] : listed ? 'shop' : `shop/${name}`,
   )
-  if (!exceptionsFrom && entries.length === 0) return undefined
+  const hasCentral = files.documents.some((each) => 'isCentral' in each)
+  if (!exceptionsFrom && entries.length === 0 && !hasCentral) return undefined
   return {
+    central: hasCentral ? CENTRAL : undefined,
     namespaces: exceptionsFrom && [exceptionsFrom],
     clusterWide: entries.length > 0 ? [...new Set(entries)] : undefined,
   }
@@ -38,9 +39,9 @@ function writeExceptions(files: Files) {
 
 /** True if an exception applies in every namespace although the config does not allow that. */
 function hasUnlistedException(files: Files): boolean {
-  const { defaults, exceptionsFrom = 'shop' } = files.config
+  const { exceptionsFrom = 'shop' } = files.config
   const wide = listWide(files)
-  if (defaults || exceptionsFrom !== 'shop') return false
+  if (exceptionsFrom !== 'shop') return false
   if (wide.some(({ listed }) => listed === 'by its namespace')) return false
   const ofCluster = listPolicies(files).filter(({ inShop }) => inShop !== 'namespaced')
   return wide.some(
@@ -59,7 +60,7 @@ function checkLoad(files: Files, loaded: Deployment | Error): void {
 
 export function writeConfig(files: Files, { endpoint, ca }: Addresses) {
   const { config } = files
-  const { defaults = NEWEST_DEFAULTS, list, timeoutSeconds: seconds, excludes } = config
+  const { list, timeoutSeconds: seconds, excludes } = config
   const others = { key: 'kubernetes.io/metadata.name', operator: 'NotIn', values: [excludes] }
   const cluster = {
     name: 'prod',
@@ -84,11 +85,8 @@ export function writeConfig(files: Files, { endpoint, ca }: Addresses) {
     ? { kms: 'awskms:///alias/seal' }
     : { secrets: [{ id: 'a', env: 'SEAL' }] }
   return {
-    defaults: defaults === 'none' ? undefined : defaults,
     policies: 'policies',
     pin: config.pin ?? 'pods',
-    staleWebhooks: config.staleWebhooks,
-    trialUntilDeny: config.trialUntilDeny,
     deployCheck: 'stop',
     endpoint,
     outcomes: { key, onMissing: config.onMissing },

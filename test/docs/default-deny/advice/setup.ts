@@ -46,10 +46,10 @@ export const validate = (project: Project, expression: string) => {
 export const status =
   (...objects: JsonObject[]) =>
   async (project: Project) => {
-    const { clusters, defaults, registries } = parse(project.read(CONFIG))
+    const { clusters, registries } = parse(project.read(CONFIG))
     const { tokens: _, ...cluster } = clusters[0]
     const policies = project.listPolicies().map(project.read)
-    const config = { defaults, registries }
+    const config = { registries }
     return (await examineScene({ policies, config, cluster, objects })).text
   }
 
