@@ -5,7 +5,6 @@ import { resolveConfigOption } from './common/config-option.ts'
 import type { Cli, ExitCode, Io } from './common/io.ts'
 import { printError } from './common/output/print.ts'
 import { describeManualFolder, packageVersion } from './common/package.ts'
-import { addFormerSpellings } from './common/renamed-option.ts'
 
 /** Runs one command line (without `node` and the script's name) and returns its exit code. Never throws, never exits. */
 export async function run(argv: readonly string[], io: Io): Promise<ExitCode> {
@@ -77,7 +76,6 @@ function createProgram(commands: readonly Command[], cli: Cli): Command {
     .addHelpText('after', renderHelp)
   for (const command of commands) program.addCommand(command)
   for (const command of allCommands(program)) {
-    addFormerSpellings(command)
     command.exitOverride().configureOutput({
       writeOut: cli.io.out,
       writeErr: cli.io.err,

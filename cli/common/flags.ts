@@ -3,12 +3,10 @@ import { parseDuration } from '#functions/middleware/deadline.ts'
 import type { Operation } from '#shared/admission/types.ts'
 import { configOption } from './config-option.ts'
 import { badInput } from './errors.ts'
-import { RenamedOption } from './renamed-option.ts'
 
 /** An option that can be given many times. Its value is the list of all of them. */
-export function repeatable(flags: string, description: string, renamed?: { from: string }): Option {
-  const text = `${description}; repeatable`
-  const option = renamed ? new RenamedOption(flags, text, renamed) : new Option(flags, text)
+export function repeatable(flags: string, description: string): Option {
+  const option = new Option(flags, `${description}; repeatable`)
   return option.argParser((value: string, earlier: string[] = []) => [...earlier, value])
 }
 

@@ -61,7 +61,7 @@ function formatScan(flags: RenderFlags, scanned: readonly string[]): string {
     '--config': flags.config,
     '--cluster': flags.cluster,
     '--no-project': !flags.project,
-    '--verify-images': flags.images,
+    '--verify-images': flags.verifyImages,
     '--registry': flags.registry,
     '--kubernetes': flags.kubernetes,
     '--namespace': flags.namespace,

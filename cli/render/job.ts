@@ -18,7 +18,7 @@ export interface RenderFlags {
   complete?: true
   kubernetes?: string
 
-  images?: true
+  verifyImages?: true
   registry?: string
   config?: string
   cluster?: string

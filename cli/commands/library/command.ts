@@ -14,7 +14,7 @@ interface LibraryFlags {
   action?: string[]
   param?: string[]
   skip?: string[]
-  namespace?: string[]
+  onlyNamespace?: string[]
   excludeNamespace?: string[]
   safeSelectors: boolean
 }
@@ -33,9 +33,7 @@ export function libraryCommand(cli: Cli): Command {
     .addOption(repeatable('--action <action>', 'Deny, Warn or Audit (default: Warn and Audit)'))
     .addOption(repeatable('--param <key=list>', 'set a param to a comma-separated list'))
     .addOption(repeatable('--skip <policy>', 'leave out this policy, by name or control id'))
-    .addOption(
-      repeatable('--only-namespace <name>', 'check only this namespace', { from: '--namespace' }),
-    )
+    .addOption(repeatable('--only-namespace <name>', 'check only this namespace'))
     .addOption(repeatable('--exclude-namespace <name>', 'do not check this namespace'))
     .option(
       '--no-safe-selectors',
@@ -114,8 +112,8 @@ function parseParams(typed: readonly string[], controls: readonly Control[]): Ma
 }
 
 function createSelector(flags: LibraryFlags): LabelSelector | undefined {
-  const { namespace = [], excludeNamespace = [], safeSelectors } = flags
-  const invalid = [...namespace, ...excludeNamespace].find((name) => !NAMESPACE_NAME.test(name))
+  const { onlyNamespace = [], excludeNamespace = [], safeSelectors } = flags
+  const invalid = [...onlyNamespace, ...excludeNamespace].find((name) => !NAMESPACE_NAME.test(name))
   if (invalid !== undefined)
     throw badInput(`${JSON.stringify(invalid)} is not a namespace name; give one name per option`)
   const select = (operator: 'In' | 'NotIn', values: string[]) =>
@@ -124,13 +122,15 @@ function createSelector(flags: LibraryFlags): LabelSelector | undefined {
     ...((safeSelectors && SAFE_NAMESPACES.matchExpressions) || []),
     ...select('NotIn', excludeNamespace),
   ]
-  const excluded = namespace.find((name) => exclusions.some(({ values }) => values?.includes(name)))
+  const excluded = onlyNamespace.find((name) =>
+    exclusions.some(({ values }) => values?.includes(name)),
+  )
   if (excluded !== undefined) {
     throw badInput(
       `--only-namespace ${excluded} is also excluded; see --exclude-namespace and --no-safe-selectors`,
     )
   }
-  const matchExpressions = [...select('In', namespace), ...exclusions]
+  const matchExpressions = [...select('In', onlyNamespace), ...exclusions]
   return matchExpressions.length > 0 ? { matchExpressions } : undefined
 }
 

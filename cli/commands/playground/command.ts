@@ -4,7 +4,6 @@ import { Command } from 'commander'
 import { badInput } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
 import { PathReader } from '#cli/common/path-reader.ts'
-import { RenamedOption } from '#cli/common/renamed-option.ts'
 import { refuseOverwrite } from '#cli/files/overwrite.ts'
 import { writeWhole } from '#cli/files/write.ts'
 import type { PlaygroundState } from '#cli/pages/playground/state.ts'
@@ -15,7 +14,7 @@ import { MIB } from '#shared/limits/units.ts'
 const PANES = [
   ['filename', 'object'],
   ['old', 'old'],
-  ['with', 'cluster'],
+  ['existing', 'cluster'],
   ['answers', 'answers'],
 ] as const
 
@@ -46,12 +45,9 @@ export function playgroundCommand(cli: Cli): Command {
     .description('Write a page that runs the admission chain in a browser, as you type.')
     .option('--out <file>', 'the page to write', 'countersign-playground.html')
     .option('-f, --filename <path...>', 'start with these manifests')
-    .addOption(
-      new RenamedOption(
-        '--existing <path...>',
-        'start with these policies, webhook configurations and the like',
-        { from: '--with' },
-      ),
+    .option(
+      '--existing <path...>',
+      'start with these policies, webhook configurations and the like',
     )
     .option('--old <path...>', 'start with these stored objects')
     .option('--answers <file...>', 'start with these scripted webhook answers')

@@ -35,9 +35,7 @@ const WRITERS: Readonly<
 const FORMATS = [...Object.keys(WRITERS), 'html']
 
 interface ReportOptions extends InventoryOptions {
-  output?: ReportFormat | 'html' | undefined
-  /** The earlier name of `output`. */
-  format?: ReportFormat | 'html'
+  output?: ReportFormat | 'html'
   inventory?: boolean
   policy?: string[]
   admitted?: boolean
@@ -50,12 +48,6 @@ export function reportCommand(cli: Cli): Command {
     .argument('[files...]', "logs or events, also AWS's JSON and gzip; - or none is standard input")
     .addOption(
       new Option('-o, --output <format>', 'output format, text by default').choices(FORMATS),
-    )
-    .addOption(
-      new Option('-f, --format <format>', 'the same as --output')
-        .choices(FORMATS)
-        .conflicts('output')
-        .hideHelp(),
     )
     .addOption(outputFileOption())
     .option('--html <file>', 'write an HTML page with verdicts over time and searchable findings')
@@ -80,10 +72,7 @@ export function reportCommand(cli: Cli): Command {
     .addHelpText('after', HELP)
     .action(
       cli.action('report', (files: string[], options: ReportOptions) =>
-        report(cli.io, getLogs(cli.io, files), {
-          ...options,
-          output: options.format ?? options.output,
-        }),
+        report(cli.io, getLogs(cli.io, files), options),
       ),
     )
 }

@@ -1,5 +1,4 @@
 import { packageVersion } from '#cli/common/package.ts'
-import { wellFormed } from '#shared/bytes.ts'
 import { withLineEnds } from '#shared/tools/reports/chunks.ts'
 import { type SarifResult, sarifMessage, writeSarif } from '#shared/tools/reports/sarif.ts'
 import { getMessage } from './documents.ts'
@@ -64,5 +63,5 @@ function getUri(result: Result): string {
   const { namespace, kind, group } = result.resource
   const parts = [result.cluster, namespace, group, kind, getResourceName(result)]
   const segments = parts.filter((part): part is string => part !== undefined && part !== '')
-  return segments.map((part) => encodeURIComponent(wellFormed(part))).join('/')
+  return segments.map((part) => encodeURIComponent(part.toWellFormed())).join('/')
 }

@@ -2,7 +2,6 @@ import { Command, Option } from 'commander'
 import { createChainFlags, repeatable } from '#cli/common/flags.ts'
 import type { Cli } from '#cli/common/io.ts'
 import { outputFileOption } from '#cli/common/output/file.ts'
-import { RenamedOption } from '#cli/common/renamed-option.ts'
 import { REPORT_FORMATS } from '#shared/tools/scan/reports/formats.ts'
 import type { ScanFlags } from './options.ts'
 
@@ -55,11 +54,7 @@ function addPolicyOptions(command: Command): void {
     .addOption(flags.complete)
     .addOption(flags.kubernetes)
     .optionsGroup('Images:')
-    .addOption(
-      new RenamedOption('--verify-images', 'resolve digests and verify signatures in registries', {
-        from: '--images',
-      }),
-    )
+    .option('--verify-images', 'resolve digests and verify signatures in registries')
     .addOption(flags.registry)
     .addOption(flags.config)
     .addOption(flags.cluster)

@@ -85,7 +85,7 @@ async function judge(
 async function openProject(io: Io, options: ScanProjectOptions): Promise<ScanProject> {
   // Under --watch, a config can be made after the start.
   const config = options.config ?? (options.project ? findConfigIn('.')?.file : undefined)
-  if (config === undefined && !options.images && options.registry === undefined) {
+  if (config === undefined && !options.verifyImages && options.registry === undefined) {
     return { kyverno: undefined, policies: [], paths: [], notices: [], close: () => undefined }
   }
   const { loadScanProject } = await import('./project/configured.ts')

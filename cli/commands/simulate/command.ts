@@ -16,7 +16,7 @@ export function simulateCommand(cli: Cli): Command {
         'the manifests to submit: a file, a folder or -',
       ).makeOptionMandatory(),
     )
-    .addOption(repeatable('--existing <path>', 'the same as a path argument', { from: '--with' }))
+    .addOption(repeatable('--existing <path>', 'the same as a path argument'))
     .addOption(flags.complete)
     .addOption(flags.kubernetes)
     .addOption(formatOption())
@@ -95,9 +95,7 @@ function addAnswerOptions(command: Command): void {
     )
     .option('--answers <file>', 'scripted or recorded answers, by webhook name')
     .addOption(
-      repeatable('--forward <ns/name=url>', 'call this Service at a URL, such as a port-forward', {
-        from: '--service',
-      }),
+      repeatable('--forward <ns/name=url>', 'call this Service at a URL, such as a port-forward'),
     )
     .option('--ca <file>', "PEM CA certificates for --forward (default: the webhook's caBundle)")
     .option('--offline', 'call no registry, key service or webhook, except through --forward')

@@ -24,7 +24,7 @@ export async function createWebhookNetwork(
   hooks: readonly GivenHook[],
   notes: Set<string>,
 ): Promise<WebhookNetwork> {
-  const forwards = new Map(options.service?.map((text) => getForward(text, hooks)))
+  const forwards = new Map(options.forward?.map((text) => getForward(text, hooks)))
   const forwardTo = (url: string) => forwards.get(parseServiceUrl(url)?.service ?? '')
   const ca = options.ca === undefined ? undefined : await readCaBundle(options.ca, Date.now())
   const https = createHttpsClient({ connectTo: ({ href }) => forwardTo(href) })

@@ -5,7 +5,7 @@ import type { SecretMasker } from './secret-masker.ts'
 export interface SimulateOptions {
   filename: string[]
   paths: string[]
-  with?: string[]
+  existing?: string[]
   complete?: true
   kubernetes?: string
 
@@ -32,7 +32,7 @@ export interface SimulateOptions {
 
   answer?: string[]
   answers?: string
-  service?: string[]
+  forward?: string[]
   ca?: string
   offline?: boolean
   record?: string

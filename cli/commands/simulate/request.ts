@@ -19,7 +19,7 @@ export async function readRequestSettings(
   const operation = parseOperation(options.operation, OPERATIONS)
   const contradiction = findContradiction(options, operation)
   if (contradiction !== undefined) throw badInput(contradiction)
-  if (options.ca && !options.service) throw badInput('--ca needs --forward')
+  if (options.ca && !options.forward) throw badInput('--ca needs --forward')
   const patch = await valueGiven(io, '--patch', options.patch)
   const body = await valueGiven(io, '--body', options.body)
   if (body !== undefined && !isJsonObject(body)) throw badInput('--body: expected a map')

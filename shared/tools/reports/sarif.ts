@@ -1,4 +1,3 @@
-import { wellFormed } from '../../bytes.ts'
 import { jsonText, printable } from '../../text.ts'
 import { formatJsonItems } from './chunks.ts'
 
@@ -128,7 +127,7 @@ export function fileLocation(at: {
 
 /** A relative path as a relative reference, and an absolute one as a `file:` URI. */
 function fileUri(name: string): string {
-  const path = wellFormed(name).replaceAll('\\', '/')
+  const path = name.toWellFormed().replaceAll('\\', '/')
   const uri = path.split('/').map(encodeURIComponent).join('/')
   if (/^[a-z]:\//i.test(path)) return `file:///${uri.replace('%3A', ':')}`
   return path.startsWith('/') ? `file://${uri}` : uri.replace(/^(\.\/+)+/, '')

@@ -31,7 +31,7 @@ const LOOPBACK = /^(localhost|127\.0\.0\.1)(:\d+)?$/
 export async function pullLibrary(
   io: Io,
   text: string,
-  { registry, images }: Pick<ScanProjectOptions, 'registry' | 'images'>,
+  { registry, verifyImages }: Pick<ScanProjectOptions, 'registry' | 'verifyImages'>,
 ): Promise<LibraryContents> {
   if (!namesRegistry(text)) throw badInput('the reference must start with the host of its registry')
   const reference = parseReference(text)
@@ -41,7 +41,7 @@ export async function pullLibrary(
     fetch:
       registry === undefined
         ? fetch
-        : await createRecordedFetch(registry, images ? fetch : undefined),
+        : await createRecordedFetch(registry, verifyImages ? fetch : undefined),
     now: Date.now,
     async credentials(...asked) {
       const dockerConfig = await readDockerCredentials(io.env)

@@ -22,7 +22,9 @@ import type { ScanFile } from '#shared/tools/scan/input.ts'
 import type { ScanNotice } from '#shared/tools/scan/report.ts'
 import type { ScanProjectOptions } from '../options.ts'
 
-type Options = Pick<ScanProjectOptions, 'registry' | 'images'> & { verbose?: boolean | undefined }
+type Options = Pick<ScanProjectOptions, 'registry' | 'verifyImages'> & {
+  verbose?: boolean | undefined
+}
 
 /** Loads the files of every `--library`. Throws `CONFIG_INVALID` if one cannot be loaded. */
 export async function loadLibraries(

@@ -27,7 +27,7 @@ export async function openServices(
   config: Config,
   cluster: ClusterConfig,
 ): Promise<OpenServices> {
-  const offline = !options.images
+  const offline = !options.verifyImages
   const fetch =
     options.registry === undefined
       ? globalThis.fetch
