@@ -9,7 +9,7 @@ export function askForExplanation(url: string): string {
   return `${url}${url.includes('?') ? '&' : '?'}${EXPLAIN_PARAMETER}=true`
 }
 
-/** Reads the explanation in a response. Functions before 0.4.0 give none. */
+/** Reads the explanation in a response. */
 export function readExplanation(body: string): Explanation | undefined {
   const parsed = parseLeniently(body)
   const explanation = 'value' in parsed ? fieldAt(parsed.value, 'explanation') : undefined

@@ -21,14 +21,28 @@ export type PhaseApps = Record<Phase, App> & { close(): void }
 
 const ENTRY = 'index.mjs'
 
+/** The lock file of a bundle starts with the version that has built it. */
+const BUILT_BY = /"version": "(\d+)\.(\d+)\./
+
+/** Bundles before 0.10.0 may misread the deployment, or call the network past `--registry`. */
+const OLDEST_MINOR = 10
+
 /** The config and policies that the bundles in a folder were built with. Throws `CONFIG_INVALID`. */
 export async function loadBuiltDeployment(folder: string): Promise<Deployment> {
   const mutate = await readEntry(folder, 'mutate')
   const validate = await readEntry(folder, 'validate')
+  await refuseTooOld(folder)
   if (mutate.literal !== validate.literal)
     throw badInput(`--bundles ${folder}: mutate and validate are from different builds`)
   // The literal has JavaScript's escapes, and comes from code that is about to be run anyway.
   return parseDeployment(String(runInNewContext(mutate.literal)))
+}
+
+async function refuseTooOld(folder: string): Promise<void> {
+  const lock = await readTextIfThere(path.join(folder, 'lambda', 'validate', 'package-lock.json'))
+  const [, major, minor] = BUILT_BY.exec(lock ?? '') ?? []
+  if (Number(major) > 0 || Number(minor) >= OLDEST_MINOR) return
+  throw badInput(`--bundles ${folder}: these functions are too old; run countersign build again`)
 }
 
 /** The code of an entry, split around the string literal that holds its deployment. */
@@ -61,12 +75,8 @@ export async function startBundles(
   const copies = await mkdtemp(path.join(tmpdir(), 'countersign-simulate-'))
   const patched = patchProcess(ports.env)
   const quietly = <T>(work: () => T) => patched.run(() => undefined, work)
-  const { fetch } = globalThis
-  // Bundles of earlier releases call the global `fetch`, and use only what a FetchPort has.
-  globalThis.fetch = ports.fetch as typeof fetch
   overrideFetch(ports.fetch)
   const close = () => {
-    globalThis.fetch = fetch
     overrideFetch(undefined)
     patched.restore()
     rmSync(copies, { recursive: true, force: true })
