@@ -10,6 +10,7 @@ import type { InputError, InputObject } from '#shared/tools/apiserver/source.ts'
 import type { Simulation } from '#shared/tools/apiserver/types.ts'
 import type { WebhookClient } from '#shared/tools/apiserver/webhook-client.ts'
 import type { ScanFile } from '#shared/tools/scan/input.ts'
+import { findUnrendered } from '#shared/tools/scan/read/unrendered.ts'
 import { checkWebhookNames, unanswered } from './answers.ts'
 import { toPlainJson } from './json.ts'
 import type { SimulationReport } from './types.ts'
@@ -65,6 +66,7 @@ function readInputs(given: SimulateArguments) {
   const input = { manifests: served(manifests), cluster: served(cluster), old: served(old) }
   const files = [...manifests, ...cluster, ...old]
   const errors = [given, ...files].flatMap((each) => each.errors)
+  errors.push(...findUnrendered(files.flatMap(({ objects }) => objects)))
   if (errors.length === 0 && input.manifests.length === 0)
     errors.push({ message: 'the manifests contain no object to submit' })
   for (const { locate } of old.flatMap(({ objects }) => objects.filter(isKyvernoDocument)))

@@ -1,6 +1,7 @@
 import { userNamed } from '#shared/tools/apiserver/input/user.ts'
 import type { ScanInput } from '#shared/tools/scan/input.ts'
 import { scanFiles } from '#shared/tools/scan/judge/scan.ts'
+import { findUnrenderedInFiles } from '#shared/tools/scan/read/unrendered.ts'
 import type { ScanReport } from '#shared/tools/scan/report.ts'
 import { abortable } from './abort.ts'
 import {
@@ -73,8 +74,9 @@ function scanInput(
   const { policies, only, skip, old, operation, namespace, baseline, user, group } = options
   if (group?.length && !user) throw new TypeError('group needs user')
   if (old?.length && operation === 'CREATE') throw new TypeError('a CREATE has no old object')
+  const files = toInputFiles(manifests, 'manifests')
   return {
-    files: toInputFiles(manifests, 'manifests'),
+    files,
     policies,
     only,
     skip,
@@ -92,11 +94,14 @@ function scanInput(
     hasControllers: options.controllers,
     isStrict: options.strict,
     failsOnWarnings: options.failOnWarn,
-    errors: findEmptyTexts({
-      manifests,
-      policies: given.policies,
-      library: given.library,
-      old: given.old,
-    }),
+    errors: [
+      ...findEmptyTexts({
+        manifests,
+        policies: given.policies,
+        library: given.library,
+        old: given.old,
+      }),
+      ...findUnrenderedInFiles([...(policies ?? []), ...files]),
+    ],
   }
 }

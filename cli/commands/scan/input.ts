@@ -49,14 +49,13 @@ export async function readScanInput(
     refusesOutsideLinks: flags.render === true,
   })
   const found = await io.killable(() => gatherer.gather({ files: paths, policies, old }))
-  const refusesUnrendered = project.refusesUnrendered === true
-  const given = await selectGivenPolicies(gatherer, found.policies, refusesUnrendered)
+  const given = await selectGivenPolicies(gatherer, found.policies)
   const libraries = await io.killable(() => getLibraries(job))
   const minor = settings.minor ?? parseMinor(project.kubernetes)
   // Rendering is not killable, because it has temporary folders to remove.
   const rendered = await renderSources(job, gatherer, found, { watch, minor })
   const { unrendered, releases, unlistedHosts, notices = [] } = rendered
-  const scanned = await checkScannedPolicies(gatherer, rendered.files, refusesUnrendered)
+  const scanned = await checkScannedPolicies(gatherer, rendered.files)
   const { files } = scanned
   refuseInterrupted(io.signal)
   const sources = [gatherer.kustomizations, listSources(files)].flat()
@@ -70,7 +69,7 @@ export async function readScanInput(
     releases,
     unlistedHosts,
     skippedFiles: gatherer.skippedFiles,
-    policies: [...project.policies, ...given.files],
+    policies: [...project.policies, ...given],
     mixedFiles: project.isMixed ? project.policies.map(({ name }) => name) : [],
     old: flags.old && found.old,
     libraries: libraries.files,
@@ -82,7 +81,6 @@ export async function readScanInput(
     errors: [...omissions.errors(), ...scanned.errors],
     notices: [
       ...project.notices,
-      ...given.notices,
       ...scanned.notices,
       ...libraries.notices,
       ...notices,

@@ -11,7 +11,7 @@ import { parseMinor } from '#shared/tools/webhook/version.ts'
 
 /** The options of `scan` that name a project and its registries. */
 export interface ScanProjectOptions {
-  images?: boolean | undefined
+  verifyImages?: boolean | undefined
   registry?: string | undefined
   config?: string | undefined
   cluster?: string | undefined
@@ -25,8 +25,6 @@ export interface ScanProject {
   policies: ScanFile[]
   /** The config has `ignoreOtherKinds`, so that folder may hold policies of other systems. */
   isMixed?: boolean
-  /** From the config's `defaults`. */
-  refusesUnrendered?: boolean
   kubernetes?: string
   contact?: string | undefined
   /** The project's own files and folders, absolute: they are watched, but are not manifests. */

@@ -1,7 +1,6 @@
 import { badInput, throwIfErrors } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import { PathReader } from '#cli/common/path-reader.ts'
-import { readPolicySettings } from '#cli/config/files.ts'
 import type { TextFile } from '#cli/files/read.ts'
 import { getName, stringAt } from '#shared/json/fields.ts'
 import { joinShown } from '#shared/listing.ts'
@@ -21,15 +20,13 @@ export async function readGiven(
   options: SimulateOptions,
   notes: Set<string>,
 ): Promise<{ given: GivenObjects; inputs: string[]; unsubmitted: number }> {
-  const { filename, old = [], paths, with: held = [], answers, patch, body, ca } = options
-  const named = [...filename, ...old, ...paths, ...held, answers, patch, body, ca]
+  const { filename, old = [], paths, existing = [], answers, patch, body, ca } = options
+  const named = [...filename, ...old, ...paths, ...existing, answers, patch, body, ca]
   const reader = new PathReader(io, named)
   const errors: InputError[] = []
-  const settings = options.config ? await readPolicySettings(options.config) : undefined
-  const read = (names: readonly string[]) =>
-    getObjects(reader.read(names, settings?.options.refusesUnrendered), errors)
+  const read = (names: readonly string[]) => getObjects(reader.read(names), errors)
   const [manifests, stored, ofPaths] = [await read(filename), await read(old), await read(paths)]
-  const given = { manifests, old: stored, cluster: [...ofPaths, ...(await read(held))] }
+  const given = { manifests, old: stored, cluster: [...ofPaths, ...(await read(existing))] }
   throwIfErrors(errors)
   if (given.manifests.length === 0) throw badInput(`-f ${filename.join(', ')}: no objects`)
   if (old.length > 0 && given.old.length === 0)

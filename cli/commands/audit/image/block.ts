@@ -110,7 +110,7 @@ export function describeBlock(
         ]
       : []),
     ...config.clusters.flatMap((cluster) => [
-      ...(mayPinExempt && cluster.pin !== 'pods' && cluster.mode !== 'audit'
+      ...(mayPinExempt && cluster.pin === 'workloads' && cluster.mode !== 'audit'
         ? [
             `cluster ${cluster.name} has pin: workloads, so an exempt tag of the block's repositories gets pinned in templates, and such a workload gets no new Pod once its tag moves: write the digest into the workload and its exception, or set pin: pods first`,
           ]

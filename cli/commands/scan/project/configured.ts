@@ -10,8 +10,6 @@ import { formatNote } from '#cli/config/policy-files.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { getName, objectsAt } from '#shared/json/fields.ts'
-import { findMissingOptIn } from '#shared/policy/document/kinds.ts'
-import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { STAND_IN_SETTINGS } from '#shared/policy/document/stand-in.ts'
 import { isException, kyvernoPolicyKey } from '#shared/tools/apiserver/input/kyverno-policies.ts'
 import type { InputError, InputObject } from '#shared/tools/apiserver/source.ts'
@@ -26,7 +24,7 @@ export async function loadScanProject(io: Io, options: ScanProjectOptions): Prom
   const named = (project && options.cluster) ?? config.clusters[0]?.name ?? ''
   const cluster = findCluster(config, named, options.config ?? '')
   const outside =
-    options.images || options.registry !== undefined
+    options.verifyImages || options.registry !== undefined
       ? await (await import('./services.ts')).openServices(io, options, config, cluster)
       : undefined
   const ownFiles = new Set(project?.files.map(({ name }) => name))
@@ -36,16 +34,13 @@ export async function loadScanProject(io: Io, options: ScanProjectOptions): Prom
         `the project's policies are evaluated for cluster ${cluster.name} of ${options.config}${mode}`,
       ]
     : []
-  const unread = options.images ? describeUnreadPullSecrets([cluster]) : []
+  const unread = options.verifyImages ? describeUnreadPullSecrets([cluster]) : []
   // A recording never reaches a key service, so its address need not be known.
   const load =
-    project || options.images ? policyOptions : { ...STAND_IN_SETTINGS, ...policyOptions }
+    project || options.verifyImages ? policyOptions : { ...STAND_IN_SETTINGS, ...policyOptions }
   return {
-    async kyverno(given, namespace = 'default', choice) {
+    async kyverno(documents, namespace = 'default', choice) {
       const isOwn = ({ locate }: InputObject) => ownFiles.has(locate?.('kind').file ?? '')
-      // The config decides only about its own folder. What the command line names is evaluated.
-      const ignored = given.filter((each) => findMissingOptIn(getKind(each), load) && isOwn(each))
-      const documents = given.filter((each) => !ignored.includes(each))
       const own = documents.filter(isOwn)
       if (project === undefined && documents.every(isException)) return undefined
       const ownNames = new Set(own.map((each) => nameIn(each, namespace)))
@@ -53,7 +48,7 @@ export async function loadScanProject(io: Io, options: ScanProjectOptions): Prom
       const exemptsFromProject = (each: InputObject) =>
         isException(each) && own.some((policy) => refersTo(each, policy))
       const judge = await createKyvernoJudge(documents, {
-        load: { ...load, defaultNamespace: namespace, missingOptIns: [] },
+        load: { ...load, defaultNamespace: namespace },
         choice,
         now: Date.now(),
         cluster: project && withGrants(added, cluster, namespace),
@@ -63,14 +58,12 @@ export async function loadScanProject(io: Io, options: ScanProjectOptions): Prom
         ...judge,
         notices: [
           ...judge.notices,
-          ...ignored.map((each) => describeIgnored(each, load)),
           ...(project ? added.filter(exemptsFromProject).map(describeUndeployed) : []),
         ],
         errors: [...judge.errors, ...findAbsentPolicies(cluster, documents, namespace)],
       }
     },
     policies: project?.files ?? [],
-    refusesUnrendered: policyOptions.refusesUnrendered === true,
     isMixed: policyOptions.ignoreOtherKinds === true,
     ...(cluster.kubernetes !== undefined && { kubernetes: cluster.kubernetes }),
     contact: config.contact,
@@ -83,11 +76,6 @@ export async function loadScanProject(io: Io, options: ScanProjectOptions): Prom
     ),
     close: () => outside?.close(),
   }
-}
-
-function describeIgnored(input: InputObject, load: LoadOptions): ScanNotice {
-  const message = `${getKind(input)} ${getName(input.object)} is not evaluated because of ignoreOtherKinds; set ${findMissingOptIn(getKind(input), load)}: true in the config`
-  return { type: 'unsupported-policy', message, place: input.locate?.('kind') }
 }
 
 function refersTo(exception: InputObject, policy: InputObject): boolean {

@@ -31,7 +31,6 @@ import { parseOwnRoute } from '../hooks.ts'
 import type { SimulateSession } from '../options.ts'
 import { type PhaseApps, startBundles } from './bundles.ts'
 import { ClusterLookups } from './lookups.ts'
-import { withOlderDefaultsNotes } from './older-defaults.ts'
 import type { SimulatedProject } from './project.ts'
 
 interface OwnFunctions {
@@ -60,18 +59,13 @@ export async function startFunctions(
     fetch: async (url, init) =>
       url.startsWith(`${LOCAL_SERVER}/`) ? lookups.answer(new URL(url)) : outside(url, init),
   }
-  const start =
+  const apps =
     bundles === undefined
-      ? await createComposer(deployment, project, ports, session)
-      : (each: Deployment) => startBundles(bundles, each, ports)
-  const apps = await start(deployment)
+      ? await startFromSource(deployment, project, ports, session)
+      : await startBundles(bundles, deployment, ports)
   const by = bundles === undefined ? 'in process' : 'bundle'
   const base = `/v1/${project.cluster.name}/${project.hasForeignToken ? 'foreign' : LOCAL_TOKEN}`
-  const own = noteRepeats(createWebhookClient(apps, base, by), session)
-  const startOlder = async (older: Deployment) => createWebhookClient(await start(older), base, by)
-  const answer = project.isConfigured
-    ? own
-    : await withOlderDefaultsNotes(own, deployment, startOlder, session)
+  const answer = noteRepeats(createWebhookClient(apps, base, by), session)
   return { answer: offline ? markOfflineUndecided(answer) : answer, lookups, close: apps.close }
 }
 
@@ -94,15 +88,14 @@ async function outsideFetch({
   return createLayoutFetch(registry, network)
 }
 
-/** Returns the function that starts a deployment from source. All that it starts share their clients and caches. */
-async function createComposer(
-  { config }: Deployment,
+async function startFromSource(
+  deployment: Deployment,
   { isConfigured }: SimulatedProject,
   ports: FunctionPorts,
   { options: { offline = false, registry }, notes }: SimulateSession,
-): Promise<(deployment: Deployment) => Promise<PhaseApps>> {
+): Promise<PhaseApps> {
   const clients = await createProjectClients(
-    { ...ports, config, offline, layouts: registry },
+    { ...ports, config: deployment.config, offline, layouts: registry },
     isConfigured,
   )
   for (const note of clients.notes) notes.add(note)
@@ -113,12 +106,10 @@ async function createComposer(
     maxBodyBytes: MAX_BODY_BYTES,
     trustingFetch: offline ? async () => ports.fetch : trustingFetch,
   }
-  return async (deployment) => {
-    const app = createApp(deployment, platform, ALL_PHASES, async () => ({
-      openLive: async () => clients.live,
-    }))
-    return { mutate: app, validate: app, close: () => undefined }
-  }
+  const app = createApp(deployment, platform, ALL_PHASES, async () => ({
+    openLive: async () => clients.live,
+  }))
+  return { mutate: app, validate: app, close: () => undefined }
 }
 
 function createWebhookClient(apps: PhaseApps, base: string, by: string): WebhookClient {

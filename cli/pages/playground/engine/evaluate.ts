@@ -10,6 +10,7 @@ import { simulate } from '#shared/tools/apiserver/input/simulate.ts'
 import type { InputError, InputObject, InputPlace } from '#shared/tools/apiserver/source.ts'
 import type { Simulation } from '#shared/tools/apiserver/types.ts'
 import type { WebhookClient } from '#shared/tools/apiserver/webhook-client.ts'
+import { findUnrendered } from '#shared/tools/scan/read/unrendered.ts'
 import type { KeyedError, PlaygroundResult } from '../outcome.ts'
 import type { PaneName, PlaygroundState } from '../state.ts'
 import { readOptions } from './options.ts'
@@ -31,7 +32,8 @@ export async function evaluateState(
   const answers = readAnswers('answers', state.answers ?? '')
   const request = readOptions(state)
   const unreadable = [manifests, old, request, given, answers].flatMap(({ errors }) => errors)
-  if (unreadable.length > 0) return { simulations: [], errors: unreadable, notes: [] }
+  const refused = [...unreadable, ...findUnrendered(given.objects)]
+  if (refused.length > 0) return { simulations: [], errors: refused, notes: [] }
 
   const files = [{ name: 'cluster', text: state.cluster ?? '' }]
   const loaded = await loadKyvernoPolicies(files, given.objects, request.options)

@@ -5,10 +5,9 @@ import { describeRepeats } from '#shared/engine/messages/repeats.ts'
 import type { EngineCall } from '#shared/engine/types.ts'
 import { SEAL_TTL_MS } from '#shared/limits/seal.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
-import { ANY_ATTESTATION, LISTED_ATTESTATIONS } from '#shared/policy/default-deny.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { STAND_IN_SETTINGS } from '#shared/policy/document/stand-in.ts'
-import type { CompiledPolicy, PolicyError } from '#shared/policy/types.ts'
+import { ANY_REACH, type CompiledPolicy, type PolicyError } from '#shared/policy/types.ts'
 import { parseUrlSegments } from '#shared/policy/url-segments.ts'
 import { findShortName, locateShortName, sortForShortNames } from '#shared/policy/url-short-name.ts'
 import {
@@ -19,7 +18,6 @@ import type { SimulationInput } from '#shared/tools/apiserver/input/options.ts'
 import type { InputError, InputObject } from '#shared/tools/apiserver/source.ts'
 import { ASSUMED_MINOR } from '#shared/tools/apiserver/versions.ts'
 import type { HookCall, HookReply, WebhookClient } from '#shared/tools/apiserver/webhook-client.ts'
-import { listAffectedByDefaults, noteOlderDefaults } from '#shared/tools/older-defaults.ts'
 import { generateWebhooks } from '#shared/tools/webhook/generate.ts'
 import { toScope } from '#shared/tools/webhook/url.ts'
 
@@ -46,6 +44,7 @@ export async function loadKyvernoPolicies(
     return { policies: [], cluster: objects, errors: [], notes: [] }
   const options = {
     ...STAND_IN_SETTINGS,
+    exceptions: ANY_REACH,
     ignoreOtherKinds: true,
     defaultNamespace: namespace,
     definitions,
@@ -54,7 +53,6 @@ export async function loadKyvernoPolicies(
   const generated = await generateWebhooks(policies, {
     target: { kind: 'url', base: BASE_URL },
     minor,
-    ...LISTED_ATTESTATIONS,
   })
   const configurations = generated.configurations.map(
     (configuration): InputObject => ({ object: JSON.parse(JSON.stringify(configuration)) }),
@@ -136,18 +134,9 @@ async function offlineReply(
     now: () => now,
   })
   const request = parseReview(call.review ?? null)
-  const route = getRoute(call, policies)
-  const decision = await engine[call.phase](request, route)
+  const decision = await engine[call.phase](request, getRoute(call, policies))
   if (hasReachedOut) return undefined
-  const results = decision.applied?.() ?? []
-  const ofOlder = await noteOlderDefaults(
-    listAffectedByDefaults(call.phase === 'validate' ? policies : []),
-    request.object ?? {},
-    results,
-    async () =>
-      (await engine.validate(request, { ...route, ...ANY_ATTESTATION })).applied?.() ?? [],
-  )
-  for (const note of [...describeRepeats(results), ...ofOlder]) notes.add(note)
+  for (const note of describeRepeats(decision.applied?.() ?? [])) notes.add(note)
   const body = JSON.stringify(toReview(request.uid, decision, call.phase))
   const headers = { 'content-type': 'application/json' }
   return { by: BY, type: 'response', status: 200, headers, body, ms: 0 }
@@ -169,7 +158,6 @@ function getRoute({ url }: HookCall, all: readonly CompiledPolicy[]): EngineCall
     policies,
     signers,
     forCommand: { triesAgain: true },
-    ...LISTED_ATTESTATIONS,
     signal,
   }
 }

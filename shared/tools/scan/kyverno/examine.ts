@@ -9,7 +9,7 @@ import type { Finding } from '../../../engine/finding.ts'
 import type { DenialContext } from '../../../engine/messages/default-deny.ts'
 import { withEndedExceptions } from '../../../engine/messages/ended-exceptions.ts'
 import type { Selection } from '../../../engine/policies-to-evaluate.ts'
-import { type EvidenceScope, getSettingFor, requireEvidence } from '../../../engine/required.ts'
+import { type EvidenceScope, requireEvidence } from '../../../engine/required.ts'
 import { namesSigner } from '../../../policy/analysis/signers.ts'
 import { countsFor } from '../../../policy/default-deny.ts'
 import { listRemarks, withRemarks } from '../../../policy/denial-message.ts'
@@ -146,14 +146,13 @@ async function requiredChecks(
   context: DenialContext,
 ): Promise<PolicyCheck[]> {
   if (finding.status !== 'pass' || !finding.prepared.policy.required) return []
-  const { view, call } = context
+  const { view } = context
   const checks: PolicyCheck[] = []
   for (const image of requireEvidence(finding, scope).images) {
     const found = requireEvidence({ ...finding, images: [image] }, scope)
     if (found.status !== 'fail') continue
     const mayCount = ({ policy }: PreparedPolicy) =>
-      !found.lacksSigner ||
-      (namesSigner(policy, getSettingFor(policy, call)) && countsFor(found.prepared.policy, policy))
+      !found.lacksSigner || (namesSigner(policy) && countsFor(found.prepared.policy, policy))
     const [unknownReason] = [...open].flatMap(([prepared, unknownReasons]) => {
       const match = matchesImage(prepared, view, image)
       return match.status === 'ok' && match.matched && mayCount(prepared) ? unknownReasons : []

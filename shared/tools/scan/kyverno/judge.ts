@@ -20,7 +20,6 @@ import type { JudgedRequest, KyvernoJudge, PolicyJudgement } from '../ports.ts'
 import type { ScanFinding, ScanPolicy } from '../report.ts'
 import { loadDocuments } from './documents.ts'
 import { findImageFields } from './fields.ts'
-import { createAdmitWithoutConfig } from './no-config.ts'
 import { admitImages, type RequestOutcomes, type ScanDeployment } from './request.ts'
 import type { KyvernoSettings, PolicyCheck } from './types.ts'
 import { getWebhooks } from './webhooks.ts'
@@ -74,8 +73,7 @@ export async function createKyvernoJudge(
   // A scan reports each policy, and which fields of the manifest it has read.
   const select = createPolicySelector(withoutIndex(families.flatMap(({ deployed }) => deployed)))
   const engine = { settings, select }
-  const admit = settings.cluster ? admitImages : await createAdmitWithoutConfig(images.deployed)
-  const judgeImages = createJudge(images, engine, admit)
+  const judgeImages = createJudge(images, engine, admitImages)
   const judgeOthers =
     validating && createJudge(validating, engine, (await import('./validating.ts')).admitValidating)
   const validate = async (asked: JudgedRequest) => (await judgeOthers?.(asked))?.judgements ?? []

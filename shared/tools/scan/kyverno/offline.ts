@@ -1,4 +1,5 @@
 import { STAND_IN_SETTINGS } from '../../../policy/document/stand-in.ts'
+import { ANY_REACH } from '../../../policy/types.ts'
 import type { InputObject } from '../../apiserver/source.ts'
 import type { KyvernoJudge, PolicyChoice } from '../ports.ts'
 
@@ -12,7 +13,7 @@ export async function createOfflineJudge(
   if (documents.every(({ object }) => object.kind === 'PolicyException')) return undefined
   const { createKyvernoJudge } = await import('./judge.ts')
   return createKyvernoJudge(documents, {
-    load: { ...STAND_IN_SETTINGS, defaultNamespace: namespace },
+    load: { ...STAND_IN_SETTINGS, exceptions: ANY_REACH, defaultNamespace: namespace },
     now,
     choice,
   })

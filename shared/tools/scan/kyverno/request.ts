@@ -10,7 +10,6 @@ import { AdmissionError } from '../../../errors.ts'
 import { fieldAt, objectAt } from '../../../json/fields.ts'
 import { SEAL_TTL_MS } from '../../../limits/seal.ts'
 import { getSignerSetting } from '../../../policy/default-deny.ts'
-import { getTrialSetting } from '../../../policy/trial.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
 import type { ServedResource } from '../../apiserver/catalog.ts'
 import type { ClusterState, RequestAttributes } from '../../apiserver/context.ts'
@@ -171,9 +170,7 @@ export function getEngine(
     cluster: 'scan',
     signal,
     pin: getPinScope(cluster),
-    hasPinPods: cluster.pin === 'pods',
-    dropsSuppliedDigests: cluster.dropsSuppliedDigests,
-    ...getTrialSetting(cluster),
+    hasPinWorkloads: cluster.pin === 'workloads',
     ...getSignerSetting(cluster),
   }
   const images = { unresolved: new Map<string, string>(), missing: new Map<string, string>() }

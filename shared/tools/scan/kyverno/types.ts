@@ -2,23 +2,18 @@ import type { Faulted } from '../../../cel/fault.ts'
 import type { HttpClient } from '../../../cluster/types.ts'
 import type { Live } from '../../../engine/host-calls/types.ts'
 import type { EngineRun } from '../../../engine/instance.ts'
-import { LISTED_ATTESTATIONS } from '../../../policy/default-deny.ts'
 import type { LoadOptions } from '../../../policy/document/options.ts'
-import type { TrialSetting } from '../../../policy/trial.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
 import type { WebhookOptions } from '../../webhook/types.ts'
 import type { ImageCoverage, JudgedRequest, PolicyChoice } from '../ports.ts'
 import type { FailingField, SkippedPolicy } from '../report.ts'
 
 /** The part of a cluster's config that verdicts depend on. */
-export interface JudgedCluster extends TrialSetting {
+export interface JudgedCluster {
   name: string
   mode?: string
   pin?: string
-  sharedWebhooks?: boolean
-  replacements?: { tags?: boolean | undefined; comparesTime?: boolean | undefined } | undefined
-  dropsSuppliedDigests?: boolean | undefined
-  needsSignerAnnotation?: boolean | undefined
+  replacements?: { tags?: boolean | undefined } | undefined
   /** Only its presence matters. */
   api?: unknown
   /** The keys of the policies that apply. All apply if this is absent. */
@@ -30,8 +25,8 @@ export interface JudgedCluster extends TrialSetting {
   }
 }
 
-/** The cluster of a scan without a config. It counts signers as a new project does, and has no other setting. */
-export const NO_CONFIG: JudgedCluster = { name: 'none', ...LISTED_ATTESTATIONS }
+/** The cluster of a scan without a config. */
+export const NO_CONFIG: JudgedCluster = { name: 'none' }
 
 /** Registries, key services and HTTP services, real or recorded. */
 export interface ScanServices {
