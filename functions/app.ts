@@ -1,7 +1,6 @@
 import { Hono } from 'hono/tiny'
 import type { ContextPorts } from '#shared/cluster/types.ts'
 import type { Config } from '#shared/deployment/config.ts'
-import { hasDefault } from '#shared/deployment/defaults.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import type { Live } from '#shared/engine/host-calls/types.ts'
 import { createInstanceState, type InstanceState } from '#shared/engine/instance.ts'
@@ -135,7 +134,6 @@ function servicesFactory(config: Config, platform: Platform, live: LiveLoader) {
       },
       keyRing,
       skipsAttestors: true,
-      warnsOfEnding: hasDefault(config.defaults, 'warnOfEnding'),
       outcomes: {
         onMissing: config.outcomes.onMissing,
         lifetimeMs: config.outcomes.lifetimeSeconds * 1000,

@@ -55,7 +55,6 @@ export function createImageReviewApp(services: Services) {
         signal,
         memory: slot,
         granted,
-        reportsOwnImages: cluster.reportsOwnImages,
         ...getSignerSetting(cluster),
         ...(exceptions && { exceptions }),
       }

@@ -1,5 +1,5 @@
 import { Hono } from 'hono/tiny'
-import { denied, errorDecision } from '#shared/admission/response.ts'
+import { errorDecision } from '#shared/admission/response.ts'
 import { createValidate } from '#shared/engine/validate.ts'
 import type { Services } from './app.ts'
 import { authenticate } from './middleware/authenticate.ts'
@@ -34,8 +34,7 @@ export function createValidateApp(
       // No mutate can pin the dry-run Pod, whose registry does not exist.
       c.get('call').followsMutate = c.get('answerDryRun') === undefined
       const { decision, error } = await evaluate(c, validate, denyUnchecked)
-      // Under `staleWebhooks: deny`, a policy that the URL names and the functions lack denies.
-      return respondWithReview(c, await reportStaleWebhook(c, decision, denied), error)
+      return respondWithReview(c, await reportStaleWebhook(c, decision), error)
     },
   )
   return app

@@ -8,7 +8,7 @@
 policies: policies
 
 # Pin images to their digests only in Pods, so that Helm, Terraform and GitOps tools see no drift.
-# With workloads, their templates are pinned too. See docs/guides/pinning.md.
+# This is the default. With workloads, their templates are pinned too. See docs/guides/pinning.md.
 pin: pods
 
 # Where the clusters reach the functions. A webhook calls <endpoint>/v1/<cluster>/<token>/ivpol/<mutate|validate>/…

@@ -13,7 +13,7 @@ import { importVerifyingKey } from '#shared/signature/keys/key.ts'
 import { publicKeyFromPem } from '#shared/signature/keys/pem.ts'
 import { getCaKey } from './logins.ts'
 import { getConfigWarnings } from './notes.ts'
-import { type ParsedConfig, parseWholeConfig } from './parse.ts'
+import { type ParsedConfig, parseWholeConfig, type Written } from './parse.ts'
 import { getPolicyOptions, type PolicySettings, salvagePolicySettings } from './policy-settings.ts'
 import { loadTrust, type TrustStore } from './trust/store.ts'
 
@@ -29,12 +29,13 @@ export interface ConfigFiles {
   policyOptions: LoadOptions
   /** `exceptions.maxDays`, which only `lint` and the commands that ship policies add to those options. */
   exceptionLimit: ExceptionLimit
+  written: Written
 }
 
 /** A config file, checked, with its trusted roots. Throws `CONFIG_INVALID` with `file:line:column` of every error. */
 export async function readConfig(file: string, now: number = Date.now()): Promise<ConfigFiles> {
   const yaml = await readYaml(file)
-  const { config: checked, exceptionLimit } = checkWholeConfig(yaml)
+  const { config: checked, exceptionLimit, written } = checkWholeConfig(yaml)
   const folder = path.dirname(file)
   try {
     const read = async (name: string) => (await readText(name, 'CONFIG_INVALID')).text
@@ -50,8 +51,8 @@ export async function readConfig(file: string, now: number = Date.now()): Promis
       ...(policyBundle !== undefined && { policyBundle }),
     }
     // The file has the key `exceptions` even if that holds only `maxDays`, so advice must not add it.
-    const written = exceptionLimit.maxExceptionDays !== undefined && { exceptions: {} }
-    const policyOptions = { ...written, ...getPolicyOptions(config, trust, now) }
+    const withKey = exceptionLimit.maxExceptionDays !== undefined && { exceptions: {} }
+    const policyOptions = { ...withKey, ...getPolicyOptions(config, trust, now) }
     const notes = () => [
       ...yaml.lookalikes,
       ...[...trust.notes(), ...getConfigWarnings(config, now)].map((note) =>
@@ -65,6 +66,7 @@ export async function readConfig(file: string, now: number = Date.now()): Promis
       rootWarnings: trust.notes,
       policyOptions,
       exceptionLimit,
+      written,
     }
   } catch (thrown) {
     throw locateErrors(yaml, thrown)

@@ -7,7 +7,6 @@ import type {
   SecretsConfig,
   SinkConfig,
 } from '#shared/deployment/config.ts'
-import { hasDefault } from '#shared/deployment/defaults.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import { valueAt } from '#shared/json/fields.ts'
 import { isRecord } from '#shared/json.ts'
@@ -17,8 +16,8 @@ import { resolveKeyReference, resolveKmsKey } from '#shared/signature/keys/kms-r
 import { findLoginErrors, resolveLogin } from './logins.ts'
 import { toSource } from './registry-credentials.ts'
 import { checkControllerSecrets } from './schema/controller.ts'
-import { applyDefaults } from './schema/defaults.ts'
 import { checkPullSecrets } from './schema/pull-secrets.ts'
+import { splitRetired } from './schema/retired.ts'
 import { CONFIG, type ConfigDocument } from './schema/root.ts'
 import { checkStoredVariables } from './schema/secrets.ts'
 import { checkFields, type Issue } from './schema/values.ts'
@@ -40,6 +39,15 @@ export interface ParsedConfig {
   config: Config
   /** `exceptions.maxDays`, which only the command line reads. */
   exceptionLimit: ExceptionLimit
+  written: Written
+}
+
+/** What the file says, where `Config` does not show it. It is no part of a deployment. */
+export interface Written {
+  /** The retired keys that the file has, with their values. */
+  retired: Record<string, unknown>
+  /** The names of the clusters whose `pin` the reader chose. */
+  clustersWithoutPin: string[]
 }
 
 /**
@@ -54,12 +62,20 @@ export function parseConfig(input: unknown): Config {
 export function parseWholeConfig(input: unknown): ParsedConfig {
   // A command reads one config, so compiling the schema would cost more than it saves.
   const options = { error: describeIssue, reportInput: true, jitless: true }
-  const result = CHECKED_CONFIG.safeParse(input, options)
-  const config = result.data && toConfig(result.data)
-  const errors = config ? findLoginErrors(config) : listErrors(result.error?.issues ?? [])
+  const { retired, rest } = splitRetired(input)
+  const { data: document, error } = CHECKED_CONFIG.safeParse(rest, options)
+  const config = document && toConfig(document)
+  const errors = config ? findLoginErrors(config) : listErrors(error?.issues ?? [])
   if (config && errors.length === 0) {
-    const maxDays = result.data?.exceptions?.maxDays
-    return { config, exceptionLimit: maxDays === undefined ? {} : { maxExceptionDays: maxDays } }
+    const maxDays = document.exceptions?.maxDays
+    const clustersWithoutPin = document.clusters
+      .filter(({ pin = document.pin }) => pin === undefined)
+      .map(({ name }) => name)
+    return {
+      config,
+      exceptionLimit: maxDays === undefined ? {} : { maxExceptionDays: maxDays },
+      written: { retired, clustersWithoutPin },
+    }
   }
   const lines = errors.map(({ path, message }) => `${path}: ${message}`)
   throw new AdmissionError('CONFIG_INVALID', `invalid config:\n${lines.join('\n')}`, { errors })
@@ -147,8 +163,7 @@ function checkKubernetesSink({ clusters: listed, events }: Record<string, unknow
 function toConfig(document: ConfigDocument): Config {
   const { key, ...outcomes } = document.outcomes
   const { credentials, ...registries } = document.registries
-  const { policyBundle, pin, trialUntilDeny, secrets, exceptions, ...rest } =
-    applyDefaults(document)
+  const { policyBundle, pin, secrets, exceptions, ...rest } = document
   return {
     ...rest,
     ...(exceptions && withoutMaxDays(exceptions)),
@@ -164,24 +179,15 @@ function toConfig(document: ConfigDocument): Config {
     events: toEvents(document.events),
     ...(policyBundle && { policyBundle: toPolicyBundle(policyBundle) }),
     clusters: document.clusters.map((cluster) => ({
-      ...(pin && { pin }),
-      ...(trialUntilDeny && { trialUntilDeny }),
-      ...(trialUntilDeny &&
-        hasDefault(document.defaults, 'trialKeepsTags') && { trialKeepsTags: true }),
-      ...(hasDefault(document.defaults, 'sharedWebhooks') && { sharedWebhooks: true }),
-      ...(hasDefault(document.defaults, 'dropsSuppliedDigests') && { dropsSuppliedDigests: true }),
-      ...(hasDefault(document.defaults, 'needsSignerAnnotation') && {
-        needsSignerAnnotation: true,
-      }),
-      ...(hasDefault(document.defaults, 'reportsOwnImages') && { reportsOwnImages: true }),
-      ...(hasDefault(document.defaults, 'shortUrls') && { shortUrls: true }),
+      pin: pin ?? choosePin(cluster),
       ...toCluster(cluster),
-      ...(cluster.replacements &&
-        hasDefault(document.defaults, 'comparesTime') && {
-          replacements: { ...cluster.replacements, comparesTime: true },
-        }),
     })),
   }
+}
+
+/** Without a digest map, the verified list admits only Pods whose templates have digests. */
+function choosePin({ replacements }: Pick<ClusterConfig, 'replacements'>): 'workloads' | 'pods' {
+  return replacements && !replacements.tags ? 'workloads' : 'pods'
 }
 
 /** `maxDays` is no part of a deployment, so that setting it changes no hash. */

@@ -1,10 +1,8 @@
 import { resolveFrom } from '#cli/files/resolve.ts'
 import type { Config } from '#shared/deployment/config.ts'
-import { hasDefault } from '#shared/deployment/defaults.ts'
 import { toImageReviewCluster } from '#shared/deployment/image-review-policies.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
-import { OPT_IN_KEYS } from '#shared/policy/types.ts'
 import { parseConfig } from './parse.ts'
 import { getKnownRegistries } from './registry-credentials.ts'
 import { loadTrust, type TrustStore } from './trust/store.ts'
@@ -28,12 +26,6 @@ export function getPolicyOptions(config: Config, trust: TrustStore, now: number)
     ...(config.revocation !== undefined && { notaryRevocation: config.revocation.mode }),
     ...(config.exceptions !== undefined && { exceptions: config.exceptions }),
     ignoreOtherKinds: config.ignoreOtherKinds ?? false,
-    missingOptIns: OPT_IN_KEYS.filter((key) => config.ignoreOtherKinds && !config[key]),
-    checksKustomization: hasDefault(config.defaults, 'checkKustomization'),
-    dropsStrayNamespace: hasDefault(config.defaults, 'dropStrayNamespace'),
-    refusesUnrendered: hasDefault(config.defaults, 'refuseUnrendered'),
-    refusesEmptiedExceptions: hasDefault(config.defaults, 'refuseEmptiedExceptions'),
-    confinesExceptions: hasDefault(config.defaults, 'confineExceptions'),
     exceptionLists: config.clusters.flatMap(({ name, exceptions }) =>
       exceptions ? { cluster: name, keys: exceptions } : [],
     ),
@@ -50,10 +42,8 @@ export function getPolicyOptions(config: Config, trust: TrustStore, now: number)
 
 /** The only config sections that loading policies depends on. */
 const SECTIONS = [
-  'defaults',
   'policies',
   'ignoreOtherKinds',
-  ...OPT_IN_KEYS,
   'exceptions',
   'kms',
   'registries',

@@ -25,10 +25,7 @@ export interface ReviewVariables extends ConcurrencyVariables, LogVariables {
   phase: Phase
   /** Set for the dry run with which `countersign sync` tests the webhooks. */
   answerDryRun?: AnswerDryRun
-  /**
-   * Set under `trialUntilDeny`. It turns a denial into a warning if all of the webhook's policies
-   * are on trial.
-   */
+  /** Turns a denial into a warning if all of the webhook's policies are on trial. */
   onDenied?: (denial: EngineDecision) => EngineDecision
 }
 

@@ -39,7 +39,7 @@ interface DryRunRequest extends Pick<FunctionReport, 'phase' | 'policySet'>, Dea
   url: CalledUrl
 }
 
-/** Prepares the answer to the dry-run Pod. Older commands compare the first warning exactly. */
+/** Prepares the answer to the dry-run Pod. Commands compare the first warning exactly. */
 export async function prepareDryRunAnswer(
   path: string,
   { phase, policySet, cluster, request, deadline, call, url }: DryRunRequest,

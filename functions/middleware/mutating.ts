@@ -58,7 +58,7 @@ function listMutating(deployment: Deployment): PolicyOutline[] {
   return policies
 }
 
-/** Undefined for a URL without a range, which runs the policies that it names, as under `deny`. */
+/** Undefined for a URL without a range, which runs the policies that it names. */
 function readShare(
   c: ReviewContext,
   { selector }: StaleWebhook,

@@ -16,7 +16,6 @@ import { type AdmissionError, type ErrorCode, toAdmissionError } from '#shared/e
 import { type JsonValue, parseJson } from '#shared/json.ts'
 import { lazy } from '#shared/lazy.ts'
 import { getSignerSetting } from '#shared/policy/default-deny.ts'
-import { getTrialSetting } from '#shared/policy/trial.ts'
 import { isMutatingScope, type PolicyScope } from '#shared/policy/types.ts'
 import type { HashPort } from '#shared/ports.ts'
 import { type Body, readBody } from './body.ts'
@@ -24,11 +23,11 @@ import type { ConcurrencyVariables } from './concurrency.ts'
 import { type ReviewContext, type ReviewVariables, respondToUid } from './decision.ts'
 import type { TryLogins } from './dry-run.ts'
 import { type Bindings, type Env, respond, textReply } from './http.ts'
+import { admitOnTrial, isTrialCall, readTrialMark } from './trial.ts'
 import { type CalledUrl, createUrlReader } from './webhook-url.ts'
 
 const loadDryRun = lazy(() => import('./dry-run.ts'))
 const loadStaleWebhook = lazy(() => import('./stale-webhook.ts'))
-const loadTrial = lazy(() => import('./trial.ts'))
 
 export interface ReviewOptions {
   deployment: Deployment
@@ -57,10 +56,9 @@ export function review(
   const clusterPolicies = perCluster((cluster) => {
     const granted = getClusterPolicies(deployment, cluster, hash)
     const expand = createNameExpander(deployment, cluster, hash)
-    return { granted, readUrl: createUrlReader(cluster, granted, expand) }
+    return { granted, readUrl: createUrlReader(granted, expand) }
   })
   const { contact } = deployment.config
-  const evaluatesStale = deployment.config.staleWebhooks === 'evaluate'
   return async (c, next) => {
     const parsed = parseBody(await readReviewBody(c, maxBodyBytes))
     const { granted, readUrl } = clusterPolicies(c.get('cluster'))
@@ -72,9 +70,8 @@ export function review(
     c.set('call', call)
     c.set('phase', phase)
     c.set('policySet', granted.policySet)
-    const isStale = evaluatesStale && isStaleUrl(url, granted, c.env)
-    if (call.trialUntilDeny && !isMutatingScope(scope)) {
-      const { admitOnTrial, isTrialCall } = await loadTrial()
+    const isStale = isStaleUrl(url, granted, c.env)
+    if (!isMutatingScope(scope)) {
       const webhook = { call, url, isStale }
       c.set('onDenied', (denial) =>
         isTrialCall(webhook, deployment, c.env) ? admitOnTrial(denial) : denial,
@@ -88,14 +85,9 @@ export function review(
       }
       if (isStale) {
         const { readStaleUrl, refuseFallback } = await loadStaleWebhook()
-        call.stale = readStaleUrl(url, deployment, granted, hash)
-        if (call.trialKeepsTags) {
-          const isOfTrial = (await loadTrial()).readTrialMark(
-            { call, url },
-            deployment,
-            c.get('cluster'),
-          )
-          call.stale = { ...call.stale, isOfTrial }
+        call.stale = {
+          ...readStaleUrl(url, deployment, granted, hash),
+          isOfTrial: readTrialMark({ call, url }, deployment, c.get('cluster')),
         }
         if (c.env.isFallback) c.env.refused ??= refuseFallback()
       }
@@ -117,9 +109,9 @@ export function review(
 }
 
 /**
- * True if the URL is not one that these policies would be given. A URL with names and without hashes
- * is from before `evaluate`, and may lack a policy. Embedded policies, which deny a stale webhook,
- * answer it as they did then.
+ * True if the URL is not one that these policies would be given. Clusters have stored URLs with
+ * names and without hashes, and those may lack a policy. Embedded policies, which deny a stale
+ * webhook, evaluate the policies that such a URL names.
  */
 function isStaleUrl(
   { policies, hashes, unknown }: CalledUrl,
@@ -184,12 +176,9 @@ function engineCall(
     signers,
     webhookSelects: cluster.api === undefined,
     pin: getPinScope(cluster),
-    hasPinPods: cluster.pin === 'pods',
-    dropsSuppliedDigests: cluster.dropsSuppliedDigests,
-    reportsOwnImages: cluster.reportsOwnImages,
+    hasPinWorkloads: cluster.pin === 'workloads',
     pinsOldTags: cluster.replacements !== undefined,
     mutateMayFailOpen: cluster.replacements !== undefined || cluster.webhooks?.forceIgnore === true,
-    ...getTrialSetting(cluster),
     signal,
     timeMs,
     memory: c.get('slot'),

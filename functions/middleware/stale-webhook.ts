@@ -74,8 +74,8 @@ function createStaleUrlReader(
 }
 
 /**
- * A URL without hashes is trusted as far as under `deny`, so that the switch to `evaluate` denies
- * nothing new: while all its names are known, each policy is taken to have its webhook.
+ * Clusters have stored URLs without hashes, and must keep admitting until their sync. While all names
+ * of such a URL are known, each policy is taken to have its webhook.
  */
 function trustNames(
   { scope, policies: names, unknown }: CalledUrl,
@@ -100,7 +100,7 @@ export function refuseFallback(): AdmissionError {
   return new AdmissionError('POLICY_BUNDLE_UNAVAILABLE', message)
 }
 
-/** Adds the warning, audit annotations and log field of a stale webhook under `evaluate`. */
+/** Adds the warning, audit annotations and log field of a stale webhook. */
 export function reportEvaluated(
   decision: EngineDecision,
   unknown: readonly string[],

@@ -55,12 +55,11 @@ export function isTrialCall(
   return isTrial
 }
 
-function areAllOnTrial({ call, url, isStale }: WebhookCall, deployment: Deployment): boolean {
-  if (!isStale && url.unknown.length > 0) return false
+function areAllOnTrial({ call, isStale }: WebhookCall, deployment: Deployment): boolean {
   const evaluated = isStale
     ? listGranted(deployment, call).filter(({ kind }) => !isMutatingKind(kind))
     : listNamed(deployment, call)
-  return evaluated.every((policy) => isOnTrial(policy, call))
+  return evaluated.every(isOnTrial)
 }
 
 /**
@@ -73,7 +72,7 @@ export function describeTrial(
 ): 'ended' | 'unknown' | undefined {
   if (!hasTrialMark(url.hashes)) return undefined
   const failsClosed = (policy: PolicyOutline) =>
-    policy.failurePolicy === 'Fail' && !isOnTrial(policy, call)
+    policy.failurePolicy === 'Fail' && !isOnTrial(policy)
   if (!url.unknown.some(isShortName))
     return listNamed(deployment, call).some(failsClosed) ? 'ended' : undefined
   return listNamed(deployment, { ...call, policies: [] }).some(failsClosed) ? 'unknown' : undefined

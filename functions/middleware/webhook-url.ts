@@ -1,5 +1,4 @@
 import { Cache } from '#shared/cache.ts'
-import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { ClusterPolicies } from '#shared/deployment/deployment.ts'
 import type { ExpandNames } from '#shared/deployment/url-names.ts'
 import { MAX_READABLE_NAMES } from '#shared/limits/webhook.ts'
@@ -24,7 +23,6 @@ export interface CalledUrl extends UrlSegments {
  * object again, so that no request pays for the number of policies that its webhook has.
  */
 export function createUrlReader(
-  { reportsOwnImages }: ClusterConfig,
   { names }: ClusterPolicies,
   expand: ExpandNames,
 ): (scope: PolicyScope, path: string) => CalledUrl {
@@ -33,8 +31,7 @@ export function createUrlReader(
     const written = parseWebhookPath(path)
     const { policies, signers } = expand(scope, written)
     const unknown = policies.filter((name) => !names[scope].has(name))
-    const asked =
-      reportsOwnImages && isImageScope(scope) ? abridge(written.policies) : written.policies
+    const asked = isImageScope(scope) ? abridge(written.policies) : written.policies
     return { scope, policies, signers, hashes: written.hashes, asked, unknown }
   }
   return (scope, path) => {
@@ -46,7 +43,7 @@ export function createUrlReader(
   }
 }
 
-/** Under `staleWebhooks: deny`, a URL can still name hundreds of vendors. */
+/** A URL that a cluster has stored can name hundreds of vendors. */
 function abridge(names: readonly string[]): readonly string[] {
   return appendRest(names.slice(0, MAX_READABLE_NAMES), names.length)
 }

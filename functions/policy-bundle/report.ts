@@ -46,8 +46,6 @@ export function toBundleRecord(
     ...inUse(accepted),
     policyBundleAge: Math.max(0, Math.round(ageMs / 1000)),
     policyBundleFaults: errorCount,
-    // One release logged the count under this name only, so log queries may use it.
-    policyBundleErrors: errorCount,
     ...(error && { error: { code: error.code, message: error.message } }),
     ...(metrics && { _aws: { Timestamp: now, CloudWatchMetrics: DEFINITION } }),
   }

@@ -2,7 +2,6 @@ import type { Platform } from '#functions/adapters/ports.ts'
 import type { Phases } from '#functions/app.ts'
 import type { Config } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
-import { getPinScope } from '#shared/engine/types.ts'
 import { loadRuntime } from '#shared/policy/prepare.ts'
 import {
   type CompiledPolicy,
@@ -38,7 +37,6 @@ export function preload(
   const renewsToken = config.kms.vault?.tokenEnv !== undefined
   const stores = config.secrets?.variables.map(({ service }) => service) ?? []
   const mutations = phases.mutate ? policies.flatMap((each) => each.mutations ?? []) : []
-  const hasTrials = config.clusters.some((each) => each.trialUntilDeny)
   const chunks: Chunk[] = [
     [mutations.length > 0, () => import('#functions/middleware/mutating.ts')],
     [mutations.length > 0, () => import('#shared/engine/mutating/request.ts')],
@@ -47,11 +45,7 @@ export function preload(
       () => import('#shared/engine/mutating/schemas.ts'),
     ],
     [seals, () => import('#shared/engine/existing/controlled.ts')],
-    [
-      (hasTrials || config.clusters.some(getPinScope)) && seals,
-      () => import('#shared/engine/kept-tags.ts'),
-    ],
-    [hasTrials, () => import('#functions/middleware/trial.ts')],
+    [seals, () => import('#shared/engine/kept-tags.ts')],
     [
       phases.validate !== undefined && policies.some(({ kind }) => isValidatingKind(kind)),
       () => import('#shared/engine/validating.ts'),

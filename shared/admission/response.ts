@@ -1,4 +1,3 @@
-import { wellFormed } from '../bytes.ts'
 import { type AdmissionError, type Diagnostic, type ErrorCode, isOutage } from '../errors.ts'
 import {
   MAX_AUDIT_VALUE_CHARS,
@@ -181,7 +180,7 @@ export function cleanAuditAnnotations(
     const base = cleanKey(key)
     let name = base
     for (let n = 2; Object.hasOwn(out, name); n++) name = `${base.slice(0, 58)}.${n}`
-    out[name] = truncate(wellFormed(value), MAX_AUDIT_VALUE_CHARS)
+    out[name] = truncate(value.toWellFormed(), MAX_AUDIT_VALUE_CHARS)
   }
   return out
 }

@@ -6,21 +6,14 @@ import type { CloudPublicKey, KmsKey, KmsPublicKey } from '../ports.ts'
 import type { RegistryCopy } from '../registry/copies.ts'
 import type { MirrorRule } from '../registry/mirrors/rules.ts'
 import type { RevocationMode } from '../signature/revocation/types.ts'
-import type { DefaultsVersion } from './defaults.ts'
 
 /** The validated `countersign.yaml`. It only names secrets, so function bundles can embed it. */
 export interface Config {
-  /** See `hasDefault`. The keys that it sets are already filled in. */
-  defaults?: DefaultsVersion
   policies: string
-  /** This, the next two and `exceptions` are used only when policies are loaded. */
+  /** This and `exceptions` are used only when policies are loaded. */
   ignoreOtherKinds?: boolean
-  validatingPolicies?: boolean
-  mutatingPolicies?: boolean
   exceptions?: ExceptionOptions
-  /** What a webhook gets that was generated from other policies. `deny` when absent. */
-  staleWebhooks?: 'evaluate' | 'deny'
-  /** What `deploy` does if the new version fails its check. `warn` when absent. */
+  /** What `deploy` does if the new version fails its check. `stop` when absent. */
   deployCheck?: 'stop' | 'warn'
   /** Whom the reader of a denial can ask. No verdict depends on it. */
   contact?: string
@@ -92,22 +85,8 @@ export interface ClusterConfig {
   mtls?: { fingerprints?: readonly string[]; subjects?: readonly string[] }
   /** `audit`: nothing is denied. `enforce` when absent. */
   mode?: 'enforce' | 'audit'
-  /** Its own, or else the top-level one. `workloads` when absent. */
+  /** `pods` when absent. The reader of a config file sets it for every cluster. */
   pin?: 'workloads' | 'pods'
-  /** From the top level: policies that do not deny are on trial. See `isOnTrial`. */
-  trialUntilDeny?: true
-  /** From `defaults`: a policy on trial writes no digest. */
-  trialKeepsTags?: true
-  /** From `defaults`: policies with the same match conditions share a webhook. */
-  sharedWebhooks?: true
-  /** From `defaults`: under `pin: pods`, a digest that somebody has supplied is not written back. */
-  dropsSuppliedDigests?: true
-  /** From `defaults`: an attestation counts for default deny only if its policy's annotation says so. */
-  needsSignerAnnotation?: true
-  /** From `defaults`: a policy that matches none of a request's images is reported only if it fails. */
-  reportsOwnImages?: true
-  /** From `defaults`: a webhook's URL has one name for all of its image policies. */
-  shortUrls?: true
   /** `api` is that of a simulation, and the deployed functions have none. No config file has this key. */
   isApiSimulated?: true
   limits?: { bodyBytes?: number; concurrentReviews?: number }
@@ -141,8 +120,6 @@ export interface ClusterConfig {
     validHours: number
     /** A refresh writes the digest map, so that workloads that name tags come back too. */
     tags?: boolean
-    /** From `defaults`: an image policy that only compares with the time can use the list. */
-    comparesTime?: true
   }
   /** Its presence, even if empty, enables image reviews. */
   imageReview?: ImageReviewConfig

@@ -69,16 +69,6 @@ export function getClusterPolicies(
   }
 }
 
-/** The `policySet` that a cluster's webhooks are generated with. Under `deny`, URLs have no hash. */
-export function getUrlPolicySet(
-  deployment: Pick<Deployment, 'config' | 'policies' | 'index'>,
-  cluster: Pick<ClusterConfig, 'policies' | 'exceptions'>,
-  hash: HashPort,
-): string | undefined {
-  if (deployment.config.staleWebhooks !== 'evaluate') return undefined
-  return getClusterPolicies(deployment, cluster, hash).policySet
-}
-
 const POLICY_SET_CHARS = 12
 
 /** Hashes the policy hashes, which cover their exceptions, independently of order. */

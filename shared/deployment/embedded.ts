@@ -3,12 +3,7 @@ import type { PolicyIndex } from '../policy/policy-index.ts'
 import type { CompiledPolicy } from '../policy/types.ts'
 import { type Deployment, withIndex } from './deployment.ts'
 import { packSimilarPolicies } from './packing.ts'
-import {
-  createPolicyLoader,
-  type PackedPolicies,
-  type PackedPolicy,
-  unpackPolicies,
-} from './unpacking.ts'
+import { createPolicyLoader, type PackedPolicies, type PackedPolicy } from './unpacking.ts'
 
 // A function's code holds its deployment as lines of JSON. The first has all but the policies, and
 // each further line has one of those, so that a function parses only the policies that it needs.
@@ -22,10 +17,8 @@ interface PackedIndex {
 
 type PackedMember = readonly [at: number, name: string, hash: string, ...repositories: string[]]
 
-/** Builds before 0.9, which `simulate` may be given, have only this line, with `policies` and `plain`. */
 type FirstLine = Omit<Deployment, 'policies' | 'index'> &
-  Pick<PackedPolicies, 'roots'> &
-  Partial<PackedPolicies> & { index?: PackedIndex; plain?: true }
+  Pick<PackedPolicies, 'roots'> & { index?: PackedIndex }
 
 /**
  * The text that is embedded in function bundles. Without the index of its policies, a function
@@ -77,11 +70,10 @@ function parseLine(line: string): unknown {
 /** Parses the embedded Deployment. It comes from `formatDeployment`, so only presence is checked. */
 export function parseDeployment(text: string): Deployment {
   const [head = '', ...lines] = text.split('\n')
-  const first = (lines.length === 0 ? parseJson(head) : parseLine(head)) as FirstLine | null
+  const first = parseLine(head) as FirstLine | null
   if (!first?.config || !first.hash || !first.roots)
     throw new TypeError('the bundle holds no deployment; `countersign build` makes bundles')
-  const { policies: inFirst, roots, index, plain: _, ...rest } = first
-  if (inFirst) return { ...rest, policies: unpackPolicies({ policies: inFirst, roots }) }
+  const { roots, index, ...rest } = first
   const load = createPolicyLoader((at) => parseLine(lines[at] ?? '') as PackedPolicy, roots)
   let all: CompiledPolicy[] | undefined
   const deployment = {

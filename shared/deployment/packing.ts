@@ -2,20 +2,15 @@ import { type JsonValue, stringifyJson } from '../json.ts'
 import { type CompiledPolicy, policyId } from '../policy/types.ts'
 import { type PackedPolicies, type PackedPolicy, withRoots } from './unpacking.ts'
 
-/** Packs policies in the form that every release reads, in which only variants share members. */
-export function packPolicies(policies: readonly CompiledPolicy[]): PackedPolicies {
-  let base: CompiledPolicy | undefined
-  return pack(policies, (policy) => {
-    if (policy.autogen === undefined) base = policy
-    if (base === undefined || base === policy || policyId(base) !== policyId(policy)) return policy
-    return findDifference(policy, base) ?? policy
-  })
-}
-
 /** Packs policies so that similar ones share members, as the policies of vendors do. */
 export function packSimilarPolicies(policies: readonly CompiledPolicy[]): PackedPolicies {
+  const roots: string[] = []
+  const placeRoot = (root: string) => {
+    if (!roots.includes(root)) roots.push(root)
+    return String(roots.indexOf(root))
+  }
   const firsts = new Map<string, { policy: CompiledPolicy; like: number }>()
-  return pack(policies, (policy, at) => {
+  const shorten = (policy: CompiledPolicy, at: number): PackedPolicy => {
     const differences = describeSimilar(policy).flatMap((key) => {
       const first = firsts.get(key)
       if (first === undefined) firsts.set(key, { policy, like: at })
@@ -24,7 +19,8 @@ export function packSimilarPolicies(policies: readonly CompiledPolicy[]): Packed
     })
     const [shortest = policy] = differences.sort((a, b) => measure(a) - measure(b))
     return shortest
-  })
+  }
+  return { policies: policies.map((policy) => withRoots(policy, placeRoot)).map(shorten), roots }
 }
 
 /** Policies that have one of these texts in common are likely to have large members in common. */
@@ -37,20 +33,6 @@ function describeSimilar(policy: CompiledPolicy): string[] {
 
 function measure(packed: PackedPolicy): number {
   return Object.values(packed).reduce<number>((sum, value) => sum + toJson(value).length, 0)
-}
-
-function pack(
-  policies: readonly CompiledPolicy[],
-  shorten: (policy: CompiledPolicy, at: number) => PackedPolicy,
-): PackedPolicies {
-  const roots: string[] = []
-  const placed = policies.map((policy) =>
-    withRoots(policy, (root) => {
-      if (!roots.includes(root)) roots.push(root)
-      return String(roots.indexOf(root))
-    }),
-  )
-  return { policies: placed.map(shorten), roots }
 }
 
 /** Undefined if `other` has a member that the policy lacks. */

@@ -6,14 +6,7 @@ import type { ClusterConfig, Config } from './config.ts'
 /** The keys that `hashSettings` leaves out. Every other key is compared, a new one too. */
 const UNCOMPARED: ReadonlySet<string> = new Set([
   // These are covered by the policy set's hash and the mode, which the functions report too.
-  ...[
-    'policies',
-    'ignoreOtherKinds',
-    'validatingPolicies',
-    'mutatingPolicies',
-    'exceptions',
-    'trust',
-  ],
+  ...['policies', 'ignoreOtherKinds', 'exceptions', 'trust'],
   ...['clusters.policies', 'clusters.exceptions', 'clusters.mode'],
   // These tell commands how to reach a cluster, and what to write into it.
   ...[
@@ -22,13 +15,9 @@ const UNCOMPARED: ReadonlySet<string> = new Set([
     'clusters.platform',
     'clusters.kubernetes',
     'clusters.webhooks',
-    'clusters.sharedWebhooks',
-    'clusters.shortUrls',
     'clusters.replacements',
   ],
   ...['clusters.imageReview.allowTTLSeconds', 'clusters.imageReview.denyTTLSeconds'],
-  // The keys that this sets are compared instead, so writing them out changes no hash.
-  'defaults',
   // Only `deploy` reads this.
   'deployCheck',
   // This is only text in a response, so a sync or a refresh need not wait for its deployment.
@@ -44,9 +33,30 @@ const UNCOMPARED: ReadonlySet<string> = new Set([
   'kms.pinned',
 ])
 
+/**
+ * No config has these members, but the hashes do. Clusters have stored `hashVerdictSettings` in their
+ * verified lists, and functions of 0.10.0 report the same hashes as these only if they follow the same rules.
+ */
+const CONSTANT = {
+  config: { staleWebhooks: 'evaluate' },
+  cluster: {
+    trialUntilDeny: true,
+    trialKeepsTags: true,
+    dropsSuppliedDigests: true,
+    needsSignerAnnotation: true,
+    reportsOwnImages: true,
+  },
+}
+
+/** The config with only this cluster, in the form that is hashed. */
+function toHashed(config: Config, cluster: ClusterConfig) {
+  const own = { ...cluster, ...CONSTANT.cluster, pin: cluster.pin ?? 'pods' }
+  return { ...config, ...CONSTANT.config, clusters: [own] }
+}
+
 /** A hash of the config, with only this cluster. Functions report it as `settings`. */
 export function hashSettings(config: Config, cluster: ClusterConfig, hash: HashPort): string {
-  return hashJson(selectCompared({ ...config, clusters: [cluster] }, '', UNCOMPARED), hash)
+  return hashJson(selectCompared(toHashed(config, cluster), '', UNCOMPARED), hash)
 }
 
 /** The keys that `hashAdmissionSettings` leaves out. Every other key counts, a new one too. */
@@ -64,11 +74,11 @@ export function hashAdmissionSettings(
   cluster: ClusterConfig,
   hash: HashPort,
 ): string {
-  return hashJson(selectCompared({ ...config, clusters: [cluster] }, '', WITHOUT_ADMISSION), hash)
+  return hashJson(selectCompared(toHashed(config, cluster), '', WITHOUT_ADMISSION), hash)
 }
 
-/** The keys that `hashFormerVerdictSettings` leaves out. Stored lists depend on them. */
-const FORMERLY_WITHOUT_VERDICT: ReadonlySet<string> = new Set([
+/** The keys that `hashVerdictSettings` leaves out. Every other key counts, a new one too. */
+const WITHOUT_VERDICT: ReadonlySet<string> = new Set([
   ...UNCOMPARED,
   // These say who may call the functions, and within which limits.
   ...['clusters.tokens', 'clusters.bearer', 'clusters.mtls', 'clusters.cidrs'],
@@ -85,13 +95,6 @@ const FORMERLY_WITHOUT_VERDICT: ReadonlySet<string> = new Set([
     'registries.tagCacheSeconds',
     'clusters.api',
   ],
-  // Not every command reads these files, and what a registry sends is checked by its digest.
-  ...['registries.tls', 'clusters.pullSecrets.ca'],
-])
-
-/** The keys that `hashVerdictSettings` leaves out. Every other key counts, a new one too. */
-const WITHOUT_VERDICT: ReadonlySet<string> = new Set([
-  ...FORMERLY_WITHOUT_VERDICT,
   // These say how a signature or a key is reached, so people change them during an outage. If a
   // change blocks a registry or breaks a login, the next refresh notices when it verifies again.
   ...['registries', 'clusters.pullSecrets'],
@@ -101,16 +104,6 @@ const WITHOUT_VERDICT: ReadonlySet<string> = new Set([
   // to distrust a verdict.
   ...['http', 'staleWebhooks'],
 ])
-
-/** `hashVerdictSettings` of the releases before 0.6, whose webhooks may still be in a cluster. */
-export function hashFormerVerdictSettings(
-  config: Config,
-  cluster: ClusterConfig,
-  hash: HashPort,
-): string {
-  const own = { ...config, clusters: [cluster] }
-  return hashJson(selectCompared(own, '', FORMERLY_WITHOUT_VERDICT), hash)
-}
 
 /** A hash of the settings that can change whether a cluster's image policies pass a pinned image. */
 export function hashVerdictSettings(
@@ -122,7 +115,7 @@ export function hashVerdictSettings(
   // them a block list sees.
   const copies = config.registries.copies?.map(({ prefix, origin }) => `${prefix} ${origin}`).sort()
   return hashJson(
-    selectCompared({ ...config, copies, clusters: [cluster] }, '', WITHOUT_VERDICT),
+    selectCompared({ ...toHashed(config, cluster), copies }, '', WITHOUT_VERDICT),
     hash,
   )
 }
@@ -141,17 +134,16 @@ function selectCompared(value: unknown, prefix: string, leftOut: ReadonlySet<str
 
 /**
  * A hash of the cluster's caller credentials and its main admission settings. Functions report it
- * as `config`. Its inputs must not change, since earlier builds of the same version report no other
- * hash of the settings.
+ * as `config`.
  */
 export function hashAccess(config: Config, cluster: ClusterConfig, hash: HashPort): string {
-  const { tokens, bearer, cidrs, mtls, notAfter, pin, limits, imageReview, api } = cluster
-  const { staleWebhooks, outcomes, registries, revocation, http, policyBundle } = config
+  const { tokens, bearer, cidrs, mtls, notAfter, pin = 'pods', limits, imageReview, api } = cluster
+  const { outcomes, registries, revocation, http, policyBundle } = config
   const { noReferrersApi } = registries
   const settings = [
     { tokens, bearer, cidrs, mtls, notAfter, pin, limits },
     { reviewed: imageReview && (imageReview.policies ?? true), api: api?.server },
-    { staleWebhooks, onMissing: outcomes.onMissing, revocation, http, noReferrersApi },
+    { ...CONSTANT.config, onMissing: outcomes.onMissing, revocation, http, noReferrersApi },
     [registries.allow, registries.plainHttp, registries.mirrors, registries.credentials],
     [policyBundle?.onUnavailable, policyBundle?.minSequence],
   ]

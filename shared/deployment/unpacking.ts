@@ -3,7 +3,8 @@ import type { AttestorDraft } from '../signature/types.ts'
 
 /**
  * A policy, or the members in which it differs from an earlier one. That is the policy at the
- * position `like`. Without `like` and `name`, it is the last policy that is no variant.
+ * position `like`. Stored bundles also have variants without `like` and `name`, which differ from
+ * the last policy that is no variant.
  */
 export type PackedPolicy = Partial<CompiledPolicy> & { like?: number }
 
@@ -13,7 +14,7 @@ export interface PackedPolicies {
   roots: readonly string[]
 }
 
-/** Reverses both ways of packing. Throws TypeError for a policy that is like no earlier one. */
+/** Unpacks the policies of a bundle. Throws TypeError for a policy that is like no earlier one. */
 export function unpackPolicies({ policies, roots }: PackedPolicies): CompiledPolicy[] {
   let base: number | undefined
   const explicit = policies.map((policy, at) => {

@@ -35,7 +35,7 @@ export async function readCustomWorkload(
 ): Promise<CustomWorkload | undefined> {
   const { request } = view
   // Where the tags of a workload stay as written, they are verified as if they were pinned.
-  const pin = getPinScopeOf(request.object, run.call.pin) && 'nothing'
+  const pin = getPinScopeOf(request.object, run.call.pin) === 'workloads' ? 'workloads' : 'nothing'
   const call: EngineCall = { ...run.call, workload: request, pin }
   const policies = await run.instance.select(request, call)
   if (policies.length === 0) return undefined

@@ -73,7 +73,7 @@ export async function listExemptTagsToSeal(
   const needed = await listNeededImages(denying, view, run)
   if (needed.length === 0) return []
   const { namesSigner } = await import('../policy/analysis/signers.ts')
-  return tags.filter(({ image, policy }) => needed.includes(image) && namesSigner(policy, run.call))
+  return tags.filter(({ image, policy }) => needed.includes(image) && namesSigner(policy))
 }
 
 /** Selects the signers' policies that mutate runs without their exceptions, to seal what they verify. */
@@ -92,7 +92,7 @@ export async function selectSignersToSeal(
   const { namesSigner } = await import('../policy/analysis/signers.ts')
   return excepted
     .filter(({ prepared }) => listImages(prepared, view).some((image) => needed.includes(image)))
-    .filter(({ prepared }) => namesSigner(prepared.policy, run.call))
+    .filter(({ prepared }) => namesSigner(prepared.policy))
     .map(acceptTags)
     .flatMap(splitValidations)
 }

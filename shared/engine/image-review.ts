@@ -84,7 +84,8 @@ async function decideReview(
     .map((finding) =>
       failClosedOnImages(finding, needs.of(finding.prepared.policy, call.exceptions)),
     )
-  const decision = toDecision(all, resolver, { status: 'unused' }, { contact: call.contact })
+  const options = { contact: call.contact, isImageReview: true } as const
+  const decision = toDecision(all, resolver, { status: 'unused' }, options)
   if (decision.allowed) return decision
   return { ...decision, warnings: [...decision.warnings, ...listReasonWarnings(all)] }
 }

@@ -37,8 +37,6 @@ export interface EngineOptions {
    * admission, but no report on who has signed what.
    */
   skipsAttestors?: boolean
-  /** Whoever applies a workload is warned if its exception ends soon. */
-  warnsOfEnding?: boolean
   /** Epoch milliseconds. */
   now: () => number
 }
@@ -46,7 +44,7 @@ export interface EngineOptions {
 /** State shared by the requests of one instance: settled values only, nothing in flight. */
 export interface InstanceState {
   options: Omit<EngineOptions, 'policies'> & { policies: readonly PolicyOutline[] }
-  /** The distinct `expiresAt` of all exceptions, in epoch milliseconds. Empty without `warnsOfEnding`. */
+  /** The distinct `expiresAt` of all exceptions, in epoch milliseconds. */
   exceptionEnds: readonly number[]
   /** Loads every policy, which an ordinary request must not need. */
   loadPolicies(): readonly CompiledPolicy[]
@@ -91,7 +89,7 @@ export function createInstanceState(options: EngineOptions): InstanceState {
   const outlines = isIndexed ? listIndexOutlines(policies) : policies
   return {
     options: { ...options, policies: outlines },
-    exceptionEnds: options.warnsOfEnding ? listExceptionEnds(outlines) : [],
+    exceptionEnds: listExceptionEnds(outlines),
     loadPolicies: () => (isIndexed ? loadIndexed(policies) : policies),
     select: isIndexed ? createPolicySelector(policies) : selectFromList(policies),
     createResolver: ({ cluster, signal, timeMs, memory }, request) =>

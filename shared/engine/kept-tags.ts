@@ -4,7 +4,6 @@ import { getPinScopeOf } from '../policy/pin-scope.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { RequestView } from '../policy/request-view.ts'
 import { isOnTrial } from '../policy/trial.ts'
-import type { CompiledPolicy } from '../policy/types.ts'
 import type { FactSet } from '../seal/facts.ts'
 import type { IncomingSeal } from '../seal/incoming.ts'
 import { type Applied, applyPolicies, type CachedRun } from './apply-policies.ts'
@@ -119,7 +118,7 @@ export async function planKeptTags(
   const unsealed = pins.filter(({ image }) => !sealed.has(image))
   const elsewhere = hasSeal ? [] : await planPinsOfOtherWebhooks(unsealed, view, run)
   // A digest that was resolved only for a policy on trial must not change what other policies see.
-  const isOnlyTrial = getPinScopeOf(view.request.object, run.call.pin) === undefined
+  const isOnlyTrial = getPinScopeOf(view.request.object, run.call.pin) === 'workloads'
   const needsDigests = ({ policy }: PreparedPolicy) =>
     isDefaultDeny(policy) && sealsExemptTags(view, run)
   const demanding = applied.policies.filter(
@@ -150,10 +149,9 @@ async function planPinsOfOtherWebhooks(
   if (tags.size === 0) return []
   const all = await ofAllWebhooks(view.request, run)
   // A trial's digest will not be in the Pods, so only another trial may count on it.
-  const isForTrials = pins.every(({ policy }) => isOnTrial(policy, run.call))
-  const isLeft = (policy: CompiledPolicy) => run.call.trialKeepsTags && isOnTrial(policy, run.call)
+  const isForTrials = pins.every(({ policy }) => isOnTrial(policy))
   const pinning = all.filter(
-    ({ policy }) => policy.mutateDigest && (isForTrials || !isLeft(policy)),
+    ({ policy }) => policy.mutateDigest && (isForTrials || !isOnTrial(policy)),
   )
   const applied = await applyPolicies(pinning, view, run)
   return listPins(applied, view, applied.policies, run.call).filter(({ image }) => tags.has(image))

@@ -211,8 +211,7 @@ function startFetchingKey(
   { opened }: IncomingSeal,
   { call, instance: { options } }: EngineRun,
 ): SealingOptions['key'] {
-  if (opened !== undefined || policies.every((each) => isLeftOut(each, view, call)))
-    return undefined
+  if (opened !== undefined || policies.every((each) => isLeftOut(each, view))) return undefined
   return options.keyRing && startEarly(options.keyRing.current(options.now(), call.signal))
 }
 

@@ -134,7 +134,7 @@ export function listPins(
     const isWritten = !keeping.includes(prepared)
     if (isWritten && !policy.mutateDigest) return []
     const staysTag =
-      call.pin === 'nothing' || (isControllerOwned(view.request) && !isOnTrial(policy, call))
+      call.pin === 'nothing' || (isControllerOwned(view.request) && !isOnTrial(policy))
     const exempts = (image: string) => exemptions.get(prepared)?.exemptsTag(image) === true
     return findTags(prepared, view)
       .filter((place) => !isWritten || isNewAt(prepared, view, place))

@@ -5,7 +5,7 @@ import { lazy } from '../lazy.ts'
 import { getPinScopeOf } from '../policy/pin-scope.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { RequestView } from '../policy/request-view.ts'
-import { isOnTrial, isPinnedOnTrial } from '../policy/trial.ts'
+import { isOnTrial } from '../policy/trial.ts'
 import { bringsImages } from '../policy/update/new-images.ts'
 import type { EngineRun } from './instance.ts'
 import { sealsExemptTags } from './on-missing.ts'
@@ -59,7 +59,7 @@ export async function selectImagePolicies(view: RequestView, run: EngineRun): Pr
   }
   const skipped = selected.filter((each) => !concerned.includes(each))
   const leavesTags =
-    getPinScopeOf(request.object, run.call.pin) !== undefined ||
+    getPinScopeOf(request.object, run.call.pin) !== 'workloads' ||
     isControllerOwned(request) ||
     sealsExemptTags(view, run) ||
     mayMeetTrial(selected, view, run)
@@ -73,7 +73,6 @@ function mayMeetTrial(
   { request }: RequestView,
   { call }: EngineRun,
 ): boolean {
-  if (!call.trialUntilDeny || isPinnedOnTrial(request, call)) return false
-  if (!call.trialKeepsTags || !isPod(request) || call.stale) return true
-  return selected.some(({ policy }) => isOnTrial(policy, call))
+  if (!isPod(request) || call.stale) return true
+  return selected.some(({ policy }) => isOnTrial(policy))
 }

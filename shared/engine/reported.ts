@@ -5,8 +5,6 @@ import { type CompiledPolicy, compareTexts, isImagePolicy, policyKey } from '../
 import type { Finding } from './finding.ts'
 import type { EngineCall } from './types.ts'
 
-type Setting = Pick<EngineCall, 'reportsOwnImages'>
-
 /**
  * The findings that a request's response, annotations, log lines and events tell of, in the order of
  * their policies. A policy that was skipped gets the finding of the one that was evaluated in its place.
@@ -16,23 +14,19 @@ type Setting = Pick<EngineCall, 'reportsOwnImages'>
 export function listReported(
   findings: readonly Finding[],
   view: RequestView,
-  setting: Setting,
+  { forCommand }: EngineCall,
   before?: RequestView,
 ): readonly Finding[] {
   const views = before ? [view, before] : [view]
-  const reported = findings.filter(
-    (each) => views.some((of) => !isLeftOut(each.prepared, of, setting)) || tells(each),
-  )
+  const isReported = (each: Finding) =>
+    views.some((of) => !isLeftOut(each.prepared, of)) || tells(each)
+  const reported = forCommand?.listsUnmatched ? findings : findings.filter(isReported)
   return reported.flatMap(copyForSkipped).sort(compareFindings)
 }
 
-/** True if the policy is reported and sealed only if it has something to tell. */
-export function isLeftOut(
-  prepared: PreparedPolicy,
-  view: RequestView,
-  { reportsOwnImages }: Setting,
-): boolean {
-  if (!reportsOwnImages || !isImagePolicy(prepared.policy)) return false
+/** True for an image policy that matches no image. It is reported and sealed only if it has something to tell. */
+export function isLeftOut(prepared: PreparedPolicy, view: RequestView): boolean {
+  if (!isImagePolicy(prepared.policy)) return false
   const images = getImages(prepared, view)
   // Without any list, the policy's expressions may name the object's images themselves.
   return images.status === 'ok' && images.all.length === 0 && Object.keys(images.map).length > 0

@@ -1,12 +1,6 @@
 import { isPod } from '../admission/workloads.ts'
 import { isPinned } from '../image/pin.ts'
-import {
-  countsFor,
-  getSettingAt,
-  isDefaultDeny,
-  type SignerPlace,
-  type SignerSetting,
-} from '../policy/default-deny.ts'
+import { countsFor, isDefaultDeny, type SignerPlace } from '../policy/default-deny.ts'
 import { IMAGE_CALLS } from '../policy/host-functions.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import { type RequestView, runsImages } from '../policy/request-view.ts'
@@ -96,7 +90,7 @@ export function listUnverified(finding: Finding, scope: EvidenceScope): string[]
 }
 
 function hasEvidence(policy: CompiledPolicy, image: string, scope: EvidenceScope): boolean {
-  const { callCache, call, failing } = scope
+  const { callCache, failing } = scope
   if (!isDefaultDeny(policy)) return callCache.evidence(policy, image) === 'verified'
   // A policy that got the tag has not seen the digest that was resolved for a trial.
   const view = isPinned(image) ? scope.view : scope.sent
@@ -105,7 +99,7 @@ function hasEvidence(policy: CompiledPolicy, image: string, scope: EvidenceScope
       countsFor(policy, signer.policy) &&
       !failing.has(policyKey(signer.policy)) &&
       !isLeftUnpinned(signer, image, view) &&
-      isSignedFor(signer, image, { ...scope, view }, getSettingFor(signer.policy, call)),
+      isSignedFor(signer, image, { ...scope, view }),
   )
 }
 
@@ -122,12 +116,10 @@ export function isSignedFor(
   prepared: PreparedPolicy,
   image: string,
   { view, callCache, lookups }: Pick<EvidenceScope, 'view' | 'callCache' | 'lookups'>,
-  { needsSignerAnnotation }: SignerSetting,
 ): boolean {
   const { policy } = prepared
   return callCache.everyPlatform(policy, image, (platform) =>
     hasVerifiedSigner(prepared, view, image, {
-      needsSignerAnnotation,
       listVerified: (of) =>
         callCache
           .learned(policy, of)
@@ -151,11 +143,6 @@ export function getPlace({ name }: CompiledPolicy, call: EngineCall): SignerPlac
 /** True for a call that names no policy, or comes from a stale webhook. */
 export function selectsAll({ policies, stale }: EngineCall): boolean {
   return stale !== undefined || policies.length === 0
-}
-
-/** The setting that decides which of this policy's attestations count in the call. */
-export function getSettingFor(signer: CompiledPolicy, call: EngineCall): SignerSetting {
-  return getSettingAt(getPlace(signer, call), call)
 }
 
 /**

@@ -15,7 +15,6 @@ import {
   type Evaluated,
   type EvidenceScope,
   getPlace,
-  getSettingFor,
   listUnverified,
   selectsAll,
 } from './required.ts'
@@ -86,7 +85,7 @@ export async function selectSigners(
   { call, instance }: Pick<EngineRun, 'call' | 'instance'>,
 ): Promise<PreparedPolicy[]> {
   const all = await instance.select(view.request, { ...call, policies: [] })
-  return all.filter(({ policy }) => namesSigner(policy, getSettingFor(policy, call)))
+  return all.filter(({ policy }) => namesSigner(policy))
 }
 
 /** Returns the test whether a policy could supply evidence that a default-deny policy lacks by now. */
@@ -99,7 +98,7 @@ function createNeedTest(findings: readonly Finding[], scope: EvidenceScope) {
       ({ policy, images }) =>
         countsFor(policy, signer.policy) &&
         images.some((image) => mayMatchImage(signer, scope.view, image)),
-    ) && namesSigner(signer.policy, getSettingFor(signer.policy, scope.call))
+    ) && namesSigner(signer.policy)
 }
 
 /** The call's webhook has not applied the selectors of other webhooks, so their policies keep them. */

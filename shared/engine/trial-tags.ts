@@ -3,7 +3,7 @@ import { mayTestText } from '../policy/analysis/extractors.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { RequestView } from '../policy/request-view.ts'
 import { findTags } from '../policy/tags.ts'
-import { isOnTrial, isPinnedOnTrial } from '../policy/trial.ts'
+import { isOnTrial } from '../policy/trial.ts'
 import { type CompiledPolicy, POLICY_SCOPES } from '../policy/types.ts'
 import type { FactSet } from '../seal/facts.ts'
 import type { EngineRun } from './instance.ts'
@@ -20,7 +20,7 @@ export function keepsTagsOnTrial(
   { request }: RequestView,
   call: EngineCall,
 ): boolean {
-  if (!isOnTrial(policy, call) || isPinnedOnTrial(request, call)) return false
+  if (!isOnTrial(policy)) return false
   // On the way back from Deny, validate may want digests for as long as the webhook is not a trial's.
   const hasDenied =
     call.stale?.isOfTrial === false &&
@@ -48,12 +48,12 @@ export function selectLeftByTrial(
 ): PreparedPolicy[] {
   const { call } = run
   const isOfPod = isPod(view.request)
-  if (!call.trialUntilDeny || (isOfPod && !(call.trialKeepsTags && call.stale))) return []
+  if (isOfPod && !call.stale) return []
   const sealed = listLeftByOtherVersion(facts, run)
   const isLeft = (tag: string) => sealed.has(tag) || (isOfPod && call.stale?.isOfTrial)
   const listTags = (each: PreparedPolicy) => findTags(each, view).map(({ image }) => image)
   const left = policies
-    .filter(({ policy }) => policy.mutateDigest && !isOnTrial(policy, call))
+    .filter(({ policy }) => policy.mutateDigest && !isOnTrial(policy))
     .flatMap(listTags)
     .filter(isLeft)
   // Mutate also leaves a tag that fails a policy whose extractor would lose it by the digest.

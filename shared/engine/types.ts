@@ -5,7 +5,6 @@ import type { SignerSetting } from '../policy/default-deny.ts'
 import type { PinScope } from '../policy/pin-scope.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { RequestView } from '../policy/request-view.ts'
-import type { TrialSetting } from '../policy/trial.ts'
 import type {
   AutogenConfig,
   CompiledPolicy,
@@ -19,7 +18,7 @@ import type { KeyVersion } from '../signature/types.ts'
 export type ReviewPhase = Phase | 'image-review'
 
 /** The caller and its settings, taken from the authenticated route and never from the body. */
-export interface EngineCall extends TrialSetting, SignerSetting {
+export interface EngineCall extends SignerSetting {
   cluster: string
   /** From the config. The response adds it to a denial, which has to leave room for it. */
   contact?: string | undefined
@@ -48,14 +47,10 @@ export interface EngineCall extends TrialSetting, SignerSetting {
   granted?: ReadonlySet<string>
   /** The exceptions enabled for this cluster, as `namespace/name`; absent means all. */
   exceptions?: ReadonlySet<string>
-  /** The cluster's pin scope. `getPinScopeOf` returns the scope for a particular object. */
-  pin?: PinScope
-  /** The cluster's config has `pin: pods`. In audit mode, `pin` above is `nothing` either way. */
-  hasPinPods?: boolean
-  /** Under `pin: pods`, a digest that somebody has supplied is not written back. */
-  dropsSuppliedDigests?: boolean | undefined
-  /** An image policy that matches none of the request's images is reported only if it fails. */
-  reportsOwnImages?: boolean | undefined
+  /** The cluster's pin scope, `pods` when absent. `getPinScopeOf` returns the scope for a particular object. */
+  pin?: PinScope | undefined
+  /** The cluster's config has `pin: workloads`. In audit mode, `pin` above is `nothing` either way. */
+  hasPinWorkloads?: boolean
   /** The cluster has `replacements`, so an update that changes a Pod template also pins its old tags. */
   pinsOldTags?: boolean
   /** A mutating webhook may fail open whatever its policies say, as a twin does. */
@@ -90,6 +85,8 @@ export interface CommandModes {
   triesAgain?: boolean
   /** Validate also finds out which images each policy has verified as their signer's. This only sets `signed`. */
   listsSigned?: boolean
+  /** Also lists the image policies that match none of the images, to tell them from those that do not apply. */
+  listsUnmatched?: boolean
   /** Changes what decides whether a policy applies, to make up for a mutate phase that has not run. */
   adjustMatch?: ((match: PolicyMatch) => PolicyMatch) | undefined
 }
@@ -126,7 +123,7 @@ export interface WebhookShare {
 /** Derives `EngineCall.pin` from a cluster's config. */
 export function getPinScope({ mode, pin }: { mode?: string; pin?: string }): PinScope {
   if (mode === 'audit') return 'nothing'
-  return pin === 'pods' ? pin : undefined
+  return pin === 'workloads' ? pin : 'pods'
 }
 
 /**

@@ -16,10 +16,9 @@ export function needsNoSeal(request: AdmissionRequest, { call, instance }: Engin
 
 /** True for a workload that has `pin: pods` from its cluster or its annotation, also in audit mode. */
 export function isUnderPinPods(request: AdmissionRequest, call: EngineCall): boolean {
-  const isPods = call.pin === 'pods' || call.hasPinPods === true
+  const ofCluster = call.pin === 'workloads' || call.hasPinWorkloads ? 'workloads' : 'pods'
   return (
-    getPinScopeOf(request.object, isPods ? 'pods' : undefined) === 'pods' &&
-    getPodTemplate(request) !== undefined
+    getPinScopeOf(request.object, ofCluster) === 'pods' && getPodTemplate(request) !== undefined
   )
 }
 

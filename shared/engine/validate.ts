@@ -160,7 +160,7 @@ async function matchPolicies(view: RequestView, run: EngineRun): Promise<Matched
   const { onMissing } = run.instance.options.outcomes
   const needsSeal = onMissing === 'deny' && selection.isNew && canCarrySeal(view.request)
   const sealed = applied.policies.filter(
-    (each) => each.standsFor === undefined && !isLeftOut(each, view, run.call),
+    (each) => each.standsFor === undefined && !isLeftOut(each, view),
   )
   return { needsSeal, sealed, ...selection, ...applied }
 }
@@ -171,8 +171,7 @@ async function openSeal(
   run: EngineRun,
 ): Promise<IncomingSeal> {
   const { request } = view
-  if (policies.every((each) => isLeftOut(each, view, run.call)))
-    return emptySeal({ status: 'unused' })
+  if (policies.every((each) => isLeftOut(each, view))) return emptySeal({ status: 'unused' })
   const seal = await openIncomingSeal(request, run.call, run.instance.options)
   run.resolver.noteSeal(seal.opened)
   // The metrics and alarms about seals are for requests that should have had one.
@@ -204,7 +203,7 @@ function withSigned(evaluation: Evaluation, { callCache, call }: CachedRun): Eva
     const asked = new Set([...images, ...learned.map(({ query }) => query.image)])
     return {
       ...finding,
-      signed: [...asked].filter((each) => isSignedFor(prepared, each, scope, call)),
+      signed: [...asked].filter((each) => isSignedFor(prepared, each, scope)),
     }
   })
   return { ...evaluation, findings }

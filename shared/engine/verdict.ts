@@ -6,7 +6,7 @@ import { toPublicError } from '../errors.ts'
 import { decide } from '../policy/decide.ts'
 import { isDefaultDeny } from '../policy/default-deny.ts'
 import type { FailedImage, PolicyResult } from '../policy/denial-message.ts'
-import { isOnTrial, type TrialSetting } from '../policy/trial.ts'
+import { isOnTrial } from '../policy/trial.ts'
 import { isImagePolicy, policyKey } from '../policy/types.ts'
 import type { SealUse } from '../seal/incoming.ts'
 import { appliedPolicies } from './event-data.ts'
@@ -17,17 +17,20 @@ import { mergeReasons } from './messages/merge-reasons.ts'
 import { exceptionErrorWarnings, toRecord } from './messages/reporting.ts'
 import type { EngineCall, EngineDecision } from './types.ts'
 
-/** The decision that follows from the findings. `seal` goes into the log line. */
+/**
+ * The decision that follows from the findings. `seal` goes into the log line. The failures of a trial
+ * are also warnings, except in an image review, whose warnings reach only the audit log.
+ */
 export function toDecision(
   findings: readonly Finding[],
   resolver: Resolver,
   seal: SealUse,
-  setting: TrialSetting & Pick<EngineCall, 'contact'> = {},
+  { contact, isImageReview }: Pick<EngineCall, 'contact'> & { isImageReview?: true } = {},
 ): EngineDecision {
   const told = findings.map((each) =>
-    isOnTrial(each.prepared.policy, setting) ? asWarning(each) : each,
+    !isImageReview && isOnTrial(each.prepared.policy) ? asWarning(each) : each,
   )
-  const ruling = decide(toResults(told), formatContactSuffix(setting.contact).length)
+  const ruling = decide(toResults(told), formatContactSuffix(contact).length)
   return {
     patch: [],
     ...ruling,

@@ -1,4 +1,3 @@
-import { wellFormed } from '../bytes.ts'
 import { jsonText } from '../text.ts'
 
 /** The two APIs of policy reports. */
@@ -144,5 +143,5 @@ const KEYWORD = /^(?:y|n|yes|no|on|off|true|false|null|e[-\d_]+)$/i
 
 /** A text as YAML that Kubernetes reads back unchanged. Lone surrogates have no portable encoding. */
 function formatScalar(text: string): string {
-  return PLAIN.test(text) && !KEYWORD.test(text) ? text : jsonText(wellFormed(text))
+  return PLAIN.test(text) && !KEYWORD.test(text) ? text : jsonText(text.toWellFormed())
 }

@@ -1,4 +1,3 @@
-import { wellFormed } from '../bytes.ts'
 import { isJsonObject, JsonDouble, type JsonValue } from './value.ts'
 
 /** Writes compact JSON that `parseJson` reads back exactly, bigint and JsonDouble included. */
@@ -32,7 +31,7 @@ export function goJsonInOrder(value: JsonValue): string {
 /** A string as Go's JSON encoder writes it. */
 export function goJsonString(text: string): string {
   if (/^[\w ./:-]*$/.test(text)) return `"${text}"`
-  return JSON.stringify(wellFormed(text)).replace(
+  return JSON.stringify(text.toWellFormed()).replace(
     /[<>&\u2028\u2029]/g,
     (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, '0')}`,
   )

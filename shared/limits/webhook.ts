@@ -7,7 +7,7 @@ export const MAX_MATCH_CONDITIONS = 64
 export const MAX_WEBHOOK_URL_CHARS = 8000
 
 /**
- * The names of image policies that a URL and a log line keep from `defaults: "0.9"` on. People can
+ * The names of image policies that a URL and a log line keep. People can
  * read so many, and they take little more room than a short name.
  */
 export const MAX_READABLE_NAMES = 5

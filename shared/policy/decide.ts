@@ -34,7 +34,7 @@ export const AUDIT_ANNOTATIONS = 'image-policy-annotations'
 export const AUDIT_POLICY_SET = 'image-policy-set'
 /** The audit annotation of a response to a URL that names a policy which the cluster does not have. */
 export const AUDIT_NOT_LOADED = 'image-policy-not-loaded'
-/** The audit annotation of a response to a stale webhook under `staleWebhooks: evaluate`. */
+/** The audit annotation of a response to a stale webhook. */
 export const AUDIT_STALE_WEBHOOK = 'image-policy-stale-webhook'
 
 /**

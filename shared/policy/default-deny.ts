@@ -9,48 +9,22 @@ export const SIGNER_ANNOTATION = 'countersign.dev/signer'
 
 /** What decides which policies count as signers in a cluster, as its calls and webhook options have it. */
 export interface SignerSetting {
-  /**
-   * An attestation counts for default deny only if `SIGNER_ANNOTATION` lists it. With false, a scan
-   * counts as a signer, so no caller may get that value by leaving the member out.
-   */
-  needsSignerAnnotation: boolean
   /** The functions cannot read a namespace's labels, so only a webhook can select by them. */
   lacksApiLogin?: boolean | undefined
 }
 
-/**
- * Derives the setting from a cluster's config. The name is required so that `{}`, which would give
- * the older rule, does not compile. A caller without a config takes `LISTED_ATTESTATIONS`.
- */
+/** Derives the setting from a cluster's config. */
 export function getSignerSetting(cluster: {
   name: string
-  needsSignerAnnotation?: boolean | undefined
   api?: unknown
   isApiSimulated?: boolean | undefined
 }): SignerSetting {
-  return {
-    needsSignerAnnotation: cluster.needsSignerAnnotation === true,
-    lacksApiLogin: cluster.api === undefined || cluster.isApiSimulated === true,
-  }
+  return { lacksApiLogin: cluster.api === undefined || cluster.isApiSimulated === true }
 }
-
-/** The rule of a new project: only a listed attestation names an image's maker. */
-export const LISTED_ATTESTATIONS: SignerSetting = { needsSignerAnnotation: true }
-
-/** The rule before `defaults: "0.9"`. It also finds every policy that any config may count. */
-export const ANY_ATTESTATION: SignerSetting = { needsSignerAnnotation: false }
 
 /** Where a policy is, as seen from a default-deny policy. */
 export interface SignerPlace {
   sharesWebhook: boolean
-}
-
-/**
- * Returns the setting that decides which of a policy's attestations count. Releases before 0.9
- * counted nothing in another webhook, so an upgrade must not make a scanner count there.
- */
-export function getSettingAt({ sharesWebhook }: SignerPlace, own: SignerSetting): SignerSetting {
-  return sharesWebhook ? own : LISTED_ATTESTATIONS
 }
 
 /**
@@ -69,12 +43,8 @@ export function countsFor(defaultDeny: CompiledPolicy, signer: CompiledPolicy): 
  * True if this attestation of the policy can name an image's maker. A scanner attests whatever is
  * pushed, so an attestation alone says nothing of that.
  */
-export function namesMaker(
-  { signerAttestations }: CompiledPolicy,
-  attestation: string,
-  { needsSignerAnnotation }: SignerSetting,
-): boolean {
-  return !needsSignerAnnotation || signerAttestations?.includes(attestation) === true
+export function namesMaker({ signerAttestations }: CompiledPolicy, attestation: string): boolean {
+  return signerAttestations?.includes(attestation) === true
 }
 
 /** True for the predicate type of SLSA provenance, which says who built an image. */

@@ -1,6 +1,6 @@
 import type { Host } from '../cel/types.ts'
 import { CEL_POLICY_COST } from '../limits/cel.ts'
-import { namesMaker, type SignerSetting } from './default-deny.ts'
+import { namesMaker } from './default-deny.ts'
 import { activationOf } from './evaluate.ts'
 import { COUNTS, IMAGE_CALLS } from './host-functions.ts'
 import { AttestorValue } from './image-library.ts'
@@ -55,7 +55,7 @@ export function requiresSignature(
 }
 
 /** What a request has found out so far. */
-export interface Verified extends SignerSetting {
+export interface Verified {
   listVerified(image: string): Signatures
   /** Answers the policy's other calls from what is known. */
   lookUp: Host
@@ -75,7 +75,7 @@ export function hasVerifiedSigner(
   prepared: PreparedPolicy,
   view: RequestView,
   image: string,
-  { listVerified, lookUp, verify, ...setting }: Verified,
+  { listVerified, lookUp, verify }: Verified,
 ): boolean {
   if (listVerified(image).length === 0) return false
   const unsigned =
@@ -90,7 +90,7 @@ export function hasVerifiedSigner(
   const signatures = verified.filter(({ attestation }) => attestation === undefined)
   if (reliesOn(signatures, verified, prepared, assumed)) return true
   const ofMaker = verified.filter(
-    ({ attestation }) => attestation && namesMaker(prepared.policy, attestation, setting),
+    ({ attestation }) => attestation && namesMaker(prepared.policy, attestation),
   )
   return (
     reliesOn(ofMaker, verified, prepared, assumed) &&

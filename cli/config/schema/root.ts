@@ -1,13 +1,13 @@
 import * as z from 'zod'
 import { CLUSTER, PIN } from './cluster.ts'
 import { CONTACT } from './contact.ts'
-import { DEFAULTS } from './defaults.ts'
 import { ENDPOINT } from './endpoint.ts'
 import { EVENTS } from './events.ts'
 import { KMS } from './kms.ts'
 import { OUTCOMES } from './outcomes.ts'
 import { POLICY_BUNDLE } from './policy-bundle.ts'
 import { REGISTRIES } from './registries.ts'
+import { RETIRED_KEYS } from './retired.ts'
 import { SECRETS } from './secrets.ts'
 import { REVOCATION, TRUST } from './signatures.ts'
 import { HOST, integer, listBy, set, text } from './values.ts'
@@ -28,10 +28,15 @@ const EXCEPTIONS = z.strictObject({
     .describe(
       'Namespaces that may have exceptions; `*` or absent means all. Exceptions elsewhere are skipped with a warning.',
     ),
+  central: text(/^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/, 'expected the name of a namespace')
+    .exactOptional()
+    .describe(
+      'The namespace that holds exceptions for other namespaces. An exception in it needs a match condition that limits it to named namespaces, and applies only in those.',
+    ),
   clusterWide: set(WIDE_EXCEPTION)
     .exactOptional()
     .describe(
-      'Exceptions that may apply outside their own namespace, as namespace/name, or as a namespace for all exceptions in it. From `defaults: "0.10"`, any other exception to a cluster-wide policy needs a match condition that limits it to its namespace.',
+      'Exceptions that may apply outside their own namespace, as namespace/name, or as a namespace for all exceptions in it. Any other exception to a cluster-wide policy needs a match condition that limits it to its own namespace, or to named namespaces if it is in the central one.',
     ),
   crossNamespace: z
     .boolean()
@@ -68,9 +73,6 @@ const HTTP = z.strictObject({
 
 export const CONFIG = z
   .strictObject({
-    defaults: DEFAULTS.exactOptional().describe(
-      'Selects the defaults that `countersign init` of this version chooses, such as "0.10". Keys in this file win. Without it, the defaults are those of 0.6. docs/guides/upgrading.md lists what each value changes.',
-    ),
     policies: text(/\S/, 'expected a folder, such as policies').describe(
       'Folder with the policy documents, relative to this file.',
     ),
@@ -78,41 +80,17 @@ export const CONFIG = z
       .boolean()
       .exactOptional()
       .describe(
-        'Skip documents that are neither image policies nor exceptions, with a warning. Set validatingPolicies and mutatingPolicies too, or those policies are skipped. By default, kinds that Countersign does not run are errors. Kustomizations and tests need no key.',
-      ),
-    validatingPolicies: z
-      .boolean()
-      .exactOptional()
-      .describe(
-        'With ignoreOtherKinds, enforce ValidatingPolicies instead of skipping them. Without ignoreOtherKinds they are always enforced.',
-      ),
-    mutatingPolicies: z
-      .boolean()
-      .exactOptional()
-      .describe(
-        'With ignoreOtherKinds, apply MutatingPolicies instead of skipping them. Without ignoreOtherKinds they are always applied.',
+        'Skip documents of kinds that Countersign does not run, with a warning. By default they are errors. Kustomizations and tests need no key.',
       ),
     exceptions: EXCEPTIONS.exactOptional().describe('Restricts which policy exceptions apply.'),
     pin: PIN.exactOptional().describe(
-      'Where tags are pinned to digests. With pods, the images of a workload are left as written if the same policy pins its Pods. With workloads, Argo CD and Flux cannot apply a manifest that names a tag while the functions are down. Defaults to workloads.',
+      'Where tags are pinned to digests. With pods, the images of a workload are left as written if the same policy pins its Pods. With workloads, Argo CD and Flux cannot apply a manifest that names a tag while the functions are down. Defaults to pods, and to workloads in a cluster that has replacements without tags.',
     ),
-    staleWebhooks: z
-      .enum(['evaluate', 'deny'])
-      .exactOptional()
-      .describe(
-        "What the functions do when a webhook was generated from policies other than theirs. With evaluate, URLs carry a hash of the policies, and such a webhook gets all of the cluster's policies evaluated, so you can deploy and sync in either order. With deny, a URL that names an unknown policy is denied. Defaults to evaluate with `defaults`, and to deny without.",
-      ),
-    trialUntilDeny: z
-      .boolean()
-      .exactOptional()
-      .describe(
-        'An image policy or ValidatingPolicy without the action Deny is on trial: its webhooks fail open, and its failures are also warnings. It writes no digest, or before `defaults: "0.10"` only into Pods that no operator controls. Defaults to true with `defaults`, and to false without.',
-      ),
     deployCheck: z
       .enum(['stop', 'warn'])
       .exactOptional()
       .describe(
-        'What `countersign deploy` does if the new version cannot use a key, a secret or a registry, denies a workload that the current version admits, or does not accept the calls of a cluster. With stop, the command fails, and the current version keeps the traffic if the platform allows that. Defaults to stop with `defaults`, and to warn without.',
+        'What `countersign deploy` does if the new version cannot use a key, a secret or a registry, denies a workload that the current version admits, or does not accept the calls of a cluster. With stop, the command fails, and the current version keeps the traffic if the platform allows that. Defaults to stop.',
       ),
     contact: CONTACT.exactOptional().describe(
       'Whom to ask about a denial: one line of up to 200 characters, such as a channel or a link. It ends each denial, the warnings of a trial and the report of a scan that fails. A change needs a deployment, and no sync.',
@@ -164,4 +142,14 @@ export const CONFIG = z
 export type ConfigDocument = z.output<typeof CONFIG>
 
 /** What `npm run generate:schema` publishes for editors. The annotation keeps it out of the command. */
-export const CONFIG_SCHEMA = /* @__PURE__ */ z.toJSONSchema(CONFIG, { io: 'input' })
+export const CONFIG_SCHEMA = /* @__PURE__ */ createEditorSchema()
+
+/** An editor marks a retired key as deprecated, where it would otherwise show an error. */
+function createEditorSchema() {
+  const schema = z.toJSONSchema(CONFIG, { io: 'input' })
+  for (const [key, rule] of Object.entries(RETIRED_KEYS)) {
+    const description = `Has no effect: ${rule}.`
+    schema.properties = { ...schema.properties, [key]: { description, deprecated: true } }
+  }
+  return schema
+}

@@ -3,14 +3,15 @@ import { hashPath } from './pod.ts'
 
 /**
  * What a function runs, as it tells the dry-run Pod in a second warning. The format is in
- * docs/reference/formats.md#the-dry-run-pod.
+ * docs/reference/formats.md#the-dry-run-pod. A report needs only the members by which a command
+ * can tell that the function is too old.
  */
 export interface FunctionReport {
   /** `mutate` or `validate`. */
   phase: string
   /** The version of Countersign. */
   version: string
-  /** The hash of Countersign's sources. Functions of 0.5.0 and earlier do not send it. */
+  /** The hash of Countersign's sources. Unbuilt sources have none. */
   build?: string | undefined
   /** The hash of the cluster's policies and exceptions. */
   policySet: string
@@ -18,16 +19,13 @@ export interface FunctionReport {
   source: string
   /** The sequence of the policy bundle in use. */
   sequence?: number | undefined
-  /** The cluster that the function took the caller for. Absent in the first version of the report. */
+  /** The cluster that the function took the caller for. */
   cluster?: string | undefined
-  /** `enforce` or `audit`: the mode of that cluster. Absent likewise. */
+  /** `enforce` or `audit`: the mode of that cluster. */
   mode?: string | undefined
-  /**
-   * A hash of the cluster's tokens and main settings, comparable only within one version of
-   * Countersign. Absent in the first version of the report.
-   */
+  /** A hash of the cluster's tokens and main settings. */
   config?: string | undefined
-  /** A hash of all the cluster's settings. Absent in the first two versions of the report. */
+  /** A hash of all the cluster's settings. */
   settings?: string | undefined
   /** When the policy bundle in use expires, RFC 3339. */
   expires?: string | undefined
@@ -40,12 +38,9 @@ export interface FunctionReport {
   webhook?: string | undefined
   /** Hashes of the pinned keys. Only validate sends them, and only if it has any. */
   keys?: string | undefined
-  /** `on` if the cluster has `replacements`, which `settings` leaves out. Absent in earlier builds. */
+  /** `on` if the cluster has `replacements`, which `settings` leaves out. */
   replacements?: string | undefined
-  /**
-   * The base name of the cluster's webhooks, which distinguishes one deployment from another.
-   * Absent in earlier builds.
-   */
+  /** The base name of the cluster's webhooks, which distinguishes one deployment from another. */
   baseName?: string | undefined
   /** `on` from `countersign dev`, whose hashes leave out its extra token and its sealing key. */
   dev?: string | undefined
@@ -65,7 +60,7 @@ export function formatFunctionReport(path: string, hash: HashPort, report: Funct
 
 /**
  * Finds the reports to webhooks with these paths in `Warning` headers, or in warnings on lines of
- * their own. Older functions send none, and instances that differ send one each.
+ * their own. Instances that differ send one each.
  */
 export function findFunctionReports(
   paths: readonly string[],
@@ -87,7 +82,7 @@ export function listFunctionReports(
 }
 
 const FIELDS = ['phase', 'version', 'policySet', 'source', 'sequence'] as const
-const LATER_FIELDS = [
+const OPTIONAL_FIELDS = [
   'build',
   'cluster',
   'mode',
@@ -113,8 +108,8 @@ function parseFields(text: string): FunctionReport | undefined {
   const fields = readFields(text)
   const [phase, version, policySet, source, sequence] = FIELDS.map((key) => fields.get(key))
   if (!phase || !version || !policySet || !source) return undefined
-  const later = [...fields].filter(([key, value]) => value && LATER_FIELDS.includes(key))
-  const report = { phase, version, policySet, source, ...Object.fromEntries(later) }
+  const optional = [...fields].filter(([key, value]) => value && OPTIONAL_FIELDS.includes(key))
+  const report = { phase, version, policySet, source, ...Object.fromEntries(optional) }
   if (sequence === undefined) return report
   return /^\d+$/.test(sequence) ? { ...report, sequence: Number(sequence) } : undefined
 }

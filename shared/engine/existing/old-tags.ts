@@ -65,7 +65,7 @@ export async function pinOldTags(view: RequestView, run: EngineRun): Promise<Old
 function mayPinOldTags(view: RequestView, { call }: EngineRun): boolean {
   const { request } = view
   return (
-    getPinScopeOf(request.object, call.pin) === undefined &&
+    getPinScopeOf(request.object, call.pin) === 'workloads' &&
     mayUnpin(request) &&
     !isControllerOwned(request) &&
     changesTemplate(view) &&

@@ -75,7 +75,7 @@ export async function keepDigests(view: RequestView, run: EngineRun): Promise<Ke
  * tool that corrects drift could not undo an edit by hand, and would still report success.
  */
 export function followsManifest(request: AdmissionRequest, call: EngineCall): boolean {
-  return call.dropsSuppliedDigests === true && mayUnpin(request) && isUnderPinPods(request, call)
+  return mayUnpin(request) && isUnderPinPods(request, call)
 }
 
 /** Makes the patches that write the digests back. */

@@ -15,7 +15,7 @@ import {
   findOwn,
 } from '../messages/default-deny.ts'
 import { withFailures } from '../messages/summary.ts'
-import { getSettingFor, isSignedFor } from '../required.ts'
+import { isSignedFor } from '../required.ts'
 import { selectSigners } from '../signers.ts'
 import { type NameContext, rejectByName } from './by-name.ts'
 import { isOnlyOutage } from './causes.ts'
@@ -111,10 +111,7 @@ function lacksOnlyDigest(
     !isPinned(image) &&
     signers.some((each) => {
       const own = findOwn(each, context)
-      return (
-        (own?.exempt || own?.exempted?.has(image)) &&
-        isSignedFor(each, image, context, getSettingFor(each.policy, context.call))
-      )
+      return (own?.exempt || own?.exempted?.has(image)) && isSignedFor(each, image, context)
     })
   )
 }

@@ -2,6 +2,7 @@ import type { AdmissionRequest } from '../../admission/types.ts'
 import { NAMESPACE_NEED, type PreparedPolicy } from '../../policy/prepare.ts'
 import type { RequestView } from '../../policy/request-view.ts'
 import { matchesNamespace, namespaceOf } from '../../policy/selector.ts'
+import { mayApplyIn } from '../../policy/types.ts'
 import type { Resolver } from './resolver.ts'
 
 /**
@@ -31,9 +32,10 @@ function needs(
   return (
     matchesNamespace(policy.matchConstraints.namespaceSelector, request) === undefined ||
     policy.exceptions.some(
-      ({ onlyIn, matchConditions }) =>
-        onlyIn === namespace &&
-        matchConditions.some(({ expression }) => expression.needs.includes(NAMESPACE_NEED)),
+      (each) =>
+        each.onlyIn !== undefined &&
+        mayApplyIn(each, namespace) &&
+        each.matchConditions.some(({ expression }) => expression.needs.includes(NAMESPACE_NEED)),
     )
   )
 }

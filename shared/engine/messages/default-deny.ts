@@ -17,9 +17,8 @@ import type { CallCache } from '../host-calls/call-cache.ts'
 import { isGood } from '../host-calls/call-parts.ts'
 import type { EngineRun } from '../instance.ts'
 import { comparePolicies } from '../reported.ts'
-import { getPlace, getSettingFor, isSignedFor } from '../required.ts'
+import { getPlace, isSignedFor } from '../required.ts'
 import { selectSigners } from '../signers.ts'
-import type { EngineCall } from '../types.ts'
 import { findNearGlob } from './near-glob.ts'
 
 /** The request, and all findings of its call. */
@@ -57,7 +56,7 @@ export async function describeDefaultDeny(
   // This selects only from the request's own namespace, whose authors may know its policies.
   const namespaced = (
     await instance.select(view.request, { ...call, scope: 'nivpol', policies: [] })
-  ).filter(({ policy }) => isNamespacedSigner(policy, call))
+  ).filter(({ policy }) => isNamespacedSigner(policy))
   const byCause = new Map<string, { cause: Cause; images: string[] }>()
   for (const image of finding.images) {
     const matches = (each: PreparedPolicy) => mayMatchImage(each, view, image)
@@ -67,7 +66,7 @@ export async function describeDefaultDeny(
       own.length > 0
         ? describeSigners(finding, image, { signers: own, ignored }, context)
         : ((ignored ? undefined : describeProvenance(all.filter(matches))) ??
-          describeStranger(finding, image, { signers: all, ignored }, call))
+          describeStranger(finding, image, { signers: all, ignored }))
     const images = [...(byCause.get(cause.join())?.images ?? []), image]
     byCause.set(cause.join(), { cause, images })
   }
@@ -129,11 +128,8 @@ function describeStranger(
   { prepared: { policy } }: Finding,
   image: string,
   { signers: all, ignored }: Candidates,
-  call: EngineCall,
 ): Cause {
-  const signers = all
-    .flatMap((each) => each.standsFor?.load() ?? each.policy)
-    .filter((each) => namesSigner(each, getSettingFor(each, call)))
+  const signers = all.flatMap((each) => each.standsFor?.load() ?? each.policy).filter(namesSigner)
   const near = findNearGlob(image, signers.sort(comparePolicies))
   const hint = near ? ` (the glob ${near.glob} of policy ${near.policy.name} nearly matches)` : ''
   return [
@@ -170,10 +166,7 @@ function describeSigners(
     const exception = exempt || passesByValues ? exceptions?.[0] : exempted?.get(image)
     if (exception === undefined) continue
     // A wider exception would end the check of a signature that the image has.
-    if (
-      !isPinned(image) &&
-      isSignedFor(prepared, image, context, getSettingFor(prepared.policy, call))
-    ) {
+    if (!isPinned(image) && isSignedFor(prepared, image, context)) {
       return [
         `policy ${prepared.policy.name} has verified`,
         `, but exception ${exception} keeps its tag from being pinned: add the digest to the image, or remove the exception`,
@@ -195,7 +188,7 @@ function describeSigners(
   if (failed !== undefined) {
     const { prepared } = failed
     const { name } = prepared.policy
-    return isSignedFor(prepared, image, context, getSettingFor(prepared.policy, call))
+    return isSignedFor(prepared, image, context)
       ? [`policy ${name} fails, so its verification of`, ' does not count']
       : [`policy ${name} has not verified`, '']
   }

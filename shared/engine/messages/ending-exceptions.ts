@@ -8,7 +8,6 @@ import { getImages } from '../../policy/images.ts'
 import { matchConditions } from '../../policy/match-conditions.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
 import { createView, type RequestView } from '../../policy/request-view.ts'
-import { isOnTrial } from '../../policy/trial.ts'
 import { compareTexts, isImagePolicy } from '../../policy/types.ts'
 import type { EngineRun, SelectedPolicies } from '../instance.ts'
 import type { EndedException } from './ended-exceptions.ts'
@@ -21,18 +20,15 @@ const NO_CALLS: Host = () => ({ kind: 'pending' })
 
 /**
  * Warns of each exception that exempts the request's object and ends soon. The text names no policy:
- * every webhook then gives the same one, and the API server passes equal warnings on once. A policy
- * that only audits never warns.
+ * every webhook then gives the same one, and the API server passes equal warnings on once.
  */
 export function warnOfEndingExceptions(
   selected: readonly SelectedPolicies[],
   request: AdmissionRequest,
   run: Setting,
 ): string[] {
-  const warns = ({ policy }: PreparedPolicy) =>
-    isOnTrial(policy, run.call) || policy.validationActions.some((action) => action !== 'Audit')
   const ending = selected.flatMap(({ policies, ...views }) =>
-    policies.filter(warns).flatMap((each) => listEndingExceptions(each, views, run)),
+    policies.flatMap((each) => listEndingExceptions(each, views, run)),
   )
   return [...new Set(ending.map((each) => describeEnding(each, nameObject(request))))]
 }

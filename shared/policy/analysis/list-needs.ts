@@ -27,13 +27,6 @@ export interface ListNeed {
   path: string
   /** What it reads there: `object.metadata.labels`, `time`. */
   what: string
-  /** The time is only compared, so `comparesTime` would end this need. */
-  isCompared?: true
-}
-
-export interface TimeSetting {
-  /** A refresh checks that each comparison with the time keeps its result until the entry expires. */
-  comparesTime?: boolean | undefined
 }
 
 /** The `needs` of expressions that depend on their arguments and on registries alone. */
@@ -43,15 +36,14 @@ const ABOUT_IMAGES: ReadonlySet<string> = new Set(['regex', 'yaml', 'gzip', ...I
  * Lists the reasons why a policy that passes one Pod might fail another new Pod with the same
  * images in the same namespace. The list is empty if a pass always carries over. The first pass is
  * taken to be without exceptions and match conditions. Message expressions are ignored, since they
- * run only on a failure.
+ * run only on a failure. A comparison with the time is no reason, since a refresh checks that it keeps
+ * its result until the entry expires.
  */
-export function listNeeds(policy: ListedPolicy, { comparesTime }: TimeSetting): ListNeed[] {
+export function listNeeds(policy: ListedPolicy): ListNeed[] {
   const needs = findNeedsOnce(policy)
   const isTime = ({ kind, what }: ListNeed) => kind === 'outside' && what === 'time'
   if (!needs.some(isTime) || findTimeUses(policy) === undefined) return [...needs]
-  return comparesTime
-    ? needs.filter((need) => !isTime(need))
-    : needs.map((need) => (isTime(need) ? { ...need, isCompared: true } : need))
+  return needs.filter((need) => !isTime(need))
 }
 
 const findNeedsOnce = remember(findNeeds, (policy) => [

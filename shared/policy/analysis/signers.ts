@@ -1,10 +1,4 @@
-import {
-  getSettingAt,
-  isDefaultDeny,
-  namesMaker,
-  type SignerPlace,
-  type SignerSetting,
-} from '../default-deny.ts'
+import { isDefaultDeny, namesMaker, type SignerPlace, type SignerSetting } from '../default-deny.ts'
 import type { CompiledPolicy } from '../types.ts'
 import { selectsByLabels } from '../url-hashes.ts'
 import { type EvidenceCall, findCalls } from './evidence.ts'
@@ -18,39 +12,37 @@ const known = new WeakMap<CompiledPolicy, EvidenceCall[]>()
  * Whether a verification counts for a default-deny policy is decided for each image, in
  * `policy/required-signatures.ts`.
  */
-export function namesSigner(policy: CompiledPolicy, setting: SignerSetting): boolean {
-  return policy.kind === 'ImageValidatingPolicy' && verifiesSigner(policy, setting)
+export function namesSigner(policy: CompiledPolicy): boolean {
+  return policy.kind === 'ImageValidatingPolicy' && verifiesSigner(policy)
 }
 
 /** True for a namespaced image policy that would name a signer if it were cluster-wide. */
-export function isNamespacedSigner(policy: CompiledPolicy, setting: SignerSetting): boolean {
-  return policy.kind === 'NamespacedImageValidatingPolicy' && verifiesSigner(policy, setting)
+export function isNamespacedSigner(policy: CompiledPolicy): boolean {
+  return policy.kind === 'NamespacedImageValidatingPolicy' && verifiesSigner(policy)
 }
 
-function verifiesSigner(policy: CompiledPolicy, setting: SignerSetting): boolean {
+/** Like `namesSigner`, but any attestation will do, such as a scan. Default deny does not count that. */
+export function verifiesAnything(policy: CompiledPolicy): boolean {
+  return policy.kind === 'ImageValidatingPolicy' && listUnblockedCalls(policy).length > 0
+}
+
+function verifiesSigner(policy: CompiledPolicy): boolean {
+  return listUnblockedCalls(policy).some(
+    ({ attestation }) => !attestation || namesMaker(policy, attestation.name),
+  )
+}
+
+function listUnblockedCalls(policy: CompiledPolicy): EvidenceCall[] {
   const calls =
     known.get(policy) ??
     findCalls(policy).filter(({ attestor }) => !isBlocked(policy, { name: attestor }))
   known.set(policy, calls)
-  return calls.some(
-    ({ attestation }) => !attestation || namesMaker(policy, attestation.name, setting),
-  )
-}
-
-/**
- * True if only a signer's verification satisfies the policy's `required`. A scan satisfies that of
- * any policy but default deny, unless the config counts every attestation as a signer's.
- */
-export function takesOnlySigners(
-  policy: CompiledPolicy,
-  { needsSignerAnnotation }: SignerSetting,
-): boolean {
-  return isDefaultDeny(policy) || !needsSignerAnnotation
+  return calls
 }
 
 /** False for a policy that says nothing of who made an image whatever it requires, such as a scan's. */
-export function isAboutSigners(policy: CompiledPolicy, setting: SignerSetting): boolean {
-  return takesOnlySigners(policy, setting) || namesSigner(policy, setting)
+export function isAboutSigners(policy: CompiledPolicy): boolean {
+  return isDefaultDeny(policy) || namesSigner(policy)
 }
 
 /**
@@ -63,5 +55,5 @@ export function countsAsSigner(
   setting: SignerSetting,
 ): boolean {
   const isUndecided = !place.sharesWebhook && setting.lacksApiLogin && selectsByLabels(policy)
-  return !isUndecided && namesSigner(policy, getSettingAt(place, setting))
+  return !isUndecided && namesSigner(policy)
 }

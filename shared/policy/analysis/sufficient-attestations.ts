@@ -1,6 +1,5 @@
 import { toPodCreation } from '../../admission/creation.ts'
 import type { Attestation } from '../../signature/types.ts'
-import { ANY_ATTESTATION } from '../default-deny.ts'
 import { AttestorValue } from '../image-library.ts'
 import { loadRuntime, preparePolicy } from '../prepare.ts'
 import { createView } from '../request-view.ts'
@@ -18,7 +17,8 @@ export async function listSufficientAttestations(policy: CompiledPolicy): Promis
   if (attestations.length === 0 || calls.every(({ attestation }) => attestation))
     return attestations
   // Only the CEL tells whether the policy wants a signature and an attestation, or either of them.
-  const anyImage = { ...policy, matchImageReferences: [] }
+  const signerAttestations = attestations.map(({ name }) => name)
+  const anyImage = { ...policy, matchImageReferences: [], signerAttestations }
   const byName = Object.fromEntries(
     policy.attestors.map(({ name }) => [name, new AttestorValue(name)]),
   )
@@ -32,7 +32,6 @@ export async function listSufficientAttestations(policy: CompiledPolicy): Promis
     attestation ? { attestor, attestation: attestation.name } : [],
   )
   const isEnough = hasVerifiedSigner(prepared, view, IMAGE, {
-    ...ANY_ATTESTATION,
     listVerified: () => verified,
     lookUp: () => ({ kind: 'error', message: 'this is not looked up' }),
   })

@@ -1,4 +1,4 @@
-import { concat, toBase64, utf8, wellFormed } from '../../../bytes.ts'
+import { concat, toBase64, utf8 } from '../../../bytes.ts'
 import type { ConstNode } from '../../ast.ts'
 import { INT_MAX, INT_MIN, UINT_MAX } from '../../values.ts'
 
@@ -31,13 +31,13 @@ export function doubleLiteral(text: string, negative: boolean): Literal {
 export function stringLiteral(token: string): Literal {
   const { body, raw } = unquote(token)
   const text = raw ? body : unescapeText(body)
-  return text === undefined ? UNESCAPE_FAILED : { value: { string: wellFormed(text) } }
+  return text === undefined ? UNESCAPE_FAILED : { value: { string: text.toWellFormed() } }
 }
 
 /** Decodes `b'…'`: text as UTF-8, `\xhh` and octal escapes as bytes. Unicode escapes fail. */
 export function bytesLiteral(token: string): Literal {
   const { body, raw } = unquote(token.slice(1))
-  const bytes = raw ? utf8(wellFormed(body)) : unescapeBytes(body)
+  const bytes = raw ? utf8(body.toWellFormed()) : unescapeBytes(body)
   return bytes === undefined ? UNESCAPE_FAILED : { value: { bytes: toBase64(bytes) } }
 }
 
@@ -89,16 +89,16 @@ function isSurrogate(code: number): boolean {
 }
 
 function unescapeBytes(body: string): Uint8Array | undefined {
-  if (!body.includes('\\')) return utf8(wellFormed(body))
+  if (!body.includes('\\')) return utf8(body.toWellFormed())
   const parts: Uint8Array[] = []
   let at = 0
   for (const match of body.matchAll(ESCAPE)) {
     const byte = escapedByte(match)
     if (byte === undefined) return undefined
-    parts.push(utf8(wellFormed(body.slice(at, match.index))), Uint8Array.of(byte))
+    parts.push(utf8(body.slice(at, match.index).toWellFormed()), Uint8Array.of(byte))
     at = match.index + match[0].length
   }
-  parts.push(utf8(wellFormed(body.slice(at))))
+  parts.push(utf8(body.slice(at).toWellFormed()))
   return concat(...parts)
 }
 
