@@ -1,5 +1,3 @@
-# Selects the defaults of this version. An upgrade changes none of them until you raise it.
-defaults: "0.10"
 policies: policies
 # Pin images to their digests only in Pods, so that Helm, Terraform and GitOps tools see no drift.
 pin: pods
