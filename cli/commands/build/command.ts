@@ -104,7 +104,7 @@ async function run(io: Io, options: BuildCommandOptions): Promise<ExitCode> {
   }
   // `deploy` with `deployCheck: stop` reads the applied webhooks and says itself whether to sync
   // first, so the build leaves out its general advice.
-  const isChecked = io.env[DEPLOYING_VARIABLE] && deployment.config.deployCheck === 'stop'
+  const isChecked = io.env[DEPLOYING_VARIABLE] && deployment.config.deployCheck !== 'warn'
   const order = isChecked ? '' : describeRolloutOrder(deployment)
   print(io, options.output, data, () => text(io, data) + order)
   return options.budgets && [...bundles, ...cel].some(({ over }) => over.length > 0) ? 1 : 0

@@ -7,6 +7,7 @@ import { checkNewVersion, checkSample } from './check/new-version.ts'
 import { askVersion } from './check/sample.ts'
 import { isDryRun, type Job, TURN_CHECK_OFF } from './job.ts'
 import type { NewVersion, Rollout } from './rollout.ts'
+import { describeUpgrade } from './upgrade-notice.ts'
 
 /** The check has stopped the deployment, and has printed why. */
 export class CheckFailed extends Error {
@@ -31,18 +32,19 @@ interface CheckedDeploy {
 
 /**
  * Compares the serving version with the files, deploys, and checks the new version. It ends by saying
- * which version serves. Throws `CheckFailed` if the config has `deployCheck: stop`.
+ * which version serves. Throws `CheckFailed` unless the config has `deployCheck: warn`.
  */
 export async function deployChecked(job: Job, rollout: Rollout): Promise<void> {
   if (isDryRun(job.args)) return rollout.deploy(false)
   if (job.isRepeat) return rollout.deploy(false).then(() => rollout.waitUntilServing?.())
-  if (job.config.deployCheck !== 'stop') return deployAndWarn(job, rollout)
+  if (job.config.deployCheck === 'warn') return deployAndWarn(job, rollout)
   const baseline = await readBaseline(job, rollout).catch(async (thrown) => {
     await discard(job, rollout)
     throw new CommandError(
       `nothing was deployed, because the check could not call the version that is serving now: ${explain(job, thrown)}. To deploy anyway, ${TURN_CHECK_OFF}`,
     )
   })
+  announceUpgrade(job, baseline)
   const run = { job, rollout, baseline, print: createFaultPrinter(job) }
   const state: State = { hasBegun: false }
   try {
@@ -54,6 +56,14 @@ export async function deployChecked(job: Job, rollout: Rollout): Promise<void> {
   }
   await rollout.waitUntilServing?.()
   if (state.version) job.io.out(`Serving now: the new version (${state.version.name}).\n`)
+}
+
+/** Without a baseline, functions of any release may be serving. */
+function announceUpgrade(job: Job, baseline: Baseline | undefined): void {
+  if (baseline !== undefined && baseline.serving === undefined) return
+  const versions = baseline?.serving?.descriptions?.map(({ version }) => version)
+  const notice = describeUpgrade(job, versions, baseline?.deployment.policies)
+  if (notice !== undefined) job.io.err(notice)
 }
 
 /** How far a deployment has come. */
@@ -111,7 +121,7 @@ function stopFor({ job, print }: CheckedDeploy, faults: readonly Fault[]): void 
 }
 
 /**
- * Deploys without `deployCheck: stop`. A check that fails or cannot run only prints a warning, and
+ * Deploys under `deployCheck: warn`. A check that fails or cannot run only prints a warning, and
  * never stops the deployment.
  */
 async function deployAndWarn(job: Job, rollout: Rollout): Promise<void> {
@@ -120,6 +130,7 @@ async function deployAndWarn(job: Job, rollout: Rollout): Promise<void> {
   const warn = (thrown: unknown) =>
     io.err(`warning: the new version is not checked: ${explain(job, thrown)}\n`)
   const baseline = await readBaseline(job, rollout).catch(warn)
+  announceUpgrade(job, baseline || undefined)
   const early = (baseline && (await checkFiles(job, baseline).catch(warn))) || []
   print(early)
   await rollout.deploy(false)
@@ -132,7 +143,7 @@ async function deployAndWarn(job: Job, rollout: Rollout): Promise<void> {
     print(faults)
     if (selectStopping([...early, ...faults], job).length > 0)
       io.err(
-        'With `deployCheck: stop` in the config, these findings would have stopped the deployment.\n',
+        'Without `deployCheck: warn` in the config, these findings would have stopped the deployment.\n',
       )
     return nameVersion(await rollout.readServing(), baseline, version)
   }

@@ -56,7 +56,7 @@ async function deployWorkers(job: Job): Promise<Deployed> {
   let isUnconfirmed = false
   try {
     await deployChecked(job, rollout).catch((thrown: unknown) => {
-      if (!(thrown instanceof NotServingYet) || job.config.deployCheck === 'stop') throw thrown
+      if (!(thrown instanceof NotServingYet) || job.config.deployCheck !== 'warn') throw thrown
       job.io.err(`warning: ${thrown.message}\n`)
       isUnconfirmed = true
     })

@@ -65,8 +65,8 @@ async function run(io: Io, args: readonly string[], flags: Flags): Promise<ExitC
 }
 
 /**
- * Takes `--force` out of the tool's arguments, where `npm run deploy -- --force` puts it. Without
- * `deployCheck: stop` there is no check to override, so it is left for osls and Helm, which have a
+ * Takes `--force` out of the tool's arguments, where `npm run deploy -- --force` puts it. Under
+ * `deployCheck: warn` there is no check to override, so it is left for osls and Helm, which have a
  * `--force` of their own.
  */
 function takeForce(
@@ -74,7 +74,7 @@ function takeForce(
   { deployCheck }: Config,
   { force = false, target }: Flags,
 ) {
-  const isForTool = deployCheck !== 'stop' && (target === 'aws' || target === 'server')
+  const isForTool = deployCheck === 'warn' && (target === 'aws' || target === 'server')
   const rest = isForTool ? args : args.filter((each) => each !== '--force')
   return { args: rest, isForced: force || rest.length < args.length }
 }
@@ -91,8 +91,17 @@ async function deploy(io: Io, args: readonly string[], flags: Flags): Promise<Ex
   if (target !== 'server' && statIfThere(policies))
     await selectPolicyFiles(policies, read.policyOptions, onStderr(io, 'deploy'))
   let { config } = read
+  const { written } = read
   const tools = new Tools(io, folder)
-  const job: Job = { io, tools, configFile, folder, config, ...takeForce(args, config, flags) }
+  const job: Job = {
+    io,
+    tools,
+    configFile,
+    folder,
+    config,
+    written,
+    ...takeForce(args, config, flags),
+  }
   if (target !== 'server' && findPlaceholders(config).some((each) => each.path === 'endpoint')) {
     io.err(
       'The build will note that the endpoint is a placeholder. Leave it: the URL that the platform assigns is recorded for you.\n',
@@ -154,10 +163,9 @@ It runs the project's \`npm run build\`, and then these tools in the folder of t
   server       no build; kubectl for the Secrets from secrets.env, controller.env, tls.crt and
                tls.key, and helm upgrade --install with values.yaml and the arguments
 
-With \`deployCheck: stop\`, which \`defaults\` selects, exit 0 means that every cluster can still call
-the functions, and that every workload which could get a Pod still can. To check that, deploy reads
-the clusters of your kubeconfig, and compares the new version with the one that is serving now. With
-\`deployCheck: warn\`, or with neither key, the check only warns.
+Exit 0 means that every cluster can still call the functions, and that every workload which could
+get a Pod still can. To check that, deploy reads the clusters of your kubeconfig, and compares the
+new version with the one that is serving now. With \`deployCheck: warn\`, the check only warns.
 
 If the config's endpoint is still a placeholder, deploy replaces it with the URLs that the platform
 assigned, and deploys once more. It never changes another endpoint. It changes no webhooks: run

@@ -2,6 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import type { Io } from '#cli/common/io.ts'
+import type { Written } from '#cli/config/parse.ts'
 import type { Config } from '#shared/deployment/config.ts'
 import type { Tools } from './tools.ts'
 
@@ -13,6 +14,7 @@ export interface Job {
   /** The folder of the config, and of the target's files. */
   folder: string
   config: Config
+  written: Written
   /** The user's arguments for the target's tool. */
   args: readonly string[]
   /** True if `--force` accepts the denials, callers and unread clusters that the check names. */
@@ -43,7 +45,7 @@ export function isDryRun(args: readonly string[]): boolean {
 
 /** Whether the new version has to pass its check. Otherwise the check may only warn. */
 export function isChecked({ config, isRepeat, args }: Job): boolean {
-  return config.deployCheck === 'stop' && !isRepeat && !isDryRun(args)
+  return config.deployCheck !== 'warn' && !isRepeat && !isDryRun(args)
 }
 
 /** Calls `work` with the path of a file in a temporary folder that only the user can open. */
@@ -59,6 +61,5 @@ export async function withScratchFile<Result>(
   }
 }
 
-/** Removing the key afterwards would leave the check off in a config without `defaults`. */
 export const TURN_CHECK_OFF =
-  'set `deployCheck: warn` in the config, and set it to `stop` after this deployment. Until then, no finding stops a deployment, even if it blocks Pods in every cluster'
+  'set `deployCheck: warn` in the config, and remove it after this deployment. Until then, no finding stops a deployment, even if it blocks Pods in every cluster'

@@ -125,7 +125,7 @@ export async function checkFiles(job: Job, baseline: Baseline): Promise<Fault[]>
   ]
   if (open === 0 || all.every(({ kind }) => kind === 'note' || kind === 'earlier')) return all
   const message = `${counted(open, 'more workload')} can only be checked once the new version is uploaded. With --force, the deployment continues even if the new version denies more workloads`
-  return job.isForced || job.config.deployCheck !== 'stop'
+  return job.isForced || job.config.deployCheck === 'warn'
     ? all
     : [...all, { kind: 'note', message }]
 }

@@ -6,7 +6,6 @@ import { findCluster } from '#shared/deployment/changes.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import type { DescribedCluster } from '#shared/deployment/description.ts'
-import { findRevoked, listTrusted } from '#shared/deployment/trusted.ts'
 import { findGitOpsToolOfAny } from '#shared/tools/fleet/inspect/cluster/gitops-tool.ts'
 import { listAdmissionObjects, listUrls } from '#shared/tools/fleet/inspect/cluster/installation.ts'
 import { getWebhooks } from '#shared/tools/fleet/inspect/cluster/objects.ts'
@@ -127,18 +126,14 @@ function findRefusedToken(read: ReadCluster, serving: Serving): Found[] {
 }
 
 function compareTokens({ subject }: ReadCluster, serving: Serving) {
-  const { deployment, cluster } = subject
-  const { name, tokens } = cluster
+  const { name, tokens } = subject.cluster
   // The serving version does not report its tokens, so the new config may be removing one. That
   // does not matter if the version is down, because it then accepts none.
-  if (serving.trusted === undefined)
+  if (serving.descriptions === undefined)
     return { isAnyRemoved: serving.reply.state !== 'down', isAnyKept: true }
-  const old = findCluster(serving.description, name)
-  const isAnyRemoved = old
-    ? old.tokens.some((token) => !tokens.includes(token))
-    : findRevoked(serving.trusted, listTrusted(deployment, nodeHash)).includes(
-        `a token of cluster ${name}`,
-      )
+  const isAnyRemoved = serving.descriptions
+    .flatMap((each) => findCluster(each, name)?.tokens ?? [])
+    .some((token) => !tokens.includes(token))
   return { isAnyRemoved, isAnyKept: tokens.some((token) => acceptsToken(serving, name, token)) }
 }
 

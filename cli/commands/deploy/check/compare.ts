@@ -22,8 +22,6 @@ export function compareReplies(
   isIdle: (cluster: ReadCluster) => boolean = () => false,
 ): Fault[] {
   if (after.state === 'down') return [{ kind: 'broken', message: after.reason }]
-  if (after.state === 'too-old')
-    return [{ kind: 'broken', message: 'the functions do not support this check' }]
   const earlier = before?.state === 'answered' ? before.clusters : []
   return after.clusters.flatMap((now) => {
     const cluster = now.subject.cluster.name

@@ -3,14 +3,12 @@ import type { Description } from '#shared/deployment/description.ts'
 import type { Trusted } from '#shared/deployment/trusted.ts'
 import { distinct } from '#shared/tools/grouped.ts'
 
-/** What a version has said about itself. */
+/** What a version has said about itself. A Worker that `deploy` cannot call directly says nothing. */
 export interface Described {
-  /** Absent for functions of 0.4.0 and earlier, and for a Worker that `deploy` cannot call directly. */
   trusted?: Trusted[]
-  /**
-   * Absent whenever `trusted` is, for functions of 0.5.0, and if the functions describe different
-   * versions.
-   */
+  /** One for each function. */
+  descriptions?: Description[]
+  /** Absent if the functions describe different versions. */
   description?: Description
 }
 
@@ -55,7 +53,7 @@ const ANSWERS = z
   .array(
     z.object({
       trusted: z.array(z.object({ id: z.string(), name: z.string() })),
-      description: DESCRIPTION.optional().catch(undefined),
+      description: DESCRIPTION,
     }),
   )
   .min(1)
@@ -68,20 +66,20 @@ export function readAnswers(answers: unknown): Described {
   const descriptions = parsed.map((each) => each.description)
   const [first] = descriptions
   const contents = distinct(descriptions.map((each) => ({ ...each, variables: undefined })))
-  if (first === undefined || contents.length > 1) return { trusted }
+  if (first === undefined || contents.length > 1) return { trusted, descriptions }
   // Each function has only the variables that it needs.
-  const all = descriptions.map((each) => each?.variables).filter((each) => each !== undefined)
+  const all = descriptions.map((each) => each.variables).filter((each) => each !== undefined)
   const names = all.length === descriptions.length ? Object.keys(all[0] ?? {}) : []
   const variables = names.map((name) => [name, all.map((each) => each[name]).join()])
-  return { trusted, description: { ...first, variables: Object.fromEntries(variables) } }
+  return {
+    trusted,
+    descriptions,
+    description: { ...first, variables: Object.fromEntries(variables) },
+  }
 }
 
-/**
- * Lists the clusters that a version knows, or returns undefined if it does not report them.
- * Functions of 0.5.0 name their clusters only in `trusted`.
- */
-export function listClusterNames({ trusted, description }: Described): string[] | undefined {
-  if (description !== undefined) return description.clusters.map(({ name }) => name)
-  const names = trusted?.flatMap(({ name }) => /^a token of cluster (.+)$/.exec(name)?.[1] ?? [])
+/** Lists the clusters that any function of a version knows. Undefined if it does not report them. */
+export function listClusterNames({ descriptions }: Described): string[] | undefined {
+  const names = descriptions?.flatMap(({ clusters }) => clusters.map(({ name }) => name))
   return names && [...new Set(names)]
 }

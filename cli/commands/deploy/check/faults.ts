@@ -47,7 +47,7 @@ export function createFaultPrinter(job: Job) {
   const printed = new Set<string>()
   const getLabel = (fault: Fault) => {
     if (fault.kind === 'earlier') return 'warning, not caused by this deployment'
-    if (fault.kind === 'note' || job.config.deployCheck !== 'stop') return 'warning'
+    if (fault.kind === 'note' || job.config.deployCheck === 'warn') return 'warning'
     return selectStopping([fault], job).length > 0 ? 'error' : 'warning, accepted by --force'
   }
   return (faults: readonly Fault[], label?: string): void => {

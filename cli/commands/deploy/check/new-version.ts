@@ -23,7 +23,10 @@ export async function checkNewVersion(
   const { io } = job
   const waitForRights = createWaitForRights(job, version)
   const { reply, faults } = await checkSample(job, version, baseline, waitForRights)
-  if (reply.state !== 'answered') return faults
+  if (reply.state === 'down') return faults
+  // Its silence must not be excused by that of the serving version.
+  if (reply.descriptions === undefined)
+    return [{ kind: 'broken', message: 'the functions do not support this check' }]
   refuseOtherFiles(version, baseline, reply.description)
   for (const note of listUntried(reply.clusters)) io.err(`note: ${note}\n`)
   // A version that cannot do its work would fail for each workload, and perhaps slowly.

@@ -32,11 +32,10 @@ export function findServingPinning(
   if (before === undefined || old === undefined)
     return { unchanged: new Set(), mayAlsoPin: 'any', isSame: false }
   const hasSameSettings = old.settings === next?.settings
-  const mayPin = ({ effect }: DescribedPolicy) =>
-    effect === 'deny' || !hasSameSettings || !cluster.trialKeepsTags
+  // With other settings, the serving version may be one in which a trial pins.
+  const mayPin = ({ effect }: DescribedPolicy) => effect === 'deny' || !hasSameSettings
   const was = listPolicies(before, old).filter(isImagePolicy).filter(mayPin)
   const proposed = new Set(is.map(identify))
-  // The settings decide whether a trial pins.
   const kept = was.filter(
     (each) => proposed.has(identify(each)) && (hasSameSettings || each.effect === 'deny'),
   )

@@ -68,9 +68,9 @@ export function selectPodsToCompare(
   )
   const enforcedIds = new Set(enforced.map(policyId))
   const counts = (id: string) => enforcedIds.has(id)
-  // The what-if then names no policy that matches none of a Pod's images. In the functions it may
+  // The what-if names no policy that matches none of a Pod's images. In the functions it may
   // match one, after other mutations or in the version of a bundle, so its denial counts too.
-  const imagePolicies = cluster.reportsOwnImages && enforced.filter(isImagePolicy).map(policyId)
+  const imagePolicies = enforced.filter(isImagePolicy).map(policyId)
   // With a bundle, the files do not say which policies the functions have.
   const hasOwnPolicies = deployment.config.policyBundle === undefined
   const isSent = createWebhookMatcher(read)
@@ -117,9 +117,7 @@ export function selectPodsToCompare(
         listRepositories(pod.object).map((repository) => `${login} ${id} ${repository}`),
       )
       .filter((key) => !tried.has(key) && tried.add(key))
-    return untried.length > 0
-      ? [{ ...podToCompare, policies: imagePolicies ?? policies, sameAs: pod }]
-      : []
+    return untried.length > 0 ? [{ ...podToCompare, policies: imagePolicies, sameAs: pod }] : []
   })
 }
 

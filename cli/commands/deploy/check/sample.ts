@@ -9,10 +9,9 @@ import { type Described, readAnswers } from './description.ts'
 /** How many clusters a version checks at once. Checks use up concurrency that real reviews need. */
 const CLUSTERS_ASKED_AT_ONCE = 2
 
-/** `too-old`: the version's release does not support checks. `down`: it crashes or cannot start. */
+/** `down`: it crashes or cannot start. */
 export type Reply =
   | ({ state: 'answered'; clusters: ClusterAnswers[] } & Described)
-  | { state: 'too-old' }
   | { state: 'down'; reason: string }
 
 export interface ClusterAnswers extends ReadCluster {
@@ -43,8 +42,7 @@ export async function askVersion(version: Version, asked: readonly ReadCluster[]
     const [{ crash: reason } = {}] = clusters
     if (reason !== undefined && clusters.every(({ crash }) => crash))
       return { state: 'down', reason }
-    const canAnswer = described.trusted || asked.length === 0 || clusters.some(hasResults)
-    return canAnswer ? { state: 'answered', clusters, ...described } : { state: 'too-old' }
+    return { state: 'answered', clusters, ...described }
   } catch (thrown) {
     limit.clearQueue()
     if (thrown instanceof VersionDown) return { state: 'down', reason: thrown.message }
@@ -64,7 +62,7 @@ export function listResults(reply: Reply): CheckResult[] {
 
 /** Counts the calls of a version that have failed. A missing image, such as the test Pod's, is no failure. */
 export function countFailures(reply: Reply): number {
-  if (reply.state !== 'answered') return reply.state === 'down' ? Number.MAX_SAFE_INTEGER : 0
+  if (reply.state === 'down') return Number.MAX_SAFE_INTEGER
   const errors = reply.clusters
     .flatMap(({ answers }) => answers)
     .flatMap(({ pod, results }) =>

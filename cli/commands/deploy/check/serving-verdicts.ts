@@ -1,4 +1,3 @@
-import { packageVersion } from '#cli/common/package.ts'
 import type { CheckResult } from '#shared/admission/dry-run/checks.ts'
 import { type Changes, findCluster, listPolicies } from '#shared/deployment/changes.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
@@ -36,7 +35,7 @@ export class ServingVerdicts {
     if (serving === undefined || getAdmission(serving, read) === 'ignored') return 'admitted'
     const reviewed = findCluster(serving.description, cluster.name)?.imageReview
     if (!isSent && !reviewed?.includes(denial.policy)) return 'unsent'
-    if (serving.obstacles.has(cluster.name) || serving.reply.state === 'too-old') return 'unasked'
+    if (serving.obstacles.has(cluster.name) || serving.isTooOld) return 'unasked'
     const { objects, isExact } = listCandidates(pod, denial, changes, serving, cluster.name)
     const denying: CheckResult[] = []
     for (const object of objects) {
@@ -119,6 +118,6 @@ function listPinnedForms(
   if (policy.startsWith('vpol:')) return inForce
   const forms = inForce.map((each) => mapImages(each, withoutStandIns))
   if (!isTakenOut) return forms
-  // In an earlier release, a digest could take an image out of the policy.
-  return description?.version === packageVersion() ? [object] : [object, ...forms]
+  // A version that does not describe itself may be too old, and let a digest take an image out.
+  return description === undefined ? [object, ...forms] : [object]
 }

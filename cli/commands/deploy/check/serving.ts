@@ -6,6 +6,7 @@ import type { Sample } from '#shared/tools/fleet/inspect/check/sample.ts'
 import { listUrls } from '#shared/tools/fleet/inspect/cluster/installation.ts'
 import { listDenyingWebhooks } from '#shared/tools/fleet/inspect/cluster/objects.ts'
 import { selectForPods } from '#shared/tools/fleet/inspect/dry-run/namespaces.ts'
+import { isTooOld } from '#shared/tools/fleet/inspect/functions/version.ts'
 import { toTokenHash } from '#shared/tools/fleet/inspect/wanted.ts'
 import { grouped } from '#shared/tools/grouped.ts'
 import type { Job } from '../job.ts'
@@ -19,6 +20,8 @@ import { askVersion, countFailures, type Reply } from './sample.ts'
 export interface Serving extends Described {
   version: Version
   reply: Reply
+  /** Its verdicts may not mean what those of this release mean. */
+  isTooOld: boolean
   /** By cluster: why this machine cannot ask the version about it. */
   obstacles: ReadonlyMap<string, string>
   /** The registries that the serving version cannot reach. */
@@ -65,21 +68,27 @@ export async function askServing(
     const again = await askVersion(version, clusters.filter(canAsk))
     if (countFailures(again) < countFailures(reply)) reply = again
   }
-  if (reply.state === 'too-old')
+  const { trusted, descriptions, description } = reply.state === 'answered' ? reply : {}
+  const hasOldCode = descriptions?.some(isTooOld) ?? false
+  if (hasOldCode)
     io.err(
-      'note: the serving version is from an earlier release of Countersign, so the check cannot find out what it admits\n',
+      'note: the serving version is too old to be compared, so the check assumes that it admits every workload\n',
     )
   if (reply.state === 'down') io.err(`warning: the serving version fails: ${reply.reason}\n`)
   for (const registry of unreachableRegistries)
     io.err(
       `warning, not caused by this deployment: registry ${registry} does not answer the functions, so its images are not checked\n`,
     )
-  const { trusted, description } = reply.state === 'answered' ? reply : {}
-  const described = { ...(trusted && { trusted }), ...(description && { description }) }
+  const described = {
+    ...(trusted && { trusted }),
+    ...(descriptions && { descriptions }),
+    ...(description && { description }),
+  }
   return {
     serving: {
       version,
       reply,
+      isTooOld: hasOldCode,
       obstacles,
       unreachableRegistries,
       asked: read.filter(canAsk),

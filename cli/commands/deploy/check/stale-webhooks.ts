@@ -19,7 +19,6 @@ import {
   policyKeys,
 } from '#shared/policy/types.ts'
 import { selectsByLabels } from '#shared/policy/url-hashes.ts'
-import { isShortName } from '#shared/policy/url-short-name.ts'
 import { listPodPolicies } from '#shared/tools/fleet/inspect/check/sampled-pod.ts'
 import { findGitOpsToolOfAny } from '#shared/tools/fleet/inspect/cluster/gitops-tool.ts'
 import { listUrls } from '#shared/tools/fleet/inspect/cluster/installation.ts'
@@ -31,8 +30,6 @@ import {
   isStaticCluster,
 } from '#shared/tools/fleet/inspect/static-webhooks.ts'
 import type { DeployedCluster } from '#shared/tools/fleet/inspect/wanted.ts'
-import { selectPolicies } from '#shared/tools/webhook/cluster-options.ts'
-import { mayOverfillUrl } from '#shared/tools/webhook/short-names.ts'
 import type { ReadCluster } from './clusters.ts'
 import type { Fault } from './faults.ts'
 
@@ -40,9 +37,6 @@ import type { Fault } from './faults.ts'
 // docs/guides/clusters.md#changing-policies says what it denies then.
 
 const GUIDE = 'docs/guides/clusters.md#changing-policies'
-
-const EVALUATE =
-  'Set `staleWebhooks: evaluate` in the config, and deploy again (docs/guides/older-projects.md#stalewebhooks)'
 
 /** Finds what the new version would deny only because the applied webhooks are not synced yet. */
 export function checkAppliedWebhooks(
@@ -56,8 +50,6 @@ export function checkAppliedWebhooks(
   if (deployment.config.policyBundle !== undefined || cluster.mode === 'audit') return []
   const toFault = (kind: Fault['kind'], names: readonly string[], say: (list: string) => string) =>
     names.length > 0 ? [{ kind, cluster: cluster.name, message: say(names.join(', ')) }] : []
-  const toShortNameFault = (kind: Fault['kind'], isFound: boolean, text: string) =>
-    isFound ? [{ kind, cluster: cluster.name, message: `${text}. ${EVALUATE}` }] : []
   const old = findCluster(before, cluster.name)
   const was = before && old && listPolicies(before, old)
   const enforced = before && old ? listEnforced(before, old) : []
@@ -66,41 +58,17 @@ export function checkAppliedWebhooks(
     [...new Set(policies.flatMap(({ labelWebhook }) => labelWebhook ?? []))].sort().join()
   const hasSameLabels = was && own && listLabels(was) === listLabels(listPolicies(after, own))
   const isStatic = isStaticCluster(cluster)
-  const findUnread = (why: string | undefined): Fault[] => {
-    const unread = `its webhooks could not be read: ${why}`
-    const isAtRisk =
-      deployment.config.staleWebhooks === 'evaluate' && !cluster.api && was && !hasSameLabels
-    const byLabels =
-      isAtRisk && own ? listEnforced(after, own).filter((each) => each.labelWebhook) : []
-    const mayLose = was && own && mayLoseShortName(subject, was, listPolicies(after, own))
-    return [
-      ...toShortNameFault(
-        'unknown',
-        mayLose === true,
-        `its webhooks may have a short name that the new version does not know, and ${unread}`,
-      ),
-      ...toFault(
-        'unknown',
-        listRemoved(subject, was ?? []),
-        (list) =>
-          `its webhooks may still name ${list}, which the new version does not have, and the webhooks could not be read: ${why}`,
-      ),
-      ...toFault(
-        'unknown',
-        byLabels.map(({ key }) => key),
-        (list) =>
-          isStatic
-            ? `until its static webhooks are replaced, policy ${list} may deny Pods in every namespace. Set clusters[].api, or deploy with --force and at once ${adviseUpdate(cluster)}`
-            : `until the next sync, policy ${list} may deny Pods in every namespace, and ${unread}`,
-      ),
-    ]
-  }
-  const ofStatic = isStatic
-    ? findUnread(
-        `they are static. First ${adviseUpdate(cluster)}, and then deploy with --force. If you also add a policy, keep the old one for one deployment (docs/guides/older-projects.md#stalewebhooks)`,
-      )
-    : []
-  if (applied === undefined) return isStatic ? ofStatic : findUnread(read.unreadWebhooks)
+  const isAtRisk = !cluster.api && was && own && !hasSameLabels
+  const byLabels = isAtRisk ? listEnforced(after, own).filter((each) => each.labelWebhook) : []
+  const ofUnread = toFault(
+    'unknown',
+    byLabels.map(({ key }) => key),
+    (list) =>
+      isStatic
+        ? `until its static webhooks are replaced, policy ${list} may deny Pods in every namespace. Set clusters[].api, or deploy with --force and at once ${adviseUpdate(cluster)}`
+        : `until the next sync, policy ${list} may deny Pods in every namespace, and its webhooks could not be read: ${read.unreadWebhooks}`,
+  )
+  if (applied === undefined) return ofUnread
   const tool = findGitOpsToolOfAny(applied)
   const update = adviseUpdate({ ...cluster, tool }, 'sync')
   const ofStored = tool ? `First, ${update}` : 'Run `countersign sync` first'
@@ -116,23 +84,17 @@ export function checkAppliedWebhooks(
     : `${syncFirst}, or set clusters[].api`
   const webhooks = listDenyingWebhooks(applied)
   const stale = selectForStale(subject, webhooks)
-  const missing = listMissingPolicies(subject, webhooks)
   const undecidable = stale.flatMap((url) => listUndecidable(subject, url))
   // Default deny would deny every image of a signer that is on trial by itself.
   const defaultDeny = policyKeys(listPodPolicies(subject).filter(isDefaultDeny).filter(denies))
   const onTrial = ['it', ...defaultDeny.map((key) => `policy ${key}`)].join(' and ')
   return [
-    ...ofStatic,
-    ...toShortNameFault(
-      'broken',
-      missing.some(isShortName),
-      'the webhooks have a short name that stands for other policies than those of the new version, so it would deny every request from those webhooks',
-    ),
+    ...(isStatic ? ofUnread : []),
     ...toFault(
       'broken',
-      missing.filter((name) => !isShortName(name)),
+      listMissingMutations(subject, webhooks),
       (list) =>
-        `the webhooks name ${list}, which the new version does not have, so it would deny every request from those webhooks. ${syncFirst}. If you also add a policy, keep the old one for one deployment (docs/guides/older-projects.md#stalewebhooks)`,
+        `the webhooks name ${list}, which the new version does not have, so it would deny every request from those webhooks. ${syncFirst}. If you also add a policy, keep the old one for one deployment`,
     ),
     ...toFault(
       hasSameLabels && undecidable.every((each) => enforced.some(({ id }) => id === policyId(each)))
@@ -157,66 +119,30 @@ export function checkAppliedWebhooks(
   ]
 }
 
-/**
- * Lists the serving version's policies that the new one lacks, because a webhook that still names
- * one would deny every request. Empty under `staleWebhooks: evaluate`.
- */
-function listRemoved(
-  { deployment, cluster, hash }: DeployedCluster,
-  was: readonly DescribedPolicy[],
-) {
-  if (deployment.config.staleWebhooks === 'evaluate') return []
-  const kept = new Set(selectPolicies(deployment, cluster, hash).map(policyId))
-  return was.flatMap(({ id, key }) => (kept.has(id) ? [] : key))
-}
-
 /** Reads the URLs as the new version would. */
 function readUrls({ deployment, cluster, hash }: DeployedCluster, webhooks: readonly JsonObject[]) {
   const expand = createNameExpander(deployment, cluster, hash)
-  const read = createUrlReader(cluster, getClusterPolicies(deployment, cluster, hash), expand)
+  const read = createUrlReader(getClusterPolicies(deployment, cluster, hash), expand)
   return listUrls([{ webhooks: [...webhooks] }]).map(({ scope, path }) => read(scope, path))
 }
 
 /**
- * True if, under `staleWebhooks: deny`, the webhooks of the serving version may have a short name that
- * the new one does not know.
+ * A cluster may have stored a webhook for MutatingPolicies whose URL has no hashes. The functions run
+ * exactly the policies that it names, and deny if they lack one.
  */
-function mayLoseShortName(
-  { deployment }: DeployedCluster,
-  was: readonly DescribedPolicy[],
-  is: readonly DescribedPolicy[],
-): boolean {
-  const format = (policies: readonly DescribedPolicy[]) =>
-    policies
-      .map(({ id, hash }) => `${id} ${hash}`)
-      .sort()
-      .join()
-  const allDeny = was.every(({ effect }) => effect !== 'audit')
-  const isLong = mayOverfillUrl(
-    was.map(({ key }) => key),
-    { allDeny },
-  )
-  return deployment.config.staleWebhooks !== 'evaluate' && isLong && format(was) !== format(is)
-}
-
-function listMissingPolicies(subject: DeployedCluster, webhooks: readonly JsonObject[]): string[] {
-  const evaluates = subject.deployment.config.staleWebhooks === 'evaluate'
-  const lost = readUrls(subject, webhooks).flatMap((url) => {
-    // If the URL of a webhook for MutatingPolicies has no hashes, the functions run exactly the
-    // policies that it names, as under `staleWebhooks: deny`.
-    const isEvaluated = !isMutatingScope(url.scope) || url.hashes !== undefined
-    return evaluates && isEvaluated ? [] : url.unknown
-  })
+function listMissingMutations(subject: DeployedCluster, webhooks: readonly JsonObject[]): string[] {
+  const lost = readUrls(subject, webhooks)
+    .filter(({ scope, hashes }) => isMutatingScope(scope) && hashes === undefined)
+    .flatMap(({ unknown }) => unknown)
   return [...new Set(lost)]
 }
 
 /**
- * Returns the URLs of the Pod webhooks that were generated for another set of policies. Under
- * `staleWebhooks: evaluate`, the new version evaluates its own policies for their calls.
+ * Returns the URLs of the Pod webhooks that were generated for another set of policies. The new
+ * version evaluates its own policies for their calls.
  */
 function selectForStale(subject: DeployedCluster, webhooks: readonly JsonObject[]): CalledUrl[] {
   const { deployment, cluster, hash } = subject
-  if (deployment.config.staleWebhooks !== 'evaluate') return []
   const { policySet } = getClusterPolicies(deployment, cluster, hash)
   const forPods = webhooks.filter((webhook) => selectForPods([webhook]).length > 0)
   return readUrls(subject, forPods).filter(({ hashes }) => !hashes?.startsWith(`${policySet}-`))

@@ -14,7 +14,7 @@ export function deployToLambda<Listed extends LambdaFunction>(
   template: LambdaTemplate<Listed>,
   buildEnv: Record<string, string> = {},
 ): Promise<Deployed> {
-  const mustPassCheck = job.config.deployCheck === 'stop'
+  const mustPassCheck = job.config.deployCheck !== 'warn'
   return withFolderLock(job.folder, async () => {
     await job.tools.build(buildEnv)
     const rollout = new LambdaRollout(job, template)
@@ -48,8 +48,8 @@ function ignore(): undefined {
  * it could be checked.
  */
 export function refuseUnchecked({ config }: Job, what: string, command: string): void {
-  if (config.deployCheck !== 'stop') return
+  if (config.deployCheck === 'warn') return
   throw new CommandError(
-    `${what} would get traffic before it can be checked, which \`deployCheck: stop\` does not allow. Leave it out, or run \`countersign audit --policies ${quoteForShell(config.policies)}\`, then \`${command}\` yourself, and then \`countersign status\``,
+    `${what} would get traffic before it can be checked, which only \`deployCheck: warn\` allows. Leave it out, or run \`countersign audit --policies ${quoteForShell(config.policies)}\`, then \`${command}\` yourself, and then \`countersign status\``,
   )
 }

@@ -51,7 +51,7 @@ export class LambdaRollout<Listed extends LambdaFunction> implements Rollout {
     this.#job = job
     this.#template = template
     this.#api = new LambdaApi(job.io, template.profile)
-    this.#mustPassCheck = job.config.deployCheck === 'stop'
+    this.#mustPassCheck = job.config.deployCheck !== 'warn'
     this.#build = this.#mustPassCheck ? 'open' : 'settled'
   }
 

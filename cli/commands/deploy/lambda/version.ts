@@ -41,7 +41,7 @@ export async function listRevoked(
     return readAnswers([await asking.catch(() => null)])
   }
   const [old, next] = await Promise.all([before, after].map(ask))
-  if (!old?.trusted || !next?.trusted) return undefined
-  const blocked = next.description ? listNewlyBlocked(old.description, next.description) : []
+  if (!old?.trusted || !next?.trusted || !next.description) return undefined
+  const blocked = listNewlyBlocked(old.description, next.description)
   return [...findRevoked(old.trusted, next.trusted), ...blocked]
 }
