@@ -212,7 +212,7 @@ With clusters[].webhooks.flavour: static, sync writes nothing, and only creates 
 if no static webhooks answer, or if the cluster still stores webhooks.
 
 --hand-over changes no webhook. It refuses unless the tool has applied all of them, and no
-controller syncs the cluster. From defaults: "0.7" on, sync then needs --take-back to write them.
+controller syncs the cluster. Sync then needs --take-back to write them.
 
 On a terminal, --remove asks first.
 

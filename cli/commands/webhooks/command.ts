@@ -182,10 +182,8 @@ imageReview: --flavour image-policy writes only its files, and --image-policy ad
 flavour, with all plugins in one AdmissionConfiguration. That plugin fails closed and reviews Pods
 only, in every namespace.
 
-Apply this again when the policies change. With staleWebhooks: evaluate, which defaults selects, do
-so before or after you deploy; otherwise after deploying a new policy, and before deploying without
-an old one. A plain kubectl apply leaves outdated companion policies behind, which
-\`countersign sync\` removes.
+Apply this again when the policies change, before or after you deploy. A plain kubectl apply leaves
+outdated companion policies behind, which \`countersign sync\` removes.
 
 Exit codes: 0 written, 1 the files differ (--check), 2 bad input (nothing is written).
 

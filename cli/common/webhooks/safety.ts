@@ -1,5 +1,4 @@
 import type { ClusterConfig } from '#shared/deployment/config.ts'
-import { type DefaultsVersion, hasDefault } from '#shared/deployment/defaults.ts'
 import { joinPolicies } from '#shared/listing.ts'
 import { NAMESPACE_NAME_LABEL } from '#shared/policy/selector.ts'
 import { isOnTrial } from '#shared/policy/trial.ts'
@@ -19,7 +18,6 @@ export function getSafetyNotes(
   { safeSelectors, forceIgnore, imagePolicy }: SetupOptions,
   cluster: ClusterConfig,
   policies: readonly CompiledPolicy[],
-  defaults: DefaultsVersion | undefined,
 ): string[] {
   const { webhooks, imageReview, mode, platform } = cluster
   const system = UNVERIFIED_NAMESPACES.join(' and ')
@@ -55,14 +53,10 @@ export function getSafetyNotes(
       'every webhook fails open: while the functions are down, everything is admitted unverified',
     )
   }
-  const onTrial = policyKeys(policies.filter((each) => isOnTrial(each, cluster)))
+  const onTrial = policyKeys(policies.filter(isOnTrial))
   if (onTrial.length > 0 && !forceIgnore) {
-    // The note is in the written files too, which `--check` compares, so an older config keeps its text.
-    const names = hasDefault(defaults, 'shortTrialNote')
-      ? joinPolicies(onTrial)
-      : onTrial.join(', ')
     notes.push(
-      `the webhooks of ${names} fail open while their policies do not deny: regenerate the webhooks when you switch those policies to Deny`,
+      `the webhooks of ${joinPolicies(onTrial)} fail open while their policies do not deny: regenerate the webhooks when you switch those policies to Deny`,
     )
   }
   if (onTrial.length > 0 && imagePolicy) {

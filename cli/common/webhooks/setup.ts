@@ -244,7 +244,7 @@ export function getClusterNotePath({ name }: { name: string }): string {
 
 /** Collects the notes, cluster-level ones first. Policy warnings are left to `lint` and `build`. */
 function collectNotes(
-  { options, deployment, cluster, policies }: SetupInputs,
+  { options, cluster, policies }: SetupInputs,
   { webhooks, companion, imagePolicyWebhook }: Parts,
   first: readonly string[],
 ): WebhookNote[] {
@@ -258,9 +258,7 @@ function collectNotes(
     ...(options.flavour === 'static' && cluster.replacements ? about([NO_STATIC_LIST]) : []),
     ...about(noteOtherFlavour(options, cluster)),
     ...(companion?.notes ?? []),
-    ...(webhooks
-      ? about(getSafetyNotes(options, cluster, policies, deployment.config.defaults))
-      : []),
+    ...(webhooks ? about(getSafetyNotes(options, cluster, policies)) : []),
     ...(imagePolicyWebhook
       ? about(imagePolicyWebhookNotes(options, imagePolicyWebhook), IMAGE_POLICY_WEBHOOK)
       : []),

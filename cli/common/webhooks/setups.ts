@@ -33,8 +33,7 @@ export function listWebhookSetups(
   if (!('isPartial' in subject)) return listOfClusters(subject)
   const [first] = subject.config?.clusters ?? []
   if (first === undefined) return [{ policies: subject.policies, options: fallback }]
-  const { sharedWebhooks, trialUntilDeny } = first
-  const options = { target: TARGET, sharedWebhooks, trialUntilDeny, ...getSignerSetting(first) }
+  const options = { target: TARGET, ...getSignerSetting(first) }
   return [{ policies: subject.policies, options }]
 }
 
@@ -43,7 +42,6 @@ function listOfClusters(deployment: Deployment): WebhookSetup[] {
     JSON.stringify([
       each.policies,
       each.webhooks,
-      each.trialUntilDeny,
       !each.api,
       !each.replacements,
       each.replacements?.tags,

@@ -4,7 +4,6 @@ import type { EngineCall } from '../../engine/types.ts'
 import { AdmissionError } from '../../errors.ts'
 import type { JsonObject } from '../../json.ts'
 import { SEAL_TTL_MS } from '../../limits/seal.ts'
-import { LISTED_ATTESTATIONS } from '../../policy/default-deny.ts'
 import { createView } from '../../policy/request-view.ts'
 import { type CompiledPolicy, isImagePolicy, POLICY_SCOPES } from '../../policy/types.ts'
 import { PODS, readObject } from './audit/objects/stored.ts'
@@ -91,7 +90,6 @@ function mutatePod(
     scope: POLICY_SCOPES[kind],
     policies,
     webhookSelects: true,
-    ...LISTED_ATTESTATIONS,
     signal: new AbortController().signal,
   }
   const metadata = { name: 'test', namespace }

@@ -1,10 +1,6 @@
 import type { ClusterConfig } from '../../deployment/config.ts'
-import {
-  type Deployment,
-  getClusterPolicies,
-  getUrlPolicySet,
-} from '../../deployment/deployment.ts'
-import { hashFormerVerdictSettings, hashVerdictSettings } from '../../deployment/settings-hash.ts'
+import { type Deployment, getClusterPolicies } from '../../deployment/deployment.ts'
+import { hashVerdictSettings } from '../../deployment/settings-hash.ts'
 import { getSignerSetting } from '../../policy/default-deny.ts'
 import { type CompiledPolicy, policyKey } from '../../policy/types.ts'
 import type { HashPort } from '../../ports.ts'
@@ -44,30 +40,18 @@ export function getSelectors({
  * evaluate policies as the webhooks do, and generate none.
  */
 export function getGroupingOptions({
-  trialUntilDeny,
-  sharedWebhooks,
   replacements,
   ...cluster
-}: Pick<WebhookOptions, 'trialUntilDeny' | 'sharedWebhooks'> & {
+}: {
   name: string
-  needsSignerAnnotation?: boolean | undefined
   api?: unknown
-  replacements?: { tags?: boolean | undefined; comparesTime?: boolean | undefined } | undefined
+  replacements?: { tags?: boolean | undefined } | undefined
 }): WebhookOptions {
   const digestMap = replacements?.tags && { hasDigestMap: true as const }
   return {
     target: { kind: 'url', base: '' },
-    trialUntilDeny,
-    sharedWebhooks,
     ...getSignerSetting(cluster),
-    ...(replacements && {
-      replacements: {
-        settings: '',
-        formerSettings: '',
-        comparesTime: replacements.comparesTime,
-        ...digestMap,
-      },
-    }),
+    ...(replacements && { replacements: { settings: '', ...digestMap } }),
   }
 }
 
@@ -93,21 +77,16 @@ export function toWebhookOptions(
       !more.isStatic && {
         replacements: {
           settings: hashVerdictSettings(deployment.config, cluster, hash),
-          formerSettings: hashFormerVerdictSettings(deployment.config, cluster, hash),
           exceptions: cluster.exceptions && new Set(cluster.exceptions),
           isAuditMode: cluster.mode === 'audit',
-          comparesTime: cluster.replacements.comparesTime,
           ...(cluster.replacements.tags && { hasDigestMap: true as const }),
         },
       }),
     timeouts,
-    trialUntilDeny: cluster.trialUntilDeny,
-    sharedWebhooks: cluster.sharedWebhooks,
-    shortUrls: cluster.shortUrls,
     ...getSignerSetting(cluster),
     pin: cluster.pin,
     platform: cluster.platform,
-    policySet: getUrlPolicySet(deployment, cluster, hash),
+    policySet: getClusterPolicies(deployment, cluster, hash).policySet,
     onMissing: deployment.config.outcomes.onMissing,
     labels:
       baseName === KYVERNO_BASE_NAME

@@ -1,7 +1,7 @@
 import { mayShareImages } from '../../policy/analysis/own-evidence.ts'
-import { countsAsSigner, namesSigner } from '../../policy/analysis/signers.ts'
+import { countsAsSigner, namesSigner, verifiesAnything } from '../../policy/analysis/signers.ts'
 import { denies } from '../../policy/decide.ts'
-import { ANY_ATTESTATION, countsFor, isDefaultDeny } from '../../policy/default-deny.ts'
+import { countsFor, isDefaultDeny } from '../../policy/default-deny.ts'
 import { selectorKey } from '../../policy/selector.ts'
 import { isOnTrial } from '../../policy/trial.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
@@ -26,7 +26,7 @@ export function joinSigners(policies: readonly Prepared[], options: WebhookOptio
     )
     // The policy's own traits come first, so that they win a tie.
     const [best] = groupsOf([own, ...peers], ({ traits }) => JSON.stringify(traits))
-      .map((group) => ({ traits: group[0].traits, signers: countSigners(group, options) }))
+      .map((group) => ({ traits: group[0].traits, signers: countSigners(group) }))
       .sort((a, b) => b.signers - a.signers)
     return { ...own, traits: best?.traits }
   })
@@ -41,17 +41,17 @@ function getKey(
     hash,
     conditions,
     failure,
-    isOnTrial(base, options),
+    isOnTrial(base),
     selectorKey(base.matchConstraints.namespaceSelector),
     // An entry of the verified list has to pass every policy of its webhook, also one that only audits.
     options.replacements && denies(base),
   ])
 }
 
-function countSigners(group: readonly Prepared[], options: WebhookOptions): number {
+function countSigners(group: readonly Prepared[]): number {
   const sources = group.map(({ source }) => source)
   const apart = listNeedingOwnWebhook(sources)
-  return sources.filter((each) => namesSigner(each.base, options) && !apart.has(each)).length
+  return sources.filter((each) => namesSigner(each.base) && !apart.has(each)).length
 }
 
 /** The policies in the webhook of a cluster-wide image policy, which is among them. */
@@ -108,10 +108,8 @@ export async function addTrialSigners(
   options: WebhookOptions,
 ): Promise<Prepared[]> {
   const entries = await groupIntoEntries(policies)
-  // The URLs of an older config name every signer, as they always have.
   const isNamed = ({ base }: PolicySource) =>
-    namesSigner(base, options) &&
-    !(options.needsSignerAnnotation && countsAsSigner(base, { sharesWebhook: false }, options))
+    namesSigner(base) && !countsAsSigner(base, { sharesWebhook: false }, options)
   return policies.map((own) => {
     if (!isTrialOfDefaultDeny(own.source)) return own
     const keys = new Set(listSharing(own.source, denying).map(({ key }) => key))
@@ -120,9 +118,7 @@ export async function addTrialSigners(
       .filter((each) => isNamed(each) && keys.has(each.key))
     const now = new Set(listSharing(own.source, entries).filter(isNamed))
     const isSame = now.size === later.length && later.every((each) => now.has(each))
-    return isSame || (options.needsSignerAnnotation && later.length === 0)
-      ? own
-      : { ...own, signers: later }
+    return isSame || later.length === 0 ? own : { ...own, signers: later }
   })
 }
 
@@ -151,8 +147,8 @@ export async function partFromDefaultDeny(
     const others = sources.filter(({ base }) => !isDefaultDeny(base))
     const sharing = listSharingEvidence(others)
     for (const source of others) {
-      if (namesSigner(source.base, options) || sharing.has(source)) continue
-      const wantsAttestation = namesSigner(source.base, ANY_ATTESTATION)
+      if (namesSigner(source.base) || sharing.has(source)) continue
+      const wantsAttestation = verifiesAnything(source.base)
       parted.set(source, { from, kind: wantsAttestation ? 'attestations' : 'blocks' })
     }
   }

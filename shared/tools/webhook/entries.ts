@@ -40,7 +40,7 @@ export interface Prepared {
    * If present, it shares its webhook with the policies that have the same match conditions,
    * selectors and traits.
    */
-  traits: Partial<Traits> | undefined
+  traits: Traits | undefined
   conditions: WebhookCondition[]
   selectors: Selectors
   /** SHA-256 hex of the selectors. */

@@ -11,7 +11,7 @@ import { matchesTheList } from './verified-list/conditions.ts'
 import { matchesOwnedWorkloads } from './verified-list/passing/requests.ts'
 import {
   differOnlyInHash,
-  identifyCopy,
+  findPassingHash,
   selectsMarkedPods,
   skipsOnlyTheList,
 } from './verified-list/read.ts'
@@ -131,8 +131,8 @@ function skipping(applied: WebhookReach, needed: Needed, rule: ResourceRule): st
     // A condition that looks up another hash is no gap, because a refresh removes the verified
     // list's entries for policies that are no longer deployed.
     if (own.some((each) => differOnlyInHash(each, condition))) return []
-    const asked = identifyCopy(condition)
-    const isOtherList = own.some((each) => (identifyCopy(each) ?? asked) !== asked)
+    const asked = findPassingHash(condition)
+    const isOtherList = own.some((each) => (findPassingHash(each) ?? asked) !== asked)
     if (asked !== undefined && (isOtherList || !matchesOwnedWorkloads([rule]))) return []
     if (skipsOnlyTheList(condition) && (!matchesTheList([rule]) || own.some(skipsOnlyTheList)))
       return []

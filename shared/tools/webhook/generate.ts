@@ -14,7 +14,7 @@ import { findUnselected, splitOffUnlabelled } from './object-selector.ts'
 import { preparePolicies } from './prepare.ts'
 import { acceptsMutating, findRejected } from './rejected.ts'
 import { sharePlans } from './shared-plans.ts'
-import { createShortener, findShortNameRisks } from './short-names.ts'
+import { createShortener } from './short-names.ts'
 import {
   checksImages,
   getForms,
@@ -87,7 +87,6 @@ export async function generateWebhooks(
     sources.some(mutates) ||
     options.isStatic
   const configurations = hasMutating && acceptsMutating(options) ? all : [validating]
-  risks.push(...findShortNameRisks(configurations, options))
   return { mutating, ...(pinning && { pinning }), validating, configurations, notes, risks, errors }
 }
 
@@ -216,7 +215,7 @@ async function buildConfiguration(
     entries.map(async (entry, index) => {
       // The policies of one entry have the same selector, and so the same segment.
       const own = entry.sources[0] && hashes?.get(entry.sources[0])
-      const isTrial = entry.sources.every(({ base }) => isOnTrial(base, options))
+      const isTrial = entry.sources.every(({ base }) => isOnTrial(base))
       const segment = own && isTrial ? markTrial(own) : own
       const address = { name: names[index] ?? '', segment }
       const webhook = await buildWithShortName(entry, address, phase, run)

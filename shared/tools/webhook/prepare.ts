@@ -1,6 +1,6 @@
 import type { Environment } from '../../cel/compile/environment.ts'
 import { isOnTrial } from '../../policy/trial.ts'
-import { type CompiledPolicy, isValidatingKind } from '../../policy/types.ts'
+import type { CompiledPolicy } from '../../policy/types.ts'
 import { NOT_MARKED, NOT_PASSING } from '../apiserver/verified-list.ts'
 import { groupsOf } from '../grouped.ts'
 import { bootstrapCondition } from './bootstrap.ts'
@@ -22,7 +22,6 @@ import { checksImages, describePolicy, getForms, mutates, type PolicySource } fr
 import type { WebhookNote, WebhookOptions } from './types.ts'
 import { NOT_LISTED, notTheListCondition } from './verified-list/conditions.ts'
 import { partTrials } from './verified-list/part-trials.ts'
-import { matchesOwnedWorkloads } from './verified-list/passing/requests.ts'
 
 /** Resolves each policy's selectors and match conditions, appending to `notes` and `errors`. */
 export async function preparePolicies(
@@ -98,30 +97,20 @@ async function prepareEach(
       const offloaded = selectConditions(source, environment, reserved)
       const skipped = describeOwnRequests(rules, selectors.namespaceSelector)
       for (const message of [...offloaded.notes, ...skipped]) notes.push({ path, message })
-      const isOpen =
-        options.forceIgnore || base.failurePolicy === 'Ignore' || isOnTrial(base, options)
+      const isOpen = options.forceIgnore || base.failurePolicy === 'Ignore' || isOnTrial(base)
       const isAlone =
         isExact(base) ||
         base.isReinvoked === true ||
         base.timeoutSeconds !== undefined ||
         // In a shared webhook, the wildcards of other policies would get IPAddresses too.
         namesIpAddresses(rules)
-      // Each webhook that uses the verified list makes its own authorizer check for every request,
-      // so such policies share a webhook even without `sharedWebhooks`.
-      const maySkip = options.replacements !== undefined && !isOpen && isValidatingKind(base.kind)
-      // Blocks add up over the years, and each webhook's twin takes time from the others.
-      const isShared = options.sharedWebhooks || base.isBlock
       // The API server fills in defaults between two webhooks, and a MutatingPolicy may rely on that.
-      const mayShare =
-        offloaded.isFineGrained &&
-        !isAlone &&
-        (isShared ? !mutates(source) : maySkip && matchesOwnedWorkloads(rules))
-      const findTraits = () => (isShared ? getTraits(base, isOpen, options) : {})
+      const mayShare = offloaded.isFineGrained && !isAlone && !mutates(source)
       return {
         source,
         failure: isOpen ? 'ignore' : 'fail',
         isFineGrained: offloaded.isFineGrained || isAlone,
-        traits: mayShare ? findTraits() : undefined,
+        traits: mayShare ? getTraits(base, isOpen, options) : undefined,
         conditions: offloaded.conditions,
         selectors,
         hash: await selectorHash(selectors),

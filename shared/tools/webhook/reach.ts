@@ -3,7 +3,6 @@ import type { JsonObject } from '../../json.ts'
 import { DEFAULT_TIMEOUT_SECONDS } from '../../limits/review.ts'
 import type { LabelSelector, ResourceRule } from '../../policy/types.ts'
 import { readCriteria } from '../apiserver/match.ts'
-import { escapeDollars } from '../substitution.ts'
 import type { Term } from './platforms.ts'
 import type { Webhook, WebhookCondition } from './types.ts'
 
@@ -34,8 +33,7 @@ export function readReach(webhook: JsonObject): WebhookReach {
     matchPolicy: criteria.isEquivalent ? 'Equivalent' : 'Exact',
     matchConditions: objectsAt(webhook, 'matchConditions').map((condition) => ({
       name: stringAt(condition, 'name'),
-      // Releases up to 0.6 did not escape, and their conditions mean the same.
-      expression: escapeDollars(stringAt(condition, 'expression')),
+      expression: stringAt(condition, 'expression'),
     })),
     failurePolicy: stringAt(webhook, 'failurePolicy') === 'Ignore' ? 'Ignore' : 'Fail',
     timeoutSeconds: Number(webhook.timeoutSeconds ?? DEFAULT_TIMEOUT_SECONDS),

@@ -45,7 +45,7 @@ function withoutOwnOptions(options: WebhookOptions): WebhookOptions {
   return {
     ...rest,
     target: { kind: 'url', base: '' },
-    ...(replacements && { replacements: { ...replacements, settings: '', formerSettings: '' } }),
+    ...(replacements && { replacements: { ...replacements, settings: '' } }),
   }
 }
 

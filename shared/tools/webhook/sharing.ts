@@ -16,7 +16,7 @@ import { seesEveryImage } from './verified-list/filter/plan.ts'
 /**
  * What policies must have in common to share a webhook with match conditions. A webhook's name has a
  * hash of the values in the order in which `getTraits` sets them, so a new member must come last, and
- * be absent for existing projects.
+ * be absent where clusters have stored a name without it.
  */
 export interface Traits {
   failsOpen: boolean
@@ -44,12 +44,12 @@ export function getTraits(
   const list = isImagePolicy(policy) ? options.replacements : undefined
   return {
     failsOpen,
-    isOnTrial: isOnTrial(policy, options),
+    isOnTrial: isOnTrial(policy),
     namespaceSelector: selectorKey(policy.matchConstraints.namespaceSelector),
     ...(list && {
       denies: denies(policy),
       matchConditions: policy.matchConditions.map(({ expression }) => expression.source),
-      needsFunctions: listNeeds(policy, list).length > 0,
+      needsFunctions: listNeeds(policy).length > 0,
       seesEveryImage: seesEveryImage(policy),
     }),
     ...(list?.hasDigestMap && { verifyDigest: policy.verifyDigest }),

@@ -1,6 +1,5 @@
 import type { PlatformName } from '../../cluster/types.ts'
 import type { SignerSetting } from '../../policy/default-deny.ts'
-import type { TrialSetting } from '../../policy/trial.ts'
 import type { LabelSelector } from '../../policy/types.ts'
 
 export type WebhookPhase = 'mutate' | 'validate'
@@ -62,17 +61,13 @@ export type WebhookTarget =
   | { kind: 'url'; base: ByPhase }
   | { kind: 'service'; namespace: string; name: string; port?: number; path?: ByPhase }
 
-export interface WebhookOptions extends Pick<TrialSetting, 'trialUntilDeny'>, SignerSetting {
+export interface WebhookOptions extends SignerSetting {
   target: WebhookTarget
   /**
-   * The hash of the cluster's policies and exceptions, under `staleWebhooks: evaluate`. With it, each
-   * URL ends in a segment by which the functions recognize a stale webhook.
+   * The hash of the cluster's policies and exceptions, by which the functions recognize a stale
+   * webhook. It is absent only where there is no deployment, so that no function gets the URLs.
    */
   policySet?: string | undefined
-  /** Image policies and ValidatingPolicies with the same match conditions share a webhook. */
-  sharedWebhooks?: boolean | undefined
-  /** A URL with many image policies has a short name, even if their names would fit. */
-  shortUrls?: boolean | undefined
   /** The suffix of generated names. `kyverno.svc` selects Kyverno's naming scheme. */
   baseName?: string
   /** Base64 of PEM. If absent, the system roots are trusted. */
@@ -91,7 +86,7 @@ export interface WebhookOptions extends Pick<TrialSetting, 'trialUntilDeny'>, Si
    * validate accepts only sealed results.
    */
   onMissing?: 'verify' | 'deny'
-  /** The cluster's `pin`. No webhook depends on it, but a companion policy does. */
+  /** The cluster's `pin`, or else `pods`. No webhook depends on it, but a companion policy does. */
   pin?: 'workloads' | 'pods' | undefined
   /**
    * The cluster's Kubernetes minor version. If absent, only conditions that compile in every
@@ -102,8 +97,6 @@ export interface WebhookOptions extends Pick<TrialSetting, 'trialUntilDeny'>, Si
   replacements?: {
     /** A hash of the settings that a verdict depends on. */
     settings: string
-    /** The hash of those settings as releases before 0.6 computed it. */
-    formerSettings: string
     /** The names of the cluster's exceptions. Absent means all. */
     exceptions?: ReadonlySet<string> | undefined
     /**
@@ -113,8 +106,6 @@ export interface WebhookOptions extends Pick<TrialSetting, 'trialUntilDeny'>, Si
     isAuditMode?: boolean
     /** The cluster has a digest map, so marked Pods go to twins that fail open. */
     hasDigestMap?: true
-    /** An image policy that only compares with the time can use the list. */
-    comparesTime?: boolean | undefined
     /** Omits the match condition by which image webhooks skip Pods on the verified list. */
     skipsNoPod?: true
   }

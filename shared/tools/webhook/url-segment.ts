@@ -4,8 +4,8 @@ import type { CompiledPolicy } from '../../policy/types.ts'
 import { describeLabelWebhooks, formatUrlHashes, URL_HASH_CHARS } from '../../policy/url-hashes.ts'
 
 /**
- * Makes the last segment of webhook URLs under `staleWebhooks: evaluate`. The result takes a policy
- * that the webhook names, or none for a URL without names.
+ * Makes the last segment of webhook URLs. The result takes a policy that the webhook names, or none
+ * for a URL without names.
  */
 export async function createUrlSegments(
   policySet: string,

@@ -23,7 +23,7 @@ export function pinsOnlyPods(
   { pin }: Pick<AuditedCluster, 'pin'>,
 ): boolean {
   const top = templates.find(({ self, owner }) => self === owner)
-  return getPinScopeOf(top?.object ?? null, pin === 'pods' ? pin : undefined) === 'pods'
+  return getPinScopeOf(top?.object ?? null, pin) === 'pods'
 }
 
 /**

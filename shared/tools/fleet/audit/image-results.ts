@@ -1,6 +1,6 @@
 import type { AppliedPolicy } from '../../../engine/types.ts'
-import { isAboutSigners, takesOnlySigners } from '../../../policy/analysis/signers.ts'
-import { namesMaker, type SignerSetting } from '../../../policy/default-deny.ts'
+import { isAboutSigners } from '../../../policy/analysis/signers.ts'
+import { isDefaultDeny, namesMaker } from '../../../policy/default-deny.ts'
 import { getImages } from '../../../policy/images.ts'
 import { loadRuntime, type PreparedPolicy, preparePolicy } from '../../../policy/prepare.ts'
 import { createView, type RequestView } from '../../../policy/request-view.ts'
@@ -57,7 +57,7 @@ export async function listImageResults(
       const container = running.containers[at] ?? own
       const result = await narrowResult(running, container, unanswered, run)
       const isInDoubt = running.isInDoubt || planned.readsUser !== undefined
-      const context = { isInDoubt, test, setting: run.replay.signerSetting }
+      const context = { isInDoubt, test }
       const found = result && (await readResult(result, container, planned, context))
       if (found === undefined) continue
       const isTagMoved = running.rebuilt?.some((each) => each.container === container)
@@ -99,7 +99,7 @@ async function readResult(
   result: AppliedPolicy,
   container: Container,
   { policy, readsUser }: PlannedPolicy,
-  { isInDoubt, test, setting }: { isInDoubt: boolean; test: SignatureTest; setting: SignerSetting },
+  { isInDoubt, test }: { isInDoubt: boolean; test: SignatureTest },
 ): Promise<Omit<ImageResult, 'policy' | 'image'> | undefined> {
   const { status, isExempt, exempted, exceptions, signed = [], checks } = result
   const isOwn = (image: string) => isEvaluatedAs(container, image)
@@ -123,9 +123,9 @@ async function readResult(
   // `required` is met by this policy's own verification, or by a signer's if it makes none.
   const own = checks.filter(({ image }) => isOwn(image))
   const isMakers = ({ status, attestation }: (typeof own)[number]) =>
-    status === 'verified' && (attestation === undefined || namesMaker(policy, attestation, setting))
+    status === 'verified' && (attestation === undefined || namesMaker(policy, attestation))
   const isRequired =
-    policy.required && (own.length === 0 ? takesOnlySigners(policy, setting) : own.some(isMakers))
+    policy.required && (own.length === 0 ? isDefaultDeny(policy) : own.some(isMakers))
   if (isRequired || signed.some(isOwn)) {
     const verified = own.filter((check) => check.status === 'verified')
     const signers = verified.map(({ attestor, attestation }) =>
@@ -146,9 +146,9 @@ const preparedPolicies = new WeakMap<CompiledPolicy, PreparedPolicy>()
 function createSignatureTest(
   policy: CompiledPolicy,
   { containers }: RunningResult,
-  { pod, replay: { signerSetting } }: PodRun,
+  { pod }: PodRun,
 ): SignatureTest {
-  const canCover = isAboutSigners(policy, signerSetting)
+  const canCover = isAboutSigners(policy)
   let view: RequestView | undefined
   return async (container) => {
     const prepared =

@@ -83,7 +83,6 @@ export function createPlanner(
       cluster.policies,
       cluster.exceptions,
       getPlanOptions(cluster),
-      cluster.reportsOwnImages,
       current && cluster.mode,
       getPinning(cluster),
     ])

@@ -12,7 +12,6 @@ import {
 } from '../../../policy/default-deny.ts'
 import { matchesPodCreation, POD_CREATION } from '../../../policy/match.ts'
 import { everyExpression } from '../../../policy/prepare.ts'
-import { getTrialSetting, type TrialSetting } from '../../../policy/trial.ts'
 import {
   type CompiledPolicy,
   isImagePolicy,
@@ -39,11 +38,6 @@ export interface AuditedCluster
     ClusterConfig,
     | 'name'
     | 'pin'
-    | 'trialUntilDeny'
-    | 'trialKeepsTags'
-    | 'sharedWebhooks'
-    | 'needsSignerAnnotation'
-    | 'reportsOwnImages'
     | 'api'
     | 'mode'
     | 'policies'
@@ -85,10 +79,8 @@ export interface AuditPlan {
   debugRoutes?: AuditPlan['routes']
   exceptions: ReadonlySet<string> | undefined
   signerSetting: SignerSetting
-  /** A policy that matches none of a Pod's images, and does not fail, has no result. */
-  reportsOwnImages?: boolean | undefined
   /** What decides which tags get digests. Only a plan of image policies has it. */
-  pinning?: Pick<EngineCall, 'pin'> & TrialSetting
+  pinning?: Pick<EngineCall, 'pin'>
   /** The cluster is in audit mode, so none of these policies denies. */
   isAuditOnly?: boolean
 }
@@ -125,13 +117,12 @@ export async function planAudit(
     debugRoutes: listRoutes(coversDebugContainers),
     exceptions,
     signerSetting: getSignerSetting(cluster),
-    reportsOwnImages: cluster.reportsOwnImages,
     pinning: getPinning(cluster),
   }
 }
 
 export function getPinning(cluster: AuditedCluster): NonNullable<AuditPlan['pinning']> {
-  return { pin: getPinScope(cluster), ...getTrialSetting(cluster) }
+  return { pin: getPinScope(cluster) }
 }
 
 /**
@@ -168,10 +159,10 @@ export function listCalls(
 }
 
 export function getCommonCall(
-  { exceptions, signerSetting, reportsOwnImages }: AuditPlan,
+  { exceptions, signerSetting }: AuditPlan,
   signal: AbortSignal,
 ): Omit<EngineCall, 'scope'> {
-  const call = { cluster: AUDIT_SCOPE, policies: [], signal, reportsOwnImages, ...signerSetting }
+  const call = { cluster: AUDIT_SCOPE, policies: [], signal, ...signerSetting }
   return { ...call, ...(exceptions && { exceptions }) }
 }
 

@@ -2,7 +2,6 @@ import type { AppliedPolicy, Engine, EngineCall } from '../../../engine/types.ts
 import { AdmissionError } from '../../../errors.ts'
 import { pinnedDigest } from '../../../image/pin.ts'
 import { objectAt, objectsAt } from '../../../json/fields.ts'
-import type { SignerSetting } from '../../../policy/default-deny.ts'
 import { policyKey } from '../../../policy/types.ts'
 import type { NextAdmission } from './pinning/image-policies.ts'
 import {
@@ -53,10 +52,6 @@ export class Replay {
     this.listsSigned = listsSigned
   }
 
-  get signerSetting(): SignerSetting {
-    return this.#plan.signerSetting
-  }
-
   /**
    * Evaluates the Pod with these images, one for each container. Throws if the engine could not
    * evaluate the request.
@@ -71,9 +66,12 @@ export class Replay {
    */
   async getResult(policy: string, images: readonly string[]): Promise<AppliedPolicy | undefined> {
     const result = (await this.run(images)).get(policy)
-    if (result !== undefined || !this.#plan.reportsOwnImages) return result
-    const plan = { ...this.#plan, reportsOwnImages: false }
-    return (await this.#send(`all ${JSON.stringify(images)}`, this.#pod, images, plan)).get(policy)
+    return result ?? (await this.runWithUnmatched(images)).get(policy)
+  }
+
+  /** Like `run`, with a result also for the policies that match none of these images. */
+  runWithUnmatched(images: readonly string[]): Promise<Results> {
+    return this.#send(`all ${JSON.stringify(images)}`, this.#pod, images, true)
   }
 
   /** Evaluates the Pod with this image in every container, and without its image volumes. */
@@ -93,10 +91,11 @@ export class Replay {
     key: string,
     pod: RunningPod,
     images: readonly string[],
-    plan = this.#plan,
+    listsUnmatched = false,
   ): Promise<Results> {
     const known = this.#results.get(key)
     if (known !== undefined) return known
+    const plan = this.#plan
     const next = this.#next
     const isNext = pod === this.#pod && next?.images.join() === images.join()
     const creation = { ...toCreateRequest(pod, images), ...(isNext && { object: next.object }) }
@@ -114,6 +113,7 @@ export class Replay {
         forCommand: {
           standsInForMutate: true,
           listsSigned: this.listsSigned,
+          listsUnmatched,
           adjustMatch: next?.adjustMatch,
         },
       })
@@ -121,7 +121,7 @@ export class Replay {
       for (const result of applied()) results.set(result.policy, result)
     }
     if (isNext && next.losing.length > 0)
-      for (const result of await this.#evaluateOnTags(next, plan)) {
+      for (const result of await this.#evaluateOnTags(next, listsUnmatched)) {
         // The policy has to pass in both phases.
         const { status = 'pass' } = results.get(result.policy) ?? {}
         if (status === 'pass' || status === 'skip') results.set(result.policy, result)
@@ -131,13 +131,13 @@ export class Replay {
   }
 
   /** Gives mutate's results for the policies that find an image only as a tag. */
-  async #evaluateOnTags({ images, losing, validateTags }: NextReplay, plan: AuditPlan) {
+  async #evaluateOnTags({ images, losing, validateTags }: NextReplay, listsUnmatched: boolean) {
     const request = toCreateRequest(this.#pod, images)
     const results: AppliedPolicy[] = []
-    for (const call of listCalls(plan, request.namespace, this.#signal)) {
+    for (const call of listCalls(this.#plan, request.namespace, this.#signal)) {
       const { applied, status } = await validateTags(request, {
         ...call,
-        forCommand: { listsSigned: this.listsSigned },
+        forCommand: { listsSigned: this.listsSigned, listsUnmatched },
       })
       if (applied === undefined) throw new AdmissionError('INTERNAL', status?.message ?? '')
       results.push(...applied().filter(({ policy }) => losing.includes(policy)))

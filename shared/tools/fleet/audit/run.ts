@@ -140,13 +140,11 @@ function createGroupEvaluator(
  * ImagePolicyWebhook has no selectors, so its policies also evaluate what the webhooks leave out.
  */
 async function createReviewEvaluator(cluster: AuditedCluster, options: ClusterOptions) {
-  const { name, reviewed, needsSignerAnnotation, reportsOwnImages, api } = cluster
+  const { name, reviewed, api } = cluster
   if (reviewed === undefined) return undefined
   const shared = await options.getPlan({
     name,
     ...reviewed,
-    ...(needsSignerAnnotation && { needsSignerAnnotation }),
-    ...(reportsOwnImages && { reportsOwnImages }),
     ...(api && { api }),
   })
   // The keys of the groups are from another plan, so they mean nothing to other clusters.

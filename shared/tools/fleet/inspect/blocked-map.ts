@@ -95,7 +95,7 @@ function pinsTags(policy: CompiledPolicy): boolean {
 }
 
 function failsClosed(policy: CompiledPolicy, { cluster }: DeployedCluster): boolean {
-  const isOpen = cluster.webhooks?.forceIgnore || isOnTrial(policy, cluster)
+  const isOpen = cluster.webhooks?.forceIgnore || isOnTrial(policy)
   return policy.failurePolicy === 'Fail' && !isOpen
 }
 

@@ -110,8 +110,7 @@ function createRole(account: Account, grant: Grant, labels: Record<string, strin
     const marked = { ...metadata, labels: { ...labels, ...Object.fromEntries(marks) } }
     return [{ apiVersion: `${RBAC_GROUP}/v1`, kind, metadata: marked, rules }]
   }
-  // Earlier releases bound an account in kube-system under the role's name. Replacing that binding
-  // would lock out the token that a deployment still has.
+  // Clusters have stored the binding under this name, and another name would leave that one behind.
   const isOurs = subject.kind === 'ServiceAccount' && subject.namespace === OWN_NAMESPACE
   return [
     { apiVersion: `${RBAC_GROUP}/v1`, kind, metadata, rules },

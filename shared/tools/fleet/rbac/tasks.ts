@@ -42,8 +42,6 @@ export interface RbacOptions {
   testNamespace: string
   /** Whether the event sink writes reports too. */
   sinkReports: boolean
-  /** Whether a namespace's owners get to read the reports. */
-  hasReportReaders?: boolean
   /** The cluster's policies. ValidatingPolicies need rights on what they match. */
   policies: readonly CompiledPolicy[]
 }
@@ -101,9 +99,9 @@ function getVerifiedListRole({ tasks, hasList, webhooks }: RbacOptions): Grant[]
  * Returns the role that lets a namespace's owners read the reports that these tasks write. `view` is
  * left out, because a policy's message may quote an object which that role cannot read.
  */
-function getReadersRole({ tasks, sinkReports, hasReportReaders }: RbacOptions): Grant[] {
+function getReadersRole({ tasks, sinkReports }: RbacOptions): Grant[] {
   const writesReports = tasks.includes('reports') || (tasks.includes('events') && sinkReports)
-  if (!writesReports || !hasReportReaders) return []
+  if (!writesReports) return []
   return [{ suffix: '-report-readers', rules: READ_REPORTS_RULES, aggregatesTo: ['admin', 'edit'] }]
 }
 

@@ -2,7 +2,7 @@ import type { FunctionReport } from '../../../admission/dry-run/report.ts'
 import { getPinScope } from '../../../engine/types.ts'
 import { ENDS_SOON_MS } from '../../../limits/exceptions.ts'
 import { describeFiles, differsIn } from '../inspect/functions/compare.ts'
-import { type CodeVersion, formatVersion } from '../inspect/functions/version.ts'
+import { type CodeVersion, formatVersion, isTooOld } from '../inspect/functions/version.ts'
 import { DEPLOY, fail, note, type Problem, PUBLISH } from '../inspect/problems.ts'
 import type { DeployedCluster } from '../inspect/wanted.ts'
 
@@ -19,12 +19,11 @@ export function listSettingsProblems(
   reports: readonly FunctionReport[],
   subject: DeployedCluster & CodeVersion & { now: number },
 ): Problem[] {
+  if (reports.some(isTooOld)) return []
   const files = describeFiles(subject)
   const builds = reports.filter((each) => differsIn(each, files, 'build')).map(formatVersion)
   // Hashes of settings can be compared only within one version.
-  const comparable = reports.filter((each) => each.config && !differsIn(each, files, 'version'))
-  const hasOtherSettings = (report: FunctionReport) =>
-    differsIn(report, files, report.settings === undefined ? 'access' : 'settings')
+  const comparable = reports.filter((each) => !differsIn(each, files, 'version'))
   const [expires] = reports.flatMap((each) => each.expires ?? []).sort()
   const isDev = reports.some(({ dev }) => dev !== undefined)
   return [
@@ -41,7 +40,7 @@ export function listSettingsProblems(
         `the functions are build ${[...new Set(builds)].join(' and ')} of Countersign, and this command is ${formatVersion(subject)}`,
         SAME_CODE,
       ),
-    comparable.some(hasOtherSettings) &&
+    comparable.some((each) => differsIn(each, files, 'settings')) &&
       fail(
         'other-config',
         'the functions were deployed with settings that differ from those in your files, such as tokens, cidrs, pin or registries',
@@ -52,12 +51,6 @@ export function listSettingsProblems(
         'other-config',
         `the functions do not run version ${subject.version}, so only their policies and mode were compared with the files`,
         SAME_CODE,
-      ),
-    comparable.some((each) => each.settings === undefined && !hasOtherSettings(each)) &&
-      note(
-        'other-config',
-        'the functions are an earlier build, so settings such as their sealing key and logins were not compared with the files',
-        DEPLOY,
       ),
     noteOldTags(comparable, subject),
     expires !== undefined &&

@@ -15,12 +15,7 @@ import { readReach } from '../../webhook/reach.ts'
 import { getRoute } from '../../webhook/url.ts'
 import { parseMinor } from '../../webhook/version.ts'
 import { parseMapRole, type StoredMap } from '../digest-map/role.ts'
-import {
-  checkMapSupport,
-  hasSameSpec,
-  lacksFallbacks,
-  listMapObjects,
-} from '../inspect/cluster/digest-map.ts'
+import { checkMapSupport, hasSameSpec, listMapObjects } from '../inspect/cluster/digest-map.ts'
 import { getWebhooks } from '../inspect/cluster/objects.ts'
 import { type Commands, fail, note, type Problem } from '../inspect/problems.ts'
 import { describeManifest, getCollection } from '../rbac/apply.ts'
@@ -51,8 +46,7 @@ export async function examineDigestMap(
   const found = await Promise.all(
     Object.values(createMap(cluster)).map(async (wanted) => {
       const stored = await client.get(getCollection(wanted.kind), DIGEST_MAP).catch(ifForbidden)
-      const isOutdated = typeof stored === 'object' && (await lacksFallbacks(stored))
-      return { wanted, stored, isOutdated }
+      return { wanted, stored }
     }),
   )
   const name = (test: (each: (typeof found)[number]) => boolean) =>
@@ -63,10 +57,8 @@ export async function examineDigestMap(
   const unread = name(({ stored }) => stored === 'forbidden')
   const missing = name(({ stored }) => stored === undefined)
   const changed = name(
-    ({ stored, wanted, isOutdated }) =>
-      typeof stored === 'object' && !isOutdated && !hasSameSpec(stored, wanted),
+    ({ stored, wanted }) => typeof stored === 'object' && !hasSameSpec(stored, wanted),
   )
-  const outdated = name(({ isOutdated }) => isOutdated)
   const role = found.find(({ wanted }) => wanted.kind === 'ClusterRole')?.stored
   const map = typeof role === 'object' ? parseMapRole(role) : undefined
   const refresh = `\`${commands.sync} --refresh-only\``
@@ -86,12 +78,6 @@ export async function examineDigestMap(
         'digest-map-changed',
         `these objects of the digest map differ from your files: ${changed}`,
         `${when}run ${setUp}; if neither your selectors nor Countersign's version changed, find out who edited them`,
-      ),
-    outdated !== '' &&
-      note(
-        'digest-map-outdated',
-        `${outdated} is that of Countersign 0.7.0, so during an outage the Pod of a new revision or of a CronJob started by hand gets no digests`,
-        `${when}run ${setUp} as an administrator, or generate the output of \`countersign rbac\` again if Git has the policy, and then run ${refresh}`,
       ),
     map !== undefined &&
       isEdited(map) &&

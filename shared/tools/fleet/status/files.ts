@@ -42,7 +42,7 @@ export function listFileProblems(
   now: number,
 ): Problem[] {
   const { mode, notAfter, imageReview, webhooks } = cluster
-  const onTrial = policyKeys(policies.filter((each) => isOnTrial(each, cluster)))
+  const onTrial = policyKeys(policies.filter(isOnTrial))
   const ignoring = policyKeys(
     policies.filter(({ failurePolicy }) => failurePolicy === 'Ignore'),
   ).filter((key) => files.deny.includes(key))

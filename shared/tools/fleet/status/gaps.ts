@@ -56,19 +56,17 @@ export function noteGaps(subject: Timed): Problem[] {
   ]
 }
 
-/** Names the policies of the folder that `ignoreOtherKinds` leaves out, in a note for each remedy. */
+/** Names the policies of the folder that `ignoreOtherKinds` leaves out. */
 export function noteSkippedPolicies(skipped: readonly SkippedPolicy[]): Problem[] {
-  return groupsOf(skipped, ({ optIn = '' }) => optIn).map((same) => {
-    const [{ optIn }] = same
-    const names = same.map(({ kind, key }) => `${kind} ${key}`).join(', ')
-    return note(
+  if (skipped.length === 0) return []
+  const names = skipped.map(({ kind, key }) => `${kind} ${key}`).join(', ')
+  return [
+    note(
       'skipped-policy',
       `the config skips these policies because of ignoreOtherKinds, so Countersign does not apply them: ${names}`,
-      optIn === undefined
-        ? 'keep the engine that runs them, or see whether `countersign migrate --validate` translates them'
-        : `set ${optIn}: true in the config, then deploy and update the webhooks`,
-    )
-  })
+      'keep the engine that runs them, or see whether `countersign migrate --validate` translates them',
+    ),
+  ]
 }
 
 /** The image policies of the project that `clusters[].policies` leaves out. */

@@ -14,7 +14,7 @@ import { describeFindings } from '../inspect/check/problems.ts'
 import type { Sample } from '../inspect/check/sample.ts'
 import { listPodPolicies } from '../inspect/check/sampled-pod.ts'
 import { createAsDryRun, type DryRunOutcome } from '../inspect/dry-run/send.ts'
-import { addPolicies, DEPLOY, note, type Problem } from '../inspect/problems.ts'
+import { addPolicies, note, type Problem } from '../inspect/problems.ts'
 import type { DeployedCluster } from '../inspect/wanted.ts'
 import type { ClusterStatus } from './report.ts'
 
@@ -29,7 +29,7 @@ export async function askForVerdicts(
 ): Promise<Pick<ClusterStatus, 'checks' | 'problems'>> {
   const answers = await askForChecks(subject, sample, createAskOptions(subject, outcomes))
   const findings = listFindings(subject, sample, answers)
-  const context = { subject, sample, answers, findings, outcomes }
+  const context = { subject, sample, answers, findings }
   return {
     checks: findings.map(({ id: _id, evidence: _evidence, isLimited: _limited, ...rest }) => rest),
     problems: [...describeFindings(findings, subject), ...noteUntried(context)],
@@ -63,27 +63,20 @@ interface Asked {
   sample: Sample
   answers: readonly PodAnswer[]
   findings: readonly CheckFinding[]
-  /** The results of the ordinary dry-run Pod. */
-  outcomes: readonly DryRunOutcome[]
 }
 
 /** Names the policies that were not tried, and why. */
-function noteUntried({ subject, sample, answers, findings, outcomes }: Asked): Problem[] {
+function noteUntried({ subject, sample, answers, findings }: Asked): Problem[] {
   const policies = listPodPolicies(subject)
   const describe = (why: string, some: readonly CompiledPolicy[], fix?: string) =>
     some.length === 0 ? [] : [addPolicies(note('policy-not-tried', why, fix), policyKeys(some))]
   const rbac = `countersign rbac --cluster ${subject.cluster.name} --for sync audit`
   const results = answers.flatMap((each) => each.results)
-  // Functions that report no build are too old to answer checks.
-  const isOld = ({ result, reports }: DryRunOutcome) =>
-    result === 'answered' && reports.every(({ build }) => build === undefined)
   if (results.length === 0)
-    return outcomes.some(isOld)
-      ? describe('the functions are too old to try their keys and these policies', policies, DEPLOY)
-      : describe(
-          'no check of keys and policies reached the functions, so these policies were not tried',
-          policies,
-        )
+    return describe(
+      'no check of keys and policies reached the functions, so these policies were not tried',
+      policies,
+    )
   if (answers.some(isLimited))
     return describe(
       'the functions have reached their rate limit for checks, so these policies were not tried in full',

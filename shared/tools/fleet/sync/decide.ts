@@ -7,7 +7,12 @@ import type { Deployed } from '../inspect/functions/compare.ts'
 import { formatProblem } from '../inspect/problems.ts'
 import { isStaticCluster } from '../inspect/static-webhooks.ts'
 import { type Comparison, compareCluster } from './compare.ts'
-import { checkThroughCluster, refuseOlderBundle, refuseUnknownShortNames } from './functions.ts'
+import {
+  checkThroughCluster,
+  describeOlderRules,
+  refuseOlderBundle,
+  refuseUnknownShortNames,
+} from './functions.ts'
 import { changesOwner, describeTakingBack, leaveToTool, takeBack } from './gitops.ts'
 import { dropOlderHashes, prepareList } from './list.ts'
 import { describeWeakening, warnOfUncovered } from './losses.ts'
@@ -92,6 +97,8 @@ async function checkBeforeWriting(
   refuseOlderBundle(sequence, deployed)
   if (refusal !== undefined) throw new AdmissionError('CONFIG_INVALID', refusal)
   if (leaveToTool(run, comparison, notes)) return undefined
+  const older = hasChanges && describeOlderRules(run, deployed)
+  if (older) throw new AdmissionError('CONFIG_INVALID', older)
   if (!hasDirectAnswer) refuseUnknownShortNames(run, comparison, deployed)
   const loss = (isController || hasChanges) && describeWeakening(run, comparison, deployed)
   if (loss && isController) {
@@ -109,12 +116,16 @@ async function checkBeforeWriting(
 
 /** Notes what a sync that writes would report. */
 async function preview(run: SyncRun, comparison: Comparison, notes: Notes): Promise<void> {
-  const { stored, deployed, knowsFunctions } = comparison
-  if (!knowsFunctions) {
-    const { deployed: _, refusal, ...found } = await checkThroughCluster(run, stored)
-    notes.add(found)
-    if (refusal !== undefined) notes.warn(refusal)
-  }
+  const { stored, changes, deployed, knowsFunctions } = comparison
+  const {
+    deployed: reported,
+    refusal,
+    ...found
+  } = knowsFunctions ? { deployed, refusal: undefined } : await checkThroughCluster(run, stored)
+  notes.add(found)
+  if (refusal !== undefined) notes.warn(refusal)
+  const older = changes.length > 0 && describeOlderRules(run, reported)
+  if (older) notes.warn(older)
   const isLeft = leaveToTool(run, comparison, notes)
   const loss = !isLeft && deployed.length > 0 && describeWeakening(run, comparison, deployed)
   if (loss) notes.warn(warnOfWeakening(loss))

@@ -15,9 +15,13 @@ import {
   differsIn,
 } from '../inspect/functions/compare.ts'
 import { askDirectly, type Credentials } from '../inspect/functions/direct.ts'
-import { adviseShortName, listShortUrls, type ShortUrl } from '../inspect/functions/routes.ts'
-import { askThroughCluster, isPolicyOrModeMismatch } from '../inspect/functions/through-cluster.ts'
-import { isNewerVersion } from '../inspect/functions/version.ts'
+import { listShortUrls, type ShortUrl } from '../inspect/functions/routes.ts'
+import {
+  askThroughCluster,
+  describeTooOld,
+  isPolicyOrModeMismatch,
+} from '../inspect/functions/through-cluster.ts'
+import { isNewerVersion, isTooOld, mayHaveOlderRules } from '../inspect/functions/version.ts'
 import { formatProblem } from '../inspect/problems.ts'
 import type { Findings, Plan, SyncRun } from './types.ts'
 
@@ -76,8 +80,26 @@ export async function checkThroughCluster(
     functions: state,
     warnings: told.map(formatProblem),
     deployed: isComplete ? reports : [],
-    refusal: describeNewerVersion(run, reports),
+    refusal: reports.some(isTooOld)
+      ? formatProblem(describeTooOld())
+      : describeNewerVersion(run, reports),
   }
+}
+
+/**
+ * Says why no webhooks may be written for functions that may have older rules. Those can deny a stale
+ * webhook, or take a scan in the webhook of default deny for a signer. Equal settings rule that out.
+ */
+export function describeOlderRules(
+  run: SyncRun,
+  deployed: readonly Deployed[],
+): string | undefined {
+  const files = describeFiles(run)
+  const older = deployed.find(
+    (each) => mayHaveOlderRules(each) && differsIn(each, files, 'settings'),
+  )
+  if (older === undefined) return undefined
+  return `the functions run Countersign ${older.version} with other settings, so they may answer the new webhooks wrongly: deploy first`
 }
 
 /**
@@ -93,18 +115,16 @@ export function refuseUnknownShortNames(
   const names = new Set(listShortUrls(applied).flatMap((each) => each.names))
   if (listShortUrls(listUrls(wanted)).every((url) => url.names.every((each) => names.has(each))))
     return
-  const { config } = run.deployment
   const files = { ...describeFiles(run), ...run.code }
   const agreeIn = (...ways: Difference[]) =>
     deployed.length > 0 && !deployed.some((each) => differsIn(each, files, ...ways))
-  // Applied URLs without hashes are from `deny`, which the deployed config may still say.
+  // Applied URLs without hashes are from `staleWebhooks: deny`, which functions of 0.10 may have.
   const isEvaluated =
-    config.staleWebhooks === 'evaluate' &&
-    (applied.every((url) => readSegments(url).hashes !== undefined) || agreeIn('access'))
+    applied.every((url) => readSegments(url).hashes !== undefined) || agreeIn('access')
   if (isEvaluated || (run.code && agreeIn('policy-set', 'version', 'build'))) return
   throw new AdmissionError(
     'CONFIG_INVALID',
-    `the functions did not report these policies and this version of Countersign, so they may deny everything for the short name in the URL of a new webhook: ${adviseShortName(config)}`,
+    'the functions did not report these policies and this version of Countersign, so they may deny everything for the short name in the URL of a new webhook: deploy first',
   )
 }
 
@@ -123,8 +143,9 @@ export async function areTokensDeployed(
   const { reports } =
     direct.reports.length > 0 ? direct : await askThroughStoredWebhooks(run, stored)
   const files = describeFiles(run)
-  const known = reports.filter(({ config }) => config !== undefined)
-  return known.length === 0 ? undefined : !known.some((each) => differsIn(each, files, 'access'))
+  return reports.length === 0
+    ? undefined
+    : !reports.some((each) => differsIn(each, files, 'access'))
 }
 
 function askAtEndpoint(run: SyncRun, credentials: Credentials, shortUrls?: readonly ShortUrl[]) {

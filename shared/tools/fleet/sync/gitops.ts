@@ -1,4 +1,3 @@
-import { hasDefault } from '../../../deployment/defaults.ts'
 import { objectsAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { readApplied } from '../inspect/cluster/applied.ts'
@@ -35,14 +34,11 @@ export function leaveToTool(run: SyncRun, comparison: Comparison, notes: Notes):
   const takeBack = `\`countersign sync --cluster ${name} --take-back\``
   const isManaged = stored.some((each) => findGitOpsTool(each) && !isOwnedBySync(each))
   if (isManaged && changes.length > 0) {
-    const isLeft = hasDefault(run.deployment.config.defaults, 'leaveGitOpsWebhooks')
     const commit = adviseChange(tool, comparison, name)
     notes.warn(
-      isLeft
-        ? `${tool.name} manages the webhooks, so sync does not write them: ${commit}${advisePruning(comparison)}. To let sync write them from now on, run ${takeBack}`
-        : `sync takes the webhooks over from ${tool.name}, which may undo this change and can then no longer remove a webhook: ${commit}. Once they are applied, run ${handOver}`,
+      `${tool.name} manages the webhooks, so sync does not write them: ${commit}${advisePruning(comparison)}. To let sync write them from now on, run ${takeBack}`,
     )
-    return isLeft
+    return true
   }
   if (stored.some(isOwnedBySync))
     notes.warn(

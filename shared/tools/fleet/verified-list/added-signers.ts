@@ -1,7 +1,6 @@
 import { toHex, utf8 } from '../../../bytes.ts'
-import { namesSigner } from '../../../policy/analysis/signers.ts'
+import { verifiesAnything } from '../../../policy/analysis/signers.ts'
 import { proveWithoutImages } from '../../../policy/analysis/without-images.ts'
-import { ANY_ATTESTATION } from '../../../policy/default-deny.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
 import { selectPolicies } from '../../webhook/cluster-options.ts'
 import { findVerifiedLists } from '../../webhook/verified-list/cluster.ts'
@@ -24,10 +23,10 @@ const NAME_CHARS = 8
 /** The record takes at most half of what the API server allows for an object's annotations. */
 const MAX_RECORDED = 16_000
 
-/** The record is a stored format, and has the policies that any config may count. */
+/** The record is a stored format, and also has the policies that verify only an attestation. */
 function listSigners({ deployment, cluster, hash }: DeployedCluster) {
   return selectPolicies(deployment, cluster, hash)
-    .filter((policy) => !policy.autogen && namesSigner(policy, ANY_ATTESTATION))
+    .filter((policy) => !policy.autogen && verifiesAnything(policy))
     .map(({ name }) => ({ name, digits: toHex(hash.sha256(utf8(name))).slice(0, NAME_CHARS) }))
 }
 

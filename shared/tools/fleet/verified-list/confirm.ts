@@ -4,9 +4,8 @@ import type { PinnedKeys } from '../../../deployment/config.ts'
 import { agreesWithPinned } from '../../../deployment/key-hashes.ts'
 import { toAdmissionError } from '../../../errors.ts'
 import { listNamespaces } from '../inspect/dry-run/namespaces.ts'
-import { isSurelyOwn } from '../inspect/dry-run/other-deployments.ts'
 import type { DryRunOutcome } from '../inspect/dry-run/send.ts'
-import { describeOwnReport, groupStaticWebhooks } from '../inspect/dry-run/static-groups.ts'
+import { groupStaticWebhooks } from '../inspect/dry-run/static-groups.ts'
 import {
   compareWithFiles,
   type Deployed,
@@ -16,12 +15,13 @@ import {
 import { askDirectly, type Caller } from '../inspect/functions/direct.ts'
 import {
   askThroughCluster,
+  describeTooOld,
   type FunctionsComparison,
   type FunctionsState,
   getFunctionsState,
   listPolicyProblems,
 } from '../inspect/functions/through-cluster.ts'
-import { type CodeVersion, formatVersion } from '../inspect/functions/version.ts'
+import { type CodeVersion, formatVersion, isTooOld } from '../inspect/functions/version.ts'
 import { hideUrlTokens, UNKNOWN_TOKEN } from '../inspect/mask.ts'
 import { DEPLOY, formatProblem, PUBLISH } from '../inspect/problems.ts'
 import { type DeployedCluster, generateObjects } from '../inspect/wanted.ts'
@@ -84,7 +84,7 @@ export async function confirmFiles(options: ConfirmOptions): Promise<Confirmatio
         ? { ...confirmation, ...(await checkPinnedKeys(comparison, options)) }
         : confirmation
     if (refusal !== undefined) return { ...rest, refusal: hideUrlTokens(refusal) }
-    return { ...rest, ...(hasCurrentUrls(comparison, options) && { hasCurrentUrls: true }) }
+    return { ...rest, ...(hasCurrentUrls(comparison) && { hasCurrentUrls: true }) }
   } catch (thrown) {
     const { message } = toAdmissionError(thrown, 'asking the functions')
     return {
@@ -95,13 +95,9 @@ export async function confirmFiles(options: ConfirmOptions): Promise<Confirmatio
   }
 }
 
-/** Only under `evaluate` does a URL name its policy set. A direct call says nothing about webhooks. */
-function hasCurrentUrls(comparison: FunctionsComparison, { deployment }: DeployedCluster): boolean {
-  return (
-    deployment.config.staleWebhooks === 'evaluate' &&
-    'outcomes' in comparison &&
-    comparison.reports.every(({ webhook }) => webhook !== 'stale')
-  )
+/** A direct call says nothing about webhooks. */
+function hasCurrentUrls(comparison: FunctionsComparison): boolean {
+  return 'outcomes' in comparison && comparison.reports.every(({ webhook }) => webhook !== 'stale')
 }
 
 /**
@@ -143,13 +139,7 @@ async function askFunctions(options: ConfirmOptions): Promise<FunctionsCompariso
   const dryRun = await askThroughCluster(options, groups, await listNamespaces(client))
   const has = (...results: DryRunOutcome['result'][]) =>
     dryRun.outcomes.some((each) => results.includes(each.result))
-  if (has('call-failed')) {
-    // A webhook call failed, so the reports may all come from another deployment. Only reports that
-    // certainly come from this deployment are kept.
-    const own = describeOwnReport(options)
-    return { ...dryRun, reports: dryRun.reports.filter((each) => isSurelyOwn(each, own)) }
-  }
-  if (has('not-evaluated') || hasValidate(dryRun.reports)) return dryRun
+  if (has('call-failed', 'not-evaluated') || hasValidate(dryRun.reports)) return dryRun
   const direct = token === undefined ? undefined : await askDirectly(options, { token, caBundle })
   if (direct?.state !== undefined)
     return { ...direct, reports: [...dryRun.reports, ...direct.reports] }
@@ -225,6 +215,7 @@ function explainDifference(
   const hasBundle = reports.some(({ source }) => source === 'bundle')
   const sameFiles = `update these files if they are outdated, or else ${hasBundle ? 'deploy and publish them' : DEPLOY}`
   const explanations = reports.map((report) => {
+    if (isTooOld(report)) return formatProblem(describeTooOld())
     const differences = compareWithFiles(report, files)
     if (differences.includes('policy-set'))
       return `the functions run policy set ${report.policySet}, and the files have ${files.policySet}: ${sameFiles}`

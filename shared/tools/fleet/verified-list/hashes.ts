@@ -31,17 +31,11 @@ export function isUsable(hash: string, { lists, passing }: Lists): boolean {
 
 /**
  * True if a webhook that looks up this hash skips no request that the list's own webhook would not
- * skip. It may be a webhook of an earlier release, which had further policies.
+ * skip.
  */
 export function isHashCompatible(hash: string, list: VerifiedList & Partial<ImageList>): boolean {
-  return [list, ...(list.formerLists ?? [])].some((each) => isHashOf(hash, each))
-}
-
-function isHashOf(hash: string, list: VerifiedList & Partial<ImageList>): boolean {
   // The widest hash grows with the policies, so the usual case comes first.
-  return (
-    hash === list.hash || hash === list.formerHash || isWithin(hash, list.widestHash ?? list.hash)
-  )
+  return hash === list.hash || isWithin(hash, list.widestHash ?? list.hash)
 }
 
 /**
@@ -54,10 +48,9 @@ export async function addOlderLists(files: Lists, stored: readonly string[]): Pr
   const own = listHashes(files)
   const findOlder = (list: VerifiedList) =>
     newestFirst
-      .filter((hash) => !own.includes(hash) && isHashOf(hash, list))
+      .filter((hash) => !own.includes(hash) && isHashCompatible(hash, list))
       .slice(0, MAX_OLDER_HASHES)
-  const all = [...files.lists, ...files.lists.flatMap(({ formerLists }) => formerLists)]
-  const older = groupsOf(all, ({ hash }) => hash).flatMap(([list]) =>
+  const older = groupsOf(files.lists, ({ hash }) => hash).flatMap(([list]) =>
     findOlder(list).map(async (hash) => ({
       ...list,
       hash,
@@ -90,11 +83,7 @@ export function carryOver(
     stored
       .filter(({ hash }) => hash !== list.hash && hasSignersOf(list.hash, hash))
       .filter(({ hash, isExempt }) => !isExempt || isWithin(hash, list.hash))
-      .filter(({ hash }) =>
-        [list, ...list.formerLists].some(
-          (each) => haveSamePolicies(hash, each.hash) || hash === each.formerHash,
-        ),
-      )
+      .filter(({ hash }) => haveSamePolicies(hash, list.hash))
       .flatMap((entry) => copyEntry(entry, list, now)),
   )
   return keepLongest([...stored, ...copies])

@@ -3,7 +3,6 @@ import { createInstanceState } from '../../../engine/instance.ts'
 import { mutateObject } from '../../../engine/mutating/request.ts'
 import type { JsonObject } from '../../../json.ts'
 import { SEAL_TTL_MS } from '../../../limits/seal.ts'
-import { LISTED_ATTESTATIONS } from '../../../policy/default-deny.ts'
 import { matchesImage } from '../../../policy/images.ts'
 import { loadRuntime, preparePolicy } from '../../../policy/prepare.ts'
 import { createView } from '../../../policy/request-view.ts'
@@ -106,7 +105,7 @@ function createRunner(chain: readonly CompiledPolicy[], ports: EvaluationPorts) 
         const isSelected = matchesNamespace(matchConstraints.namespaceSelector, request, undefined)
         if (namespace !== pod.namespace || isSelected === false) continue
         const route = { scope: POLICY_SCOPES[kind], policies: [name] }
-        const call = { cluster: AUDIT_SCOPE, ...route, ...LISTED_ATTESTATIONS, signal }
+        const call = { cluster: AUDIT_SCOPE, ...route, signal }
         const run = { call, instance, resolver: instance.createResolver(call, request) }
         const mutation = await mutateObject(createView(request), run)
         object = mutation.object

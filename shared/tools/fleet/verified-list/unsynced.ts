@@ -47,9 +47,9 @@ function findChange(files: Lists, { stored, entries }: Refreshed, running: strin
   // A key such as `forceIgnore` regroups the policies, and neither the functions nor a URL show it.
   if (stored.running === running)
     return hasLost && hasNew ? `policySet=${policySet} settings=other` : undefined
-  // Another version of Countersign may give the same policies further hashes, beside the old ones.
-  const mayBeUpgrade = parseRunning(stored.running).policySet === policySet && before.length > 0
-  return hasLost || (hasNew && !mayBeUpgrade) ? stored.running : undefined
+  // The same policies may get their first entries under a hash that the webhooks already look up.
+  const hasSamePolicies = parseRunning(stored.running).policySet === policySet && before.length > 0
+  return hasLost || (hasNew && !hasSamePolicies) ? stored.running : undefined
 }
 
 function listStoredHashes(entries: readonly Entry[]): string[] {

@@ -107,7 +107,9 @@ async function evaluate(
   changes: TimeChange[] = [],
 ): Promise<Record<'results' | 'all', AppliedPolicy[]>> {
   const watched = validate((change) => changes.push(change))
-  const found = await new Replay(pod, plan, watched, signal).run(listContainerImages(pod))
+  const found = await new Replay(pod, plan, watched, signal).runWithUnmatched(
+    listContainerImages(pod),
+  )
   const results = policies.map(policyKey).map((key) => {
     const result = found.get(key)
     if (result) return result

@@ -131,7 +131,7 @@ const NEVER_ANNOTATED =
 /** CEL: the object is a workload under `pin: pods`, so mutate adds no outcomes annotation to it. */
 function needsNoOutcomes({ pin }: WebhookOptions): string {
   const chosen = `object.metadata.?annotations[?'${PIN_ANNOTATION}'].orValue('')`
-  return `request.kind.kind != 'Pod' && ${chosen} ${pin === 'pods' ? "!= 'workloads'" : "== 'pods'"}`
+  return `request.kind.kind != 'Pod' && ${chosen} ${pin === 'workloads' ? "== 'pods'" : "!= 'workloads'"}`
 }
 
 /** The policy and binding that warn of objects which a fail-open mutating webhook missed. */

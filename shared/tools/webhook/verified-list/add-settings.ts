@@ -1,9 +1,7 @@
 import type { WebhookOptions } from '../types.ts'
-import { hashFormerList, rehashList } from './list-hash.ts'
+import { rehashList } from './list-hash.ts'
 import type { PlannedList } from './lists.ts'
 import type { PassingList } from './passing/plan.ts'
-
-type Replacements = NonNullable<WebhookOptions['replacements']>
 
 /**
  * Turns a shared plan into that of one cluster. A shared plan is made without the cluster's
@@ -11,11 +9,11 @@ type Replacements = NonNullable<WebhookOptions['replacements']>
  */
 export async function addSettings<Plan extends { lists: PlannedList[]; passing: PassingList[] }>(
   plan: Plan,
-  { replacements, policySet = '' }: WebhookOptions,
+  { replacements }: WebhookOptions,
 ): Promise<Plan> {
   if (replacements === undefined) return plan
   const [lists, passing] = await Promise.all([
-    Promise.all(plan.lists.map((list) => addToImageList(list, replacements, policySet))),
+    Promise.all(plan.lists.map((list) => addToImageList(list, replacements.settings))),
     Promise.all(
       plan.passing.map(async (list) => ({
         ...list,
@@ -26,20 +24,11 @@ export async function addSettings<Plan extends { lists: PlannedList[]; passing: 
   return { ...plan, lists, passing }
 }
 
-async function addToImageList(
-  list: PlannedList,
-  replacements: Replacements,
-  policySet: string,
-): Promise<PlannedList> {
-  const { settings, formerSettings } = replacements
+async function addToImageList(list: PlannedList, settings: string): Promise<PlannedList> {
   const policies = list.sources.map(({ base }) => base)
   return {
     ...list,
     hash: await rehashList(list.hash, policies, settings, list.parted),
     widestHash: await rehashList(list.widestHash, policies, settings, list.parted),
-    formerHash: await hashFormerList(policies, `${formerSettings} ${policySet}`),
-    formerLists: await Promise.all(
-      list.formerLists.map((each) => addToImageList(each, replacements, policySet)),
-    ),
   }
 }

@@ -1,6 +1,6 @@
 import { sha256, toHex, utf8 } from '../../../bytes.ts'
 import { canonicalJson } from '../../../json.ts'
-import { type CompiledPolicy, policyId } from '../../../policy/types.ts'
+import type { CompiledPolicy } from '../../../policy/types.ts'
 import { toHashedPolicy } from './hashed-policy.ts'
 
 // A webhook looks up the verified list by an RBAC check whose resource is the list's hash. A
@@ -57,15 +57,6 @@ export async function rehashList(
 
 export function hashAssumption(assumption: string): Promise<string> {
   return hashText(assumption, ASSUMPTION_CHARS)
-}
-
-/** The hash that webhooks from before 0.6 ask for. It covers the exceptions, and has no assumptions. */
-export function hashFormerList(
-  policies: readonly CompiledPolicy[],
-  settings: string,
-): Promise<string> {
-  const members = policies.map((policy) => `${policyId(policy)} ${policy.hash}`).sort()
-  return hashText(JSON.stringify([members, settings]), POLICIES_CHARS)
 }
 
 export function haveSamePolicies(one: string, other: string): boolean {

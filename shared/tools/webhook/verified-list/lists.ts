@@ -2,7 +2,6 @@ import {
   listFallibleConditions,
   listNeeds,
   readsFinalizers,
-  type TimeSetting,
 } from '../../../policy/analysis/list-needs.ts'
 import { namesSigner } from '../../../policy/analysis/signers.ts'
 import { denies } from '../../../policy/decide.ts'
@@ -23,7 +22,7 @@ import type { ListTerms } from './conditions.ts'
 import { findDeletionCause } from './deletion-cause.ts'
 import { mayWriteImages } from './filter/image-writes.ts'
 import { describeTerm, type FilterOptions, planFilter } from './filter/plan.ts'
-import { hashFormerList, hashList } from './list-hash.ts'
+import { hashList } from './list-hash.ts'
 import {
   type Advised,
   type Cause,
@@ -54,12 +53,8 @@ export interface ImageList
     FilterOptions,
     ListSigners,
     Pick<ListTerms, 'filter' | 'exemptTags'> {
-  /** The hash that a webhook from before 0.6 looks up. Its entries name all images, unfiltered. */
-  formerHash: string
   /** The hash with every term of the filter, also those that do not fit into the condition. */
   widestHash: string
-  /** The lists that its policies had in earlier releases, before some of them left a shared webhook. */
-  formerLists: readonly ImageList[]
   signerSetting: SignerSetting
   /** Its webhook fails open and denies nothing, so no Pod needs its entries to come back. */
   isTrial: boolean
@@ -94,7 +89,6 @@ export interface PlannedList extends ImageList, ListTerms {
   sources: readonly PolicySource[]
   /** The policies other than trials that have left its webhook, and the blocks outside it, which its hash covers too. */
   parted: readonly CompiledPolicy[]
-  formerLists: readonly PlannedList[]
 }
 
 /**
@@ -117,23 +111,11 @@ export async function planLists(
     policies
       .filter(({ source }) => matchesPods(source, 'CREATE'))
       .map((each) =>
-        analyzePolicy(
-          each,
-          { isSigner: hasDefaultDeny && namesSigner(each.source.base, options) },
-          replacements,
-        ),
+        analyzePolicy(each, { isSigner: hasDefaultDeny && namesSigner(each.source.base) }),
       ),
   )
   const planning = { analyzed, uncopied, hasDefaultDeny, options: { ...options, replacements } }
-  const rejoin = (some: readonly Prepared[]) => some.map((each) => ({ ...each, apart: undefined }))
-  const parted = policies.filter(({ apart }) => apart).map(({ source }) => source)
-  const joined =
-    parted.length > 0 ? await createLists(rejoin(policies), rejoin(pinning), planning) : []
-  const former = joined.filter(({ sources }) => sources.some((each) => parted.includes(each)))
-  const lists = (await createLists(policies, pinning, planning)).map((list) => ({
-    ...list,
-    formerLists: former.filter((each) => findList([each], list.sources)),
-  }))
+  const lists = await createLists(policies, pinning, planning)
   const obstacles = policies.flatMap((prepared) => {
     const { source, failure, selectors } = prepared
     // Even behind a webhook that fails open, such a policy denies while a registry is down.
@@ -162,8 +144,8 @@ async function createLists(
   pinning: readonly Prepared[],
   { analyzed, uncopied, hasDefaultDeny, options }: Planning,
 ): Promise<PlannedList[]> {
-  const { replacements, policySet = '', needsSignerAnnotation, lacksApiLogin } = options
-  const { settings, formerSettings, exceptions } = replacements
+  const { replacements, lacksApiLogin } = options
+  const { settings, exceptions } = replacements
   const ofPods = policies.filter(({ source }) => matchesPods(source, 'CREATE'))
   const mutations = ofPods
     .filter(({ source }) => mutates(source))
@@ -176,7 +158,7 @@ async function createLists(
   const group = (some: readonly Prepared[]) =>
     groupIntoEntries(some.filter(({ source }) => checksImages(source)))
   const entries = await group(policies)
-  const setting = { needsSignerAnnotation, lacksApiLogin }
+  const setting = { lacksApiLogin }
   const blocks = policies.map(({ source }) => source.base).filter(({ isBlock }) => isBlock)
   const denying = ofPods
     .filter(({ source }) => checksImages(source) && denies(source.base))
@@ -204,7 +186,6 @@ async function createLists(
       policies: ofPods,
       entries,
       setting,
-      time: replacements,
     })
     const parted = policies
       .filter(({ apart }) => apart && apart.kind !== 'trials' && sources.includes(apart.from))
@@ -216,8 +197,6 @@ async function createLists(
     lists.push({
       hash: await hashWith(filter.terms),
       widestHash: await hashWith([...filter.terms, ...filter.unfit]),
-      formerHash: await hashFormerList(all, `${formerSettings} ${policySet}`),
-      formerLists: [],
       policies: forPods,
       ...found,
       signerSetting: setting,
@@ -259,13 +238,12 @@ interface AnalyzedPolicy {
 async function analyzePolicy(
   { source, conditions }: Prepared,
   advised: Advised,
-  time: TimeSetting,
 ): Promise<AnalyzedPolicy> {
   const { base } = source
   if (mutates(source)) return { source, causes: [describeMutating(base)], fallible: [] }
   if (!checksImages(source)) return { source, causes: [], fallible: [] }
   const mayFail = deniesErrors(base) ? await listFallibleConditions(base) : []
-  const causes = listNeeds(base, time).map((need) => describeNeed(need, advised))
+  const causes = listNeeds(base).map((need) => describeNeed(need, advised))
   const fallible: WebhookCondition[] = []
   for (const [index, { name, expression }] of base.matchConditions.entries()) {
     if (!mayFail.includes(name) || neverFails(expression.ast)) continue

@@ -28,10 +28,7 @@ export const CURRENT_NAME = 'current'
 export const PINNED_VERB = 'pinned'
 /** No webhook asks for this verb. It marks the entries that rest on an exception. */
 export const EXEMPT_VERB = 'exempt'
-/**
- * A name that no entry has. If RBAC allows even this name, the grant is a wildcard, and webhooks
- * from before 0.6 then skip no Pod.
- */
+/** A name that no entry has. If RBAC allows even this name, the grant is a wildcard. */
 export const UNLISTED_NAME = 'unlisted'
 
 /**

@@ -44,8 +44,6 @@ export function noteAbout({ policy, message }: Pick<Obstacle, 'policy' | 'messag
 
 const MAKE_NATIVE = 'move that check to a ValidatingAdmissionPolicy'
 
-const RAISE_DEFAULTS = 'upgrade the config to defaults: "0.9", or '
-
 export const MAKE_AUDITED =
   'move that check to a policy with evaluation.admission.enabled: false, which only an audit evaluates'
 
@@ -55,10 +53,7 @@ export interface Advised {
   isSigner: boolean
 }
 
-export function describeNeed(
-  { kind, path, what, isCompared }: ListNeed,
-  { isSigner }: Advised,
-): Cause {
+export function describeNeed({ kind, path, what }: ListNeed, { isSigner }: Advised): Cause {
   if (kind === 'extractor') {
     return {
       reason: kind,
@@ -76,7 +71,7 @@ export function describeNeed(
   const usual =
     kind === 'field'
       ? `${MAKE_NATIVE}, or select the Pods in matchConditions`
-      : `${isCompared ? RAISE_DEFAULTS : ''}${adviseOnLookup(what)}`
+      : adviseOnLookup(what)
   return {
     reason: kind,
     message: `reads ${what} in ${path}, and the verified list has only a Pod's images and the name of its namespace`,

@@ -13,7 +13,7 @@ export async function partTrials(
   policies: readonly Prepared[],
   options: WebhookOptions,
 ): Promise<readonly Prepared[]> {
-  const isTrial = ({ base }: PolicySource) => isOnTrial(base, options)
+  const isTrial = ({ base }: PolicySource) => isOnTrial(base)
   const open = policies.filter(
     ({ source, failure }) => failure === 'ignore' && checksImages(source),
   )

@@ -3,7 +3,7 @@ import { IS_MARKED } from '../digest-map/conditions.ts'
 import type { WebhookCondition } from '../types.ts'
 import { NOT_THE_LIST_FORMS } from './conditions.ts'
 import { GRANT_REASON, VERIFIED_GROUP } from './names.ts'
-import { formatStart, IS_EXCUSED } from './passing/condition.ts'
+import { formatStart } from './passing/condition.ts'
 
 // Only this file looks into the text of the verified list's match conditions. It reads those that a
 // cluster has stored, which any release may have written. The generator never needs it, because it
@@ -58,15 +58,4 @@ export function findPassingHash({ expression }: WebhookCondition): string | unde
   const code = expression.replace(/^\/\/[^\r\n]*\n/, '')
   const hash = findAskedHash(code)
   return hash !== undefined && code.startsWith(formatStart(hash)) ? hash : undefined
-}
-
-/**
- * Tells apart the generated conditions that cannot be compared as text: those for other lists, and
- * those that 0.6 wrote for the same list. Undefined for any other condition.
- */
-export function identifyCopy(condition: WebhookCondition): string | undefined {
-  const hash = findPassingHash(condition)
-  if (hash === undefined) return undefined
-  const isFormer = condition.expression.includes(`${formatStart(hash)}!(${IS_EXCUSED} || `)
-  return isFormer ? `${hash} of 0.6` : hash
 }

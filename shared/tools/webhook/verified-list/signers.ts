@@ -1,5 +1,5 @@
 import { isDecidedByCreation } from '../../../policy/analysis/creation.ts'
-import { listNeeds, type TimeSetting } from '../../../policy/analysis/list-needs.ts'
+import { listNeeds } from '../../../policy/analysis/list-needs.ts'
 import { listOwnConditions, listOwnKeys } from '../../../policy/analysis/narrowing.ts'
 import { countsAsSigner } from '../../../policy/analysis/signers.ts'
 import { isDefaultDeny, type SignerSetting } from '../../../policy/default-deny.ts'
@@ -46,14 +46,13 @@ interface Cluster {
   /** The validating webhooks. */
   entries: readonly Entry[]
   setting: SignerSetting
-  time: TimeSetting
 }
 
 /** Finds the signers of the default-deny policies among a list's own policies. */
 export async function findListSigners(
   own: readonly CompiledPolicy[],
   filter: ImageFilter,
-  { policies, entries, setting, time }: Cluster,
+  { policies, entries, setting }: Cluster,
 ): Promise<ListSigners> {
   const signers: CountedSigner[] = []
   const uncounted: UncountedSigner[] = []
@@ -70,7 +69,7 @@ export async function findListSigners(
       const counts = countsAsSigner(policy, { sharesWebhook }, setting)
       if (!counts || !mayVouchFor(signer, defaultDeny)) continue
       const conditions = listOwnConditions(policy, of)
-      const cause = (await findNarrowing(policy, of, conditions)) ?? findNeed(policy, filter, time)
+      const cause = (await findNarrowing(policy, of, conditions)) ?? findNeed(policy, filter)
       if (cause) uncounted.push({ policy, of, message: cause.message, fix: cause.fix })
       else signers.push({ policy, of, sharesWebhook, conditions })
     }
@@ -129,8 +128,8 @@ async function findNarrowing(
   )
 }
 
-function findNeed(policy: CompiledPolicy, { terms, overBudget }: ImageFilter, time: TimeSetting) {
-  const [need] = listNeeds(policy, time)
+function findNeed(policy: CompiledPolicy, { terms, overBudget }: ImageFilter) {
+  const [need] = listNeeds(policy)
   if (need) return describeNeed(need, { isSigner: true })
   if (terms.length + overBudget.length === 0 || !readsSpec(policy)) return undefined
   return {

@@ -22,6 +22,7 @@ import {
 } from '../evaluate-pod.ts'
 import { withWorkTimeout } from '../pauses.ts'
 import type { SharedPlan } from '../plans.ts'
+import type { AuditPlan, PlannedPolicy } from '../policies.ts'
 import type { Pinner } from './pinner.ts'
 
 /** What is known of the image policies in force, if their files are not at hand. */
@@ -62,8 +63,14 @@ export interface PodForms {
 
 export type FormFinder = (pod: JsonObject, origin?: PodOrigin) => Promise<PodForms>
 
-/** Under these settings, every policy with `mutateDigest` pins all that it matches. */
-const PIN_ALL = { pin: undefined, trialUntilDeny: false, exceptions: new Set<string>() }
+/** A copy of the plan in which every policy with `mutateDigest` pins all that it matches. */
+function toPinningAll(plan: AuditPlan): AuditPlan {
+  const policies = [...plan.policies].map(([key, planned]): [string, PlannedPolicy] => [
+    key,
+    { ...planned, policy: { ...planned.policy, validationActions: ['Deny'] } },
+  ])
+  return { ...plan, policies: new Map(policies), exceptions: new Set(), pinning: { pin: 'pods' } }
+}
 
 export function hasSameImages(a: JsonObject, b: JsonObject): boolean {
   return listImages(a).join() === listImages(b).join()
@@ -74,6 +81,7 @@ export function createFormFinder({ plan, current }: SharedPlan, ports: FormPorts
   const { inForce } = ports
   const proposed = createPlanPinner(plan, ports)
   const known = inForce === undefined && current ? createPlanPinner(current, ports) : undefined
+  const getPinnerOfAll = once(async () => createPlanPinner(toPinningAll(plan), ports))
   const limit = pLimit(CONCURRENT_PODS)
   return async (pod, { running = {}, own = [], isExcluded = false } = {}) => {
     const mayBeAdded = listPlacedImages(running).filter(
@@ -86,7 +94,7 @@ export function createFormFinder({ plan, current }: SharedPlan, ports: FormPorts
         ? { object, isTakenOut: false }
         : limit(() => pinOrGuess(object, (...call) => pinner(...call, other), guess, ports))
     const bare = mapPlaced(pod, mayBeAdded, withoutDigest)
-    const pinAll = once(async () => (await pin(bare, proposed, PIN_ALL)).object)
+    const pinAll = once(async () => (await pin(bare, await getPinnerOfAll())).object)
 
     // A running Pod does not record who has added a digest, so it counts as ours if we could have.
     const isOurs = async (tag: PlacedImage) => {

@@ -35,13 +35,12 @@ export function matchesByImageName(plan: AuditPlan): boolean {
 
 /** False if validate can stand in for mutate. */
 export function dependsOnPins(plan: AuditPlan): boolean {
-  const { pinning = {} } = plan
   const policies = listAdmitting(plan)
   const mayMatchDigest = policies
     .flatMap(({ matchImageReferences }) => matchImageReferences)
     .some((each) => !('glob' in each) || /@|sha256/.test(each.glob))
   const mayMissDigest =
-    policies.some((each) => each.mutateDigest && isOnTrial(each, pinning)) &&
+    policies.some((each) => each.mutateDigest && isOnTrial(each)) &&
     policies.some((each) => !each.mutateDigest && denies(each))
   return mayMatchDigest || mayMissDigest || matchesByImageName(plan)
 }

@@ -19,7 +19,7 @@ export interface PinnedPod extends ForetoldPins {
 export type Pinner = (
   pod: JsonObject,
   signal: AbortSignal,
-  other?: Pick<EngineCall, 'exceptions' | 'granted' | 'pin' | 'trialUntilDeny'>,
+  other?: Pick<EngineCall, 'exceptions' | 'granted'>,
 ) => Promise<PinnedPod>
 
 /** The image policies of a plan that run at admission. Those for background scans pin nothing. */

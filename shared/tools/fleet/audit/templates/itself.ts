@@ -96,7 +96,7 @@ function isSent({ namespace, object }: Template, { cluster, findExclusion, isWha
 /** In a what-if, the function also marks the findings that the current policies do not have. */
 function createComparingEvaluator(run: AuditRun) {
   const { owned, mutations } = run.shared
-  const send = createEvaluator(owned.plan, mutations.plan, run, false)
+  const send = createEvaluator(owned.plan, mutations.plan, run)
   const evaluate = dropNeedlessSkips(
     owned.plan,
     run.ports.now,
@@ -105,7 +105,7 @@ function createComparingEvaluator(run: AuditRun) {
   const before = owned.current &&
     mutations.current && {
       plan: withMutations(owned.current, mutations.current),
-      evaluate: createEvaluator(owned.current, mutations.current, run, true),
+      evaluate: createEvaluator(owned.current, mutations.current, run),
     }
   const plan = withMutations(owned.plan, mutations.plan)
   return async (template: Template, operation: Operation) => {
@@ -124,18 +124,13 @@ function withMutations(images: VariantPlan, mutations: VariantPlan): VariantPlan
  * Returns the function that sends one request through both phases. It never rejects, and also takes
  * the same plan with other exceptions.
  */
-function createEvaluator(
-  own: VariantPlan,
-  mutations: VariantPlan,
-  { cluster, ports }: AuditRun,
-  isCurrent: boolean,
-) {
-  const mutate = createRequestMutator(mutations, own.variants, ports, isCurrent)
+function createEvaluator(own: VariantPlan, mutations: VariantPlan, { cluster, ports }: AuditRun) {
+  const mutate = createRequestMutator(mutations, own.variants, ports)
   const validate = createAuditValidate(own.variants, ports)
   // No mutate phase pins here, so validate evaluates a tag with the digest that it would get.
   const pinning = {
     pin: 'nothing',
-    hasPinPods: cluster.pin === 'pods',
+    hasPinWorkloads: cluster.pin === 'workloads',
     forCommand: { standsInForMutate: true },
   } as const
   const send = async (

@@ -24,13 +24,12 @@ export interface MutationPorts extends Omit<EvaluationPorts, 'live'> {
 /**
  * Returns the function that runs the MutatingPolicies on an object, in the request that `toRequest`
  * makes of it. An unchanged object is returned as the same reference. `images` are the policies that
- * a rewrite must not escape, and `isCurrent` marks the policies in force of a what-if.
+ * a rewrite must not escape.
  */
 export function createRequestMutator(
   plan: VariantPlan,
   images: readonly CompiledPolicy[],
   { live, context, now }: MutationPorts,
-  isCurrent: boolean,
 ) {
   const { variants, exceptions, signerSetting } = plan
   const scopes = (['mpol', 'nmpol'] as const).filter((scope) =>
@@ -61,7 +60,7 @@ export function createRequestMutator(
       )
       if (applied === undefined)
         throw new AdmissionError('INTERNAL', status?.message ?? warnings.join('; '))
-      findings.push(...applied().flatMap((each) => toFindings(each, plan, isCurrent)))
+      findings.push(...applied().flatMap((each) => toFindings(each, plan)))
       if (patch.length > 0)
         object = applyPatch(
           object,
@@ -72,17 +71,12 @@ export function createRequestMutator(
   }
 }
 
-function toFindings(
-  result: AppliedPolicy,
-  { policies }: AuditPlan,
-  isCurrent: boolean,
-): PodFinding[] {
+function toFindings(result: AppliedPolicy, { policies }: AuditPlan): PodFinding[] {
   const { policy, kind: policyKind, status, message, unverified } = result
   if (unverified) return [{ type: 'unknown', message: unverified, images: [], reasons: [] }]
-  // A MutatingPolicy fails if its rewrite lets an image escape verification. Such a failure is left
-  // out for the current policies, because older functions may only warn of it.
+  // A MutatingPolicy fails if its rewrite lets an image escape verification.
   if (status === 'fail')
-    return isCurrent ? [] : [{ type: 'fail', policy, policyKind, message, images: [], reasons: [] }]
+    return [{ type: 'fail', policy, policyKind, message, images: [], reasons: [] }]
   const compiled = policies.get(policy)?.policy
   if (status !== 'error' || compiled === undefined)
     return listSkips(result, []).map((skip) => ({ ...skip, policyKind }))

@@ -82,7 +82,7 @@ export function createPodMutator(
 ): PodMutator | undefined {
   if (plan.variants.length === 0 && !current?.variants.length && !ports.native) return undefined
   const mutate = createRunner(plan, images.plan, ports)
-  const mutateNow = current && createRunner(current, images.current ?? images.plan, ports, true)
+  const mutateNow = current && createRunner(current, images.current ?? images.plan, ports)
   const limit = pLimit(CONCURRENT_PODS)
   return (sent, kind) =>
     limit(async () => {
@@ -96,15 +96,10 @@ export function createPodMutator(
     })
 }
 
-function createRunner(
-  plan: VariantPlan,
-  images: AuditPlan,
-  ports: MutatorPorts,
-  isCurrent = false,
-) {
+function createRunner(plan: VariantPlan, images: AuditPlan, ports: MutatorPorts) {
   const { native, signal: outer } = ports
   const verifying = [...images.policies.values()].map(({ policy }) => policy)
-  const mutateRequest = createRequestMutator(plan, verifying, ports, isCurrent)
+  const mutateRequest = createRequestMutator(plan, verifying, ports)
   return async (sent: Made, kind: string) => {
     const made = { ...sent }
     const findings: PodFinding[] = []

@@ -1,4 +1,3 @@
-import { sha256Digest, utf8 } from '../../../../bytes.ts'
 import { type KubeClient, KubeStatusError } from '../../../../cluster/kube-client.ts'
 import type { ClusterConfig } from '../../../../deployment/config.ts'
 import { AdmissionError } from '../../../../errors.ts'
@@ -73,15 +72,6 @@ export function listMapObjects(client: KubeClient, cluster: ClusterConfig): Prom
 /** Compares the whole `spec`, because a field that somebody has added can turn the policy off. */
 export function hasSameSpec(stored: JsonObject, wanted: Manifest): boolean {
   return JSON.stringify(stored.spec, toComparable) === JSON.stringify(wanted.spec, toComparable)
-}
-
-/** The hash of the `spec` of 0.7.0's policy, which is the same in every cluster. */
-const POLICY_WITHOUT_FALLBACKS =
-  'sha256:e156d29f0cc4f7a48d651cc6906760ea38a0bf311a261cd422656f826f62923a'
-
-/** True for the unchanged policy of 0.7.0, which reads only the owners' digests. */
-export async function lacksFallbacks({ spec = null }: JsonObject): Promise<boolean> {
-  return (await sha256Digest(utf8(JSON.stringify(spec, toComparable)))) === POLICY_WITHOUT_FALLBACKS
 }
 
 /** Sorts the keys, and leaves out the empty collections that the API server does not store. */

@@ -2,7 +2,6 @@ import type { Collection } from '../../../../cluster/types.ts'
 import { getName, objectAt, objectsAt, stringAt } from '../../../../json/fields.ts'
 import { canonicalJson, type JsonObject } from '../../../../json.ts'
 import { compareTexts, isMutatingScope } from '../../../../policy/types.ts'
-import { withEscapedDollars } from '../../../substitution.ts'
 import { CLUSTER_LABEL, KYVERNO_LABEL } from '../../../webhook/names.ts'
 import { parseWebhookUrl } from '../../../webhook/url.ts'
 import { type Expected, withoutPlatformTerms } from './platform-terms.ts'
@@ -113,11 +112,10 @@ function toComparable(content: JsonObject): string {
   const metadata = objectAt(content, 'metadata')
   // `countersign webhooks` does not set this label under Kyverno's names, and that is no drift.
   const labels = { ...objectAt(metadata, 'labels'), [CLUSTER_LABEL]: '' }
-  // Releases up to 0.6 did not escape, and their conditions mean the same, so that is no drift.
-  const webhooks = getWebhooks(content)
-    .map(withEscapedDollars)
-    .toSorted((a, b) => compareTexts(stringAt(a, 'name'), stringAt(b, 'name')))
-  const spec = withEscapedDollars(objectAt(content, 'spec'))
+  const webhooks = getWebhooks(content).toSorted((a, b) =>
+    compareTexts(stringAt(a, 'name'), stringAt(b, 'name')),
+  )
+  const spec = objectAt(content, 'spec')
   // The order of webhooks matters only for those that run MutatingPolicies.
   const order = getWebhooks(content).map((each) => runsMutations(each) && stringAt(each, 'name'))
   return canonicalJson({ ...content, metadata: { ...metadata, labels }, webhooks, spec, order })

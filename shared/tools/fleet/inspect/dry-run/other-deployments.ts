@@ -18,18 +18,12 @@ const FOREIGN = 0
 /**
  * Ranks how likely a report is to come from our deployment, where higher is more likely. The base
  * name is unique in a cluster but not conclusive: the functions report the one that they were last
- * deployed with, and older functions report none.
+ * deployed with.
  */
 function rankReport(report: FunctionReport, own: OwnReport): number {
-  const hasOwnTokens = report.config !== undefined && report.config === own.config
-  if (report.baseName === undefined) return hasOwnTokens ? 4 : 1
-  if (report.baseName === own.baseName) return hasOwnTokens ? 4 : 3
-  return hasOwnTokens && report.policySet === own.policySet ? 2 : FOREIGN
-}
-
-/** False for older functions with other tokens or settings, which may be another deployment's. */
-export function isSurelyOwn(report: FunctionReport, own: OwnReport): boolean {
-  return rankReport(report, own) > 1
+  const hasOwnTokens = report.config === own.config
+  if (report.baseName === own.baseName) return hasOwnTokens ? 3 : 2
+  return hasOwnTokens && report.policySet === own.policySet ? 1 : FOREIGN
 }
 
 /**

@@ -33,7 +33,7 @@ export function groupStaticWebhooks(
   }))
 }
 
-export function describeOwnReport(subject: DeployedCluster): OwnReport {
+function describeOwnReport(subject: DeployedCluster): OwnReport {
   const { policySet, config } = describeFiles(subject)
   return { baseName: subject.cluster.webhooks?.baseName ?? DEFAULT_BASE_NAME, policySet, config }
 }

@@ -41,7 +41,7 @@ export function runsOtherFiles(
     (each) =>
       differsIn(each, files, 'mode') ||
       (each.source !== 'bundle' && differsIn(each, files, 'policy-set')) ||
-      (each.config !== undefined && differsIn(each, files, 'access')) ||
+      differsIn(each, files, 'access') ||
       // Hashes of settings can be compared only within one version.
       (each.version === files.version && differsIn(each, files, 'settings')),
   )

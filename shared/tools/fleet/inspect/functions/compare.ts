@@ -8,7 +8,7 @@ import { type CodeVersion, isOtherBuild } from './version.ts'
 // This is the only place that compares what a function runs with the files. Sync, status, the
 // refresh and doctor each decide how severe a difference is.
 
-/** What one function runs. A function that is too old to send a report tells only its policy set. */
+/** What one function runs. The response to an ordinary review tells only its policy set. */
 export type Deployed = Pick<FunctionReport, 'policySet'> & Partial<FunctionReport>
 
 /** What the functions have to run for one cluster. An optional field that is absent is not compared. */
@@ -32,7 +32,7 @@ export type Difference =
   | 'version'
   /** The version is the same, and the code is not. */
   | 'build'
-  /** The tokens or the main settings differ. Older functions report only this part of the settings. */
+  /** The tokens or the main settings differ. */
   | 'access'
   | 'settings'
   | 'pinned-keys'

@@ -11,7 +11,6 @@ import { stringAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { MAX_TIMEOUT_SECONDS } from '../../../../limits/review.ts'
 import { MAX_WEBHOOK_REPLY_BYTES } from '../../../../limits/webhook.ts'
-import { AUDIT_POLICY_SET } from '../../../../policy/decide.ts'
 import { getPhases, isMutatingScope } from '../../../../policy/types.ts'
 import { formatUrlHashes } from '../../../../policy/url-hashes.ts'
 import type { FetchPort, TrustingFetch } from '../../../../ports.ts'
@@ -22,7 +21,7 @@ import {
 } from '../../../apiserver/webhooks/accepted.ts'
 import type { SendPod } from '../check/ask.ts'
 import { createDryRunReview } from '../dry-run/request.ts'
-import { fail, formatProblem, note, type Problem, unknown } from '../problems.ts'
+import { fail, formatProblem, note, type Problem } from '../problems.ts'
 import { adviseUpdate } from '../static-webhooks.ts'
 import type { DeployedCluster } from '../wanted.ts'
 import { type Deployed, describeDeployed, describeFiles, differsIn } from './compare.ts'
@@ -40,11 +39,13 @@ import {
   withHashes,
 } from './routes.ts'
 import {
+  describeTooOld,
   type FunctionsComparison,
   type FunctionsState,
   getFunctionsState,
   listPolicyProblems,
 } from './through-cluster.ts'
+import { isTooOld } from './version.ts'
 
 /** What is needed to call the functions of a cluster from this machine. */
 export interface Caller extends DeployedCluster {
@@ -130,7 +131,7 @@ export async function askDirectly(
     for await (const { problem } of tryRoutes(groups, (...route) => reviewRoute(call, ...route)))
       if (problem !== undefined) return stop('down', problem, reports)
     const ask: Ask = (phase, named) => review(call, phase, named)
-    const refused = await tryShortUrls(shortUrls, ask, call.deployment.config)
+    const refused = await tryShortUrls(shortUrls, ask)
     if (refused !== undefined) return stop('other-policies', refused, reports)
     return await comparePolicies(call, groups, reports)
   } catch (thrown) {
@@ -163,20 +164,18 @@ function listPhases({ ivpol, nivpol, mpol, nmpol }: ClusterPolicies['names']): P
 
 /** Returns what one function runs, or else the result that ends the test. */
 async function readReport(call: Call, phase: Phase): Promise<Deployed | FunctionsComparison> {
-  const { warnings, auditAnnotations } = await review(call, phase)
+  const { warnings } = await review(call, phase)
   const path = getWebhookPath(call.cluster.name, call.token, phase)
   const start = formatDryRunAnswer(path, call.hash)
   const answer = warnings.find((warning) => warning.startsWith(start))
-  if (answer === undefined) {
-    const message = `the ${phase} function is older than this command, so its webhooks cannot be tested`
-    return stop('unknown', unknown('functions-too-old', message, 'build and deploy'))
-  }
+  const reports = findFunctionReports([path], call.hash, warnings.join('\n'))
+  if (answer === undefined || reports.some(isTooOld))
+    return stop('unknown', describeTooOld(), reports)
   if (answer !== start) {
     const message = `the ${phase} function cannot evaluate its policies${answer.slice(start.length)}`
     return stop('down', fail('functions-down', message, 'read its log'))
   }
-  const [report] = findFunctionReports([path], call.hash, warnings.join('\n'))
-  return report ?? { policySet: String(auditAnnotations[AUDIT_POLICY_SET]) }
+  return reports[0] ?? stop('unknown', describeTooOld())
 }
 
 /**
@@ -198,14 +197,11 @@ async function comparePolicies(
   })
   const other = reports.find((each) => differsIn(each, files, 'policy-set'))
   if (other === undefined) return withProblems()
-  // The files may say `staleWebhooks: evaluate` while the deployed config still says `deny`, so the
-  // functions are asked. They treat a URL of MutatingPolicies as stale only if it has hashes.
+  // Functions of 0.10 under `staleWebhooks: deny`, and those without their policy bundle, deny a stale
+  // webhook, so they are asked. They treat a URL of MutatingPolicies as stale only if it has hashes.
   const hashes = formatUrlHashes({ policySet, selector: '0', labelWebhooks: '0' })
-  const hasHashes = call.deployment.config.staleWebhooks === 'evaluate'
   const { lacking, isPartial, isEvaluated } = await findUndeployed(
-    groups.map((each) =>
-      hasHashes && isMutatingScope(each.scope) ? withHashes(each, hashes) : each,
-    ),
+    groups.map((each) => (isMutatingScope(each.scope) ? withHashes(each, hashes) : each)),
     (phase, named) => review(call, phase, named),
   )
   if (lacking?.length === 0) {
@@ -224,10 +220,7 @@ async function comparePolicies(
       fail('other-policies', `${found}; the deployed policies decide until you deploy these`),
     )
   const message = `${found}; webhooks that name a missing policy deny everything`
-  const fix = hasHashes
-    ? 'deploy first'
-    : 'deploy first, or deploy a config with `staleWebhooks: evaluate`'
-  return stop('other-policies', fail('other-policies', message, fix), reports)
+  return stop('other-policies', fail('other-policies', message, 'deploy first'), reports)
 }
 
 /**

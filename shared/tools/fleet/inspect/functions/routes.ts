@@ -1,5 +1,4 @@
 import type { Phase } from '../../../../admission/response.ts'
-import type { Config } from '../../../../deployment/config.ts'
 import type { ClusterPolicies } from '../../../../deployment/deployment.ts'
 import { AUDIT_NOT_LOADED, AUDIT_STALE_WEBHOOK } from '../../../../policy/decide.ts'
 import { withUrlRange } from '../../../../policy/mutation/url-range.ts'
@@ -25,7 +24,7 @@ const NAMES_AT_ONCE = 16
 export interface NamedPolicies {
   scope: keyof ClusterPolicies['names']
   names: readonly string[]
-  /** The URL's last segment under `staleWebhooks: evaluate`. */
+  /** The URL's last segment. */
   hashes?: string | undefined
 }
 
@@ -53,29 +52,18 @@ export function listShortUrls(urls: readonly WebhookUrl[]): ShortUrl[] {
   )
 }
 
-/**
- * Finds a short name that the functions neither know nor take for that of a stale webhook. Equal
- * policies do not settle that, because functions before 0.9.0 know no short name.
- */
+/** Finds a short name that the functions neither know nor take for that of a stale webhook. */
 export async function tryShortUrls(
   urls: readonly ShortUrl[],
   ask: Ask,
-  config: Config,
 ): Promise<Problem | undefined> {
   for (const url of urls) {
     const { lacking, isEvaluated } = await findUndeployed([url], () => ask(url.phase, url))
     if (isEvaluated || lacking?.length === 0) continue
-    const message = `the ${url.phase} function does not know the short name that stands for the policies of a new webhook, because it has other policies or is older than 0.9.0; that webhook would deny everything`
-    return fail('other-policies', message, adviseShortName(config))
+    const message = `the ${url.phase} function does not know the short name that stands for the policies of a new webhook, because it has other policies; that webhook would deny everything`
+    return fail('other-policies', message, 'deploy first')
   }
   return undefined
-}
-
-/** The way to a short name that the functions may deny. It is safe whatever webhooks are applied. */
-export function adviseShortName({ staleWebhooks }: Config): string {
-  return staleWebhooks === 'evaluate'
-    ? 'deploy first'
-    : 'set `staleWebhooks: evaluate` in the config, and deploy first'
 }
 
 /**
@@ -96,8 +84,8 @@ export function withHashes(named: NamedPolicies, hashes: string): NamedPolicies 
 }
 
 /**
- * Tries one URL for each scope of the cluster's ValidatingPolicies and MutatingPolicies. An older
- * gateway or deployment may lack these routes, although it serves those of image policies.
+ * Tries one URL for each scope of the cluster's ValidatingPolicies and MutatingPolicies. A gateway
+ * may lack these routes, although it serves those of image policies.
  */
 export async function* tryRoutes(
   groups: readonly NamedPolicies[],

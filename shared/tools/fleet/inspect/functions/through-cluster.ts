@@ -15,6 +15,7 @@ import {
   describeFiles,
   type Files,
 } from './compare.ts'
+import { isTooOld } from './version.ts'
 
 /** `other-policies` is also used if only the mode differs. */
 export type FunctionsState = 'current' | 'other-policies' | 'down' | 'unknown'
@@ -113,7 +114,7 @@ function findOutcomeProblem(
 }
 
 export function describeTooOld(): Problem {
-  return unknown('functions-too-old', 'the functions are too old to say what they run', DEPLOY)
+  return unknown('functions-too-old', 'the functions are too old for this command', DEPLOY)
 }
 
 /** The problems of functions whose cluster, mode or policy set differs from the files. */
@@ -131,14 +132,15 @@ export function listPolicyProblems(reports: readonly Deployed[], files: Files): 
 }
 
 function describeDifferences(report: Deployed, files: Files): Problem[] {
+  if (isTooOld(report)) return [describeTooOld()]
   const { source, cluster, mode } = report
   const differences = compareWithFiles(report, files)
   if (differences.includes('cluster')) {
     const message = `the API server calls the functions as cluster ${cluster}`
     return [unknown('other-cluster', message, 'correct clusters[].context in the config')]
   }
-  const problems = mode === undefined ? [describeTooOld()] : []
-  if (mode !== undefined && differences.includes('mode')) {
+  const problems: Problem[] = []
+  if (differences.includes('mode')) {
     const message = `the functions have mode: ${mode} for this cluster, but your files have mode: ${files.mode}`
     problems.push(fail('other-mode', message, DEPLOY))
   }

@@ -1,7 +1,7 @@
 /** The version and the build of Countersign that a command or a function runs. */
 export interface CodeVersion {
   version: string
-  /** The hash of the sources. Functions of 0.5.0 and earlier report none. */
+  /** The hash of the sources. */
   build?: string | undefined
 }
 
@@ -17,6 +17,16 @@ export function formatVersion({ version, build }: CodeVersion): string {
 export function isOtherBuild(found: Partial<CodeVersion>, own: Partial<CodeVersion>): boolean {
   if (found.version !== own.version) return false
   return found.build !== undefined && own.build !== undefined && found.build !== own.build
+}
+
+/** True for functions from before 0.10.0, of which commands say only that they have to be deployed again. */
+export function isTooOld({ version = '' }: Partial<CodeVersion>): boolean {
+  return /^0\.\d\./.test(version)
+}
+
+/** True for functions of 0.10, whose config can select rules for which no webhooks are generated. */
+export function mayHaveOlderRules({ version = '' }: Partial<CodeVersion>): boolean {
+  return version.startsWith('0.10.')
 }
 
 const VERSION = /^(\d+\.\d+\.\d+)(?:-([^+]+))?(?:\+.*)?$/

@@ -26,7 +26,7 @@ export const FUNCTION_PROBLEMS = {
   },
   'functions-too-old': {
     ...about('functions', ['unknown'], 'plain'),
-    meaning: 'The functions do not report what they run',
+    meaning: 'The functions are from before 0.10.0, and have to be deployed again',
   },
   'bundle-not-loaded': {
     ...about('functions', ['note'], 'plain'),

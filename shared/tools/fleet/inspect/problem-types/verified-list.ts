@@ -66,10 +66,6 @@ export const LIST_PROBLEMS = {
     ...about('list', ['note'], 'gap'),
     meaning: 'The last refresh has left owners of Pods out, because the digest map is full',
   },
-  'digest-map-outdated': {
-    ...about('list', ['note'], 'plain'),
-    meaning: "The digest map's policy is that of 0.7.0, which reads no fallbacks",
-  },
   'digest-map-left-over': {
     ...about('list', ['note'], 'plain'),
     meaning: '`replacements.tags` is not set, and the cluster still has objects of the digest map',

@@ -68,7 +68,7 @@ export async function examineRunningPods(reader: Reader, known: Known): Promise<
     problems: [
       ...mutated.problems,
       ...problems,
-      ...noteExclusions(survey, reader.commands),
+      ...noteExclusions(survey, reader.commands, reader.deployment.config.exceptions?.central),
       ...(await noteUnlistedPolicies(reader, survey)),
       ...noteUnused(reader, survey, sample),
     ],

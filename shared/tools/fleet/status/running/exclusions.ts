@@ -8,9 +8,13 @@ import type { Exclusion, Survey, SurveyedPod } from './survey.ts'
 
 /**
  * Notes webhook selectors that match no Pod, and images that a policy matches but that run
- * unverified because a selector excludes their Pods.
+ * unverified because a selector excludes their Pods. `central` is the config's `exceptions.central`.
  */
-export function noteExclusions(survey: Survey, { update }: Commands): Problem[] {
+export function noteExclusions(
+  survey: Survey,
+  { update }: Commands,
+  central: string | undefined,
+): Problem[] {
   const pods = survey.pods.filter(({ isSystem }) => !isSystem)
   const where = survey.seen === 'all' ? 'running Pods' : 'Pods that were read'
   const noteUnused = (field: Exclusion, some: readonly SurveyedPod[]) =>
@@ -35,14 +39,14 @@ export function noteExclusions(survey: Survey, { update }: Commands): Problem[] 
     if (first === undefined) return undefined
     const namespaces = found.map(({ pod }) => pod.namespace.name)
     const images = counted(new Set(found.map(({ image }) => image)).size, 'image')
-    // An exception loads only if its condition names the namespace that it is in.
+    // An exception loads only if its condition names the namespace that it is in, or it is central.
     const { name } = first.pod.namespace
     const others = new Set(namespaces).size > 1 ? ', do the same in each other namespace' : ''
     const policies = [...new Set(found.map(({ policy }) => policy))].sort().join(', ')
     return note(
       'excluded-images',
       `${who} ${new Set(namespaces).size > 1 ? 'namespaces' : 'namespace'} ${listSome(namespaces)}, so ${images} that a policy matches can run there unverified, such as ${first.image} of Pod ${first.pod.name} (policy ${first.policy})`,
-      `${fix}; if that is intended, add a PolicyException in namespace ${name} with its images in spec.images, ${policies} in policyRefs and the match condition request.namespace in ['${name}']${others}, and deploy. It applies in every cluster that has it`,
+      `${fix}; if that is intended, add a PolicyException in namespace ${central ?? name} with its images in spec.images, ${policies} in policyRefs and the match condition request.namespace in ['${name}']${others}, and deploy. It applies in every cluster that has it`,
     )
   }
   const widen = `let the selector match them, and ${update}`

@@ -1,7 +1,6 @@
 import { getClusterPolicies } from '../../../../deployment/deployment.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { isAboutSigners } from '../../../../policy/analysis/signers.ts'
-import { getSignerSetting } from '../../../../policy/default-deny.ts'
 import { labelsIn, matchesLabels } from '../../../../policy/selector.ts'
 import { type CompiledPolicy, isImagePolicy, policyId } from '../../../../policy/types.ts'
 import { withContainerImages } from '../../../pod-images.ts'
@@ -55,8 +54,7 @@ export async function surveyPods(
   const { exceptions } = getClusterPolicies(deployment, cluster, hash)
   const cover = await createCoverage(policies, { now, exceptions })
   const imagePolicies = new Set(policies.filter(isImagePolicy).map(policyId))
-  const setting = getSignerSetting(cluster)
-  const signers = new Set(policies.filter((each) => isAboutSigners(each, setting)).map(policyId))
+  const signers = new Set(policies.filter(isAboutSigners).map(policyId))
   // A required scan says nothing of who made an image, so it covers none, as in an audit.
   const discountScan = (each: Covered) =>
     signers.has(each.policy) ? each : { ...each, needSignature: [] }

@@ -1,6 +1,6 @@
 import { namesSigner } from '../../../../policy/analysis/signers.ts'
 import { denies } from '../../../../policy/decide.ts'
-import { getSignerSetting, isDefaultDeny } from '../../../../policy/default-deny.ts'
+import { isDefaultDeny } from '../../../../policy/default-deny.ts'
 import { type CompiledPolicy, policyKey } from '../../../../policy/types.ts'
 import { creatorsOf } from '../../../../policy/workload-pod.ts'
 import { groupsOf } from '../../../grouped.ts'
@@ -204,7 +204,7 @@ function nameEach(
   detail?: string,
 ): Block[] {
   return policies.map((each) => {
-    const isTied = isDefaultDeny(each) || namesSigner(each, getSignerSetting(cluster))
+    const isTied = isDefaultDeny(each) || namesSigner(each)
     const about = { policy: policyKey(each), detail, ...(isTied && { defaultDeny }) }
     return toBlock(reason, cluster.name, about)
   })

@@ -1,9 +1,9 @@
 import { withoutDigest } from '../../../../image/pin.ts'
 import { objectAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
-import { namesSigner } from '../../../../policy/analysis/signers.ts'
+import { namesSigner, verifiesAnything } from '../../../../policy/analysis/signers.ts'
 import { deniesBareTags } from '../../../../policy/bare-tags.ts'
-import { ANY_ATTESTATION, isDefaultDeny } from '../../../../policy/default-deny.ts'
+import { isDefaultDeny } from '../../../../policy/default-deny.ts'
 import { type CompiledPolicy, policyId, policyKey } from '../../../../policy/types.ts'
 import { getImage, listImageItems, listImages } from '../../../pod-images.ts'
 import { listNames, toListedName } from '../../../webhook/verified-list/filter/apply.ts'
@@ -140,9 +140,8 @@ function toRejected(policy: string | undefined, detail: string, each: ImageExpla
     return toBlock('rejected', cluster.name, { policy, detail, mayExempt: true, wants: 'release' })
   const mayExempt = list.rewriting.length === 0 && !list.policies.some(seesEveryImage)
   const failing = list.policies.find((one) => policyKey(one) === policy)
-  const verifies = (setting: ImageList['signerSetting']) => failing && namesSigner(failing, setting)
-  const otherwise = verifies(ANY_ATTESTATION) ? 'attestation' : 'other'
-  const wants = verifies(list.signerSetting) ? 'signature' : otherwise
+  const otherwise = failing && verifiesAnything(failing) ? 'attestation' : 'other'
+  const wants = failing && namesSigner(failing) ? 'signature' : otherwise
   return toBlock('rejected', cluster.name, { policy, detail, mayExempt, defaultDeny, wants })
 }
 

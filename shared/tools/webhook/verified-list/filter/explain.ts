@@ -114,8 +114,7 @@ function explainSharing(
 /** False if default deny would lose a signer that counts only while they share a webhook. */
 function mayLeave(policy: CompiledPolicy, { policies, signerSetting }: ImageList): boolean {
   const isBound = (each: CompiledPolicy) =>
-    namesSigner(each, signerSetting) &&
-    !countsAsSigner(each, { sharesWebhook: false }, signerSetting)
+    namesSigner(each) && !countsAsSigner(each, { sharesWebhook: false }, signerSetting)
   return (
     !policies.some(isDefaultDeny) || !(isDefaultDeny(policy) ? policies : [policy]).some(isBound)
   )

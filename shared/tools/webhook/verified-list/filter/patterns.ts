@@ -51,22 +51,9 @@ const FULL_DIGEST = /^[^@]*@sha256:[0-9a-f]{64}$/
  * spelling of that image. It may match other images too. Undefined if it would match every image.
  */
 export function toCoveringPattern(glob: string): string | undefined {
-  const patterns = listCovering(glob, true)
-  return patterns && [...new Set(patterns)].join('|')
-}
-
-/**
- * The pattern of releases before 0.9, which also matches the repositories whose names only begin
- * like the glob's. A cluster's webhooks may still have it.
- */
-export function toFormerCoveringPattern(glob: string): string | undefined {
-  return listCovering(glob, false)?.join('|')
-}
-
-function listCovering(glob: string, marksEnds: boolean): string[] | undefined {
   const patterns = listSimpleGlobs(glob)?.map((each) =>
     listPieces(each)
-      .map(({ text, next }) => ({ text: dropLead(text), next: marksEnds ? next : undefined }))
+      .map(({ text, next }) => ({ text: dropLead(text), next }))
       .filter(({ text }) => !'latest'.includes(text))
       .map(({ text, next }, at, all) => {
         const end = next && (at === all.length - 1 ? `(${next}|$)` : next)
@@ -74,7 +61,8 @@ function listCovering(glob: string, marksEnds: boolean): string[] | undefined {
       })
       .join('.*'),
   )
-  return patterns?.includes('') ? undefined : patterns
+  if (patterns === undefined || patterns.includes('')) return undefined
+  return [...new Set(patterns)].join('|')
 }
 
 /**

@@ -6,13 +6,7 @@ import { distinct } from '../../../grouped.ts'
 import { hashAssumption, listAssumptions } from '../list-hash.ts'
 import { fitFilter, listDeciding } from './fit.ts'
 import { listNamespaces } from './namespaces.ts'
-import {
-  isLiteral,
-  toCoveringPattern,
-  toExemptingPattern,
-  toFormerCoveringPattern,
-  toFullName,
-} from './patterns.ts'
+import { isLiteral, toCoveringPattern, toExemptingPattern, toFullName } from './patterns.ts'
 import type { FilterTerm, ImageFilter } from './types.ts'
 
 export interface FilterOptions {
@@ -43,8 +37,7 @@ export function planFilter(
   const lastingFirst = distinct(exempt.toSorted((a, b) => getEnd(b) - getEnd(a)))
   const uncovered = policies.flatMap(findUncovered)
   const filter = fitFilter(policies, uncovered, lastingFirst)
-  const former = policies.flatMap(findFormerlyUncovered)
-  const all = distinct([...filter.terms, ...uncovered, ...former, ...lastingFirst])
+  const all = distinct([...filter.terms, ...uncovered, ...lastingFirst])
   return { ...filter, unfit: all.slice(filter.terms.length) }
 }
 
@@ -67,20 +60,10 @@ export function readsSpec(policy: CompiledPolicy): boolean {
 }
 
 function findUncovered(policy: CompiledPolicy): FilterTerm[] {
-  return toUncovered(policy, [...new Set(translateGlobs(policy, toCoveringPattern))])
-}
-
-function findFormerlyUncovered(policy: CompiledPolicy): FilterTerm[] {
-  return toUncovered(policy, translateGlobs(policy, toFormerCoveringPattern))
-}
-
-function translateGlobs(policy: CompiledPolicy, translate: typeof toCoveringPattern) {
-  return policy.matchImageReferences.map((each) =>
-    'glob' in each ? translate(each.glob) : undefined,
+  const translated = policy.matchImageReferences.map((each) =>
+    'glob' in each ? toCoveringPattern(each.glob) : undefined,
   )
-}
-
-function toUncovered(policy: CompiledPolicy, patterns: (string | undefined)[]): FilterTerm[] {
+  const patterns = [...new Set(translated)]
   if (patterns.length === 0 || patterns.includes(undefined)) return []
   return [{ policy: policyId(policy), kind: 'uncovered', pattern: patterns.join('|') }]
 }

@@ -106,13 +106,6 @@ export function selectsNamespaceLabels(): NotCopied {
   )
 }
 
-export function onlyAudits(): NotCopied {
-  return new NotCopied(
-    'denies nothing, and yet its webhook fails closed',
-    'set trialUntilDeny: true in the config, which makes all such policies fail open in every cluster, or add Deny to its validationActions',
-  )
-}
-
 export function isInAuditMode(): NotCopied {
   return new NotCopied(
     'fails closed, although the cluster is in audit mode',

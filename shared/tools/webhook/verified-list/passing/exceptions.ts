@@ -7,7 +7,7 @@ import { formatViews, type Place, VIEW } from './fields.ts'
 import type { CopiedForm } from './forms.ts'
 import { guardCondition, type Outcomes, requireAll, Unguarded } from './guarded.ts'
 import { IS_POD } from './requests.ts'
-import { and, FALSE, not, or, reads, TRUE } from './text.ts'
+import { and, FALSE, isOneOf, not, or, reads, TRUE } from './text.ts'
 
 // An exception is written once, however many policies of a webhook it names. It is in doubt if it
 // ends in an error, or may have expired. So the condition evaluates it twice, with `inDoubt` as the
@@ -45,12 +45,23 @@ export function copyExceptions({ form, mayDelete, isForPods }: CopiedForm): Copi
     const onError = viewed ? and(IN_DOUBT, IS_POD) : IN_DOUBT
     const { expiresAt } = exception
     const inTime = expiresAt === undefined ? TRUE : `(${NOW} <= ${Math.floor(expiresAt / 1000)})`
-    if (skipsPolicy(exception)) return and(inTime, outcomes.orElse(onError))
+    const namespaces = listOtherNamespaces(exception)
+    const inPlace = namespaces === undefined ? TRUE : isOneOf('request.namespace', namespaces)
+    if (skipsPolicy(exception)) return and(inPlace, inTime, outcomes.orElse(onError))
     // An exception for images or values matters only if it ends in an error.
     const [least, most] = [outcomes.orElse(FALSE), outcomes.orElse(TRUE)]
-    return least === most ? FALSE : and(onError, inTime, most, not(least))
+    return least === most ? FALSE : and(inPlace, onError, inTime, most, not(least))
   })
   return copies.filter((each) => each !== FALSE).map((applies) => ({ applies, mayDelete }))
+}
+
+/**
+ * The namespaces of a central exception. The functions evaluate it only there, so an error in its
+ * conditions must leave no doubt elsewhere.
+ */
+function listOtherNamespaces({ name, onlyIn }: CompiledException): readonly string[] | undefined {
+  if (typeof onlyIn !== 'string') return onlyIn
+  return name.startsWith(`${onlyIn}/`) ? undefined : [onlyIn]
 }
 
 /**
@@ -127,8 +138,10 @@ export function formatMatches(ofVerdicts: readonly (readonly CopiedException[])[
  * refresh then removes the entry of the webhooks that still apply it.
  */
 export function describeExceptions(policy: CompiledPolicy): string[] {
-  return policy.exceptions.map(({ matchConditions, images, allowedValues, expiresAt }) => {
+  return policy.exceptions.map((exception) => {
+    const { matchConditions, images, allowedValues, expiresAt } = exception
     const conditions = matchConditions.map(({ expression }) => expression.source)
-    return JSON.stringify([policyId(policy), conditions, images, allowedValues, expiresAt])
+    const terms = [policyId(policy), conditions, images, allowedValues, expiresAt]
+    return JSON.stringify([...terms, ...(listOtherNamespaces(exception) ?? [])])
   })
 }

@@ -1,6 +1,5 @@
 import { type Token, tokenize } from '../../../../cel/compile/parse/lexer.ts'
 import type { CopyablePolicy } from '../../../../policy/analysis/members.ts'
-import { denies } from '../../../../policy/decide.ts'
 import { selectsAll } from '../../../../policy/selector.ts'
 import type { CompiledPolicy } from '../../../../policy/types.ts'
 import { groupsOf } from '../../../grouped.ts'
@@ -37,7 +36,6 @@ export function listOwnedForms(source: PolicySource): CompiledPolicy[] {
 /** Copies a form for an API server of this version. Throws `NotCopied`. */
 export function copyForm(form: CopyablePolicy, minor: number, split = splitOffExcuses): CopiedForm {
   const { namespace, matchConstraints } = form
-  if (!denies(form)) throw causes.onlyAudits()
   if (namespace !== undefined && !selectsAll(matchConstraints.namespaceSelector))
     throw causes.selectsNamespaceLabels()
   const actions = listActions(form)

@@ -15,10 +15,9 @@ import { and, bind, FALSE, not, or, quote, TRUE } from './text.ts'
 import { IS_NEVER_EXCUSED, listExcuses } from './updates.ts'
 
 // A list's hash covers a group of policies, and a refresh keeps only the hashes that it computes
-// itself. So the groups are a stored format: with other groups than 0.6, a refresh between a
-// deployment and its sync would end the entries of the stored webhooks, both in an upgrade and on
-// the way back. 0.6 grouped policies by the length and the cost of their copy, written out in full
-// for each form and exception. That text is still written here, only to be measured.
+// itself. So the groups are a stored format: with other groups, a refresh between a deployment and
+// its sync would end the entries of the stored webhooks. They go by the length and the cost of each
+// policy's copy, written out in full for each form and exception. That text is only measured.
 
 /** A policy with the copies of its forms. They are undefined if it cannot be copied. */
 export interface Grouped {
@@ -86,7 +85,7 @@ function measurePlaceholder(forms: readonly CompiledPolicy[]): Measure {
   return { fixed, verdicts: [], steps: [], reads: [] }
 }
 
-/** Undefined for a policy that 0.6 left to the functions. */
+/** Undefined for a policy whose full copy is too long or too costly. */
 function measure(
   copies: readonly CopiedForm[],
   minor: number,
@@ -122,7 +121,7 @@ function measure(
   }
 }
 
-/** 0.6 copied the excuses of a migrated rule into each validation. Throws `NotCopied`. */
+/** The full copy has the excuses of a migrated rule in each validation. Throws `NotCopied`. */
 function repeatExcuses(copy: CopiedForm, minor: number): CopiedForm {
   const isSplit = splitOffExcuses(copy.form).some(({ excuses }) => excuses.length > 0)
   return isSplit ? copyForm(copy.form, minor, keepExcuses) : copy
