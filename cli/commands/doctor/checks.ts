@@ -13,7 +13,7 @@ import { buildRouteUrl, type Endpoint, listEndpoints, type Route } from './endpo
 import { checkImageEvaluated, NO_IMAGE } from './image.ts'
 import { checkImageReview } from './image-review.ts'
 import { checkLogins } from './logins.ts'
-import { checkApplied, checkNames, checkRoutes, checkUrlHashes } from './names.ts'
+import { checkApplied, checkNames, checkRoutes } from './names.ts'
 import { checkOrder } from './order.ts'
 import { createImageReviewBody, createTestPod, getImage } from './pods.ts'
 import { failForStatus, type Probe } from './probe.ts'
@@ -141,7 +141,7 @@ async function checkFunctions(
     : []
   const noValidate = skipRoute('validate')
   if (!noValidate) {
-    diagnoses.push(...(await checkValidate(probe, pod)), ...(await checkUrlHashes(probe)))
+    diagnoses.push(...(await checkValidate(probe, pod)))
     diagnoses.push(...(await checkRoutes(probe, 'validate')))
     diagnoses.push(...(await checkLogins(probe, noMutate ? ['validate'] : ['mutate', 'validate'])))
     const isOther = diagnoses.some(({ check, status }) => check === 'policies' && status === 'fail')

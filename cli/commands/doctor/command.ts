@@ -137,7 +137,6 @@ async function toProbeTarget(
     ...(client && { client }),
     ...(ca && { ca }),
     policySet,
-    hasUrlHashes: deployment.config.staleWebhooks === 'evaluate',
     names,
     policies: own,
     groups: groupBySelector(cluster, own.filter(isImagePolicy)),
@@ -219,10 +218,8 @@ missing or malformed fails the check. It warns if you may not read one.
 With registries.mirrors, it asks each mirror of --image for that image, from this machine and with
 the config's logins. It warns if a mirror fails or lacks the image.
 
-With staleWebhooks: deny, or with neither that key nor defaults, a webhook that names a policy which
-the functions lack denies everything. Where other policies are deployed, "names" says whether the
-webhooks of these files can be applied; with --applied, "applied" says whether these files can be
-deployed, and warns of stale webhooks. See docs/guides/older-projects.md#stalewebhooks.
+Where other policies are deployed, "names" says whether the webhooks of these files can be applied.
+With --applied, "applied" says whether the functions accept those webhooks, and warns of stale ones.
 
 With --applied, "coverage" fails if the applied webhooks match fewer requests than those that
 \`countersign webhooks\` generates now (by rules, selectors, matchPolicy or match conditions). It

@@ -41,7 +41,7 @@ const OUTDATED_POLICY_COPY =
 const CHECK = 'coverage'
 const PHASE_NAMES = { mutate: 'mutating', validate: 'validating' }
 
-type CoverageTarget = Pick<ProbeTarget, 'cluster' | 'hasUrlHashes' | 'policySet'>
+type CoverageTarget = Pick<ProbeTarget, 'cluster' | 'policySet'>
 
 /** One difference between the webhooks that a policy has and those that it needs. */
 interface Difference {
@@ -56,12 +56,6 @@ interface Difference {
 export function checkCoverage(target: CoverageTarget, applied: AppliedWebhooks): Diagnosis[] {
   const { cluster } = target
   const stale = listStaleWebhooks(target, applied)
-  if (applied.webhooks.some((each) => each.names.some(isShortName) && !stale.includes(each))) {
-    const message =
-      'cannot tell which policies the webhooks have, because their short names stand for other policies than the local ones'
-    const update = adviseUpdate({ ...cluster, tool: applied.tool })
-    return [warn(CHECK, message, `deploy with \`staleWebhooks: evaluate\`, then ${update}`)]
-  }
   const compared = applied.needed.filter(({ phase }) => phase === 'validate' || applied.hasMutating)
   const found = compared.map((need) => {
     const webhooks = findWebhooksFor(need, applied)
@@ -142,12 +136,10 @@ function describeAdded({ webhooks, needed }: AppliedWebhooks, { platform }: Clus
 }
 
 /** The webhooks for which functions built from the local files evaluate every policy. */
-function listStaleWebhooks(
-  { hasUrlHashes, policySet }: CoverageTarget,
-  { webhooks }: AppliedWebhooks,
-) {
+function listStaleWebhooks({ policySet }: CoverageTarget, { webhooks }: AppliedWebhooks) {
   return webhooks.filter(
-    ({ hashes }) => hasUrlHashes && hashes !== undefined && !hashes.startsWith(`${policySet}-`),
+    ({ hashes, names }) =>
+      names.some(isShortName) || (hashes !== undefined && !hashes.startsWith(`${policySet}-`)),
   )
 }
 

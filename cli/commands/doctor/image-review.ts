@@ -6,9 +6,8 @@ import { getOwn, isJsonObject, type JsonObject, parseJson } from '#shared/json.t
 import { AUDIT_MODE } from '#shared/policy/decide.ts'
 import { buildRouteUrl } from './endpoints.ts'
 import { diagnoseFindings } from './findings.ts'
-import { readOlderFindings } from './older-problems.ts'
 import { createImageReviewBody } from './pods.ts'
-import { excerpt, failForStatus, type Probe } from './probe.ts'
+import { excerpt, failAsTooOld, failForStatus, type Probe } from './probe.ts'
 import { listProblems } from './problems.ts'
 import { diagnosePolicySet } from './reviews.ts'
 import type { ProbeTarget } from './types.ts'
@@ -82,9 +81,8 @@ function diagnoseVerdict(status: JsonObject, body: string, target: ProbeTarget):
       : `denied: ${excerpt(typeof reason === 'string' ? reason : 'no reason given')}`
   const annotations = getAnnotations(status)
   const explanation = readExplanation(body)
-  const problems = explanation
-    ? listProblems(explanation, getOwn(annotations, AUDIT_MODE) ?? reason)
-    : readOlderFindings(reason, annotations)
+  if (explanation === undefined) return failAsTooOld(CHECK)
+  const problems = listProblems(explanation, getOwn(annotations, AUDIT_MODE) ?? reason)
   return diagnoseFindings(CHECK, found, problems, target)
 }
 

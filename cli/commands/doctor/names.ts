@@ -3,12 +3,10 @@ import { generateDefaultWebhooks } from '#cli/common/webhooks/setup.ts'
 import type { Phase } from '#shared/admission/response.ts'
 import { objectsAt } from '#shared/json/fields.ts'
 import { parseJson } from '#shared/json.ts'
-import { AUDIT_NOT_LOADED } from '#shared/policy/decide.ts'
 import { isShortName } from '#shared/policy/url-short-name.ts'
 import { listUrls } from '#shared/tools/fleet/inspect/cluster/installation.ts'
 import {
   type Ask,
-  adviseShortName,
   findUndeployed,
   getDecidingPhase,
   listNamedPolicies,
@@ -39,22 +37,6 @@ export async function checkRoutes(probe: Probe, phase: Phase): Promise<Diagnosis
   return diagnoses
 }
 
-/** Checks that the functions accept a URL with hashes. Reports only if they do not. */
-export async function checkUrlHashes(probe: Probe): Promise<Diagnosis[]> {
-  if (!probe.target.hasUrlHashes) return []
-  const unnamed = await withLocalHashes(probe.target, { scope: 'ivpol', names: [] })
-  const response = await createAsk(probe)('validate', unnamed)
-  if (typeof response === 'string' || response.auditAnnotations[AUDIT_NOT_LOADED] === undefined)
-    return []
-  return [
-    fail(
-      'stale webhooks',
-      'the functions are from a version without staleWebhooks, and would deny every webhook generated from the local files',
-      'build and deploy before you apply the webhooks',
-    ),
-  ]
-}
-
 /** Checks that webhooks generated from the local files name only policies that are deployed. */
 export async function checkNames(probe: Probe): Promise<Diagnosis> {
   const check = 'names'
@@ -64,7 +46,7 @@ export async function checkNames(probe: Probe): Promise<Diagnosis> {
     return fail(
       check,
       'the functions do not know the short name of the local policies; webhooks generated from the local files would deny everything',
-      adviseShortName(probe.target.config),
+      'deploy first',
     )
   }
   const local = listNamedPolicies(probe.target.names).map((named) =>
@@ -72,15 +54,12 @@ export async function checkNames(probe: Probe): Promise<Diagnosis> {
   )
   const lacking = await askForUndeployed(probe, await Promise.all(local))
   if (lacking === undefined) return skip(check, POLICIES_UNKNOWN)
-  if (lacking.length === 0) {
-    return probe.target.hasUrlHashes
-      ? ok(check, 'the functions accept the webhooks of the local files: they can be applied')
-      : ok(check, 'all local policies are deployed: their webhooks can be applied')
-  }
+  if (lacking.length === 0)
+    return ok(check, 'the functions accept the webhooks of the local files: they can be applied')
   return fail(
     check,
     `not deployed: ${formatNames(lacking)}; webhooks generated from the local files would deny everything`,
-    `deploy before you ${adviseUpdateOf(probe.target)}; for a rename, deploy both names first`,
+    `deploy before you ${adviseUpdateOf(probe.target)}`,
   )
 }
 
@@ -106,7 +85,7 @@ export async function checkApplied(
     return fail(
       check,
       'the webhooks have a short name that the functions do not know, so they deny everything',
-      `deploy the local files with \`staleWebhooks: evaluate\`, then ${update}`,
+      `deploy the local files, then ${update}`,
     )
   }
   if (lacking !== undefined && lacking.length > 0) {
@@ -118,30 +97,13 @@ export async function checkApplied(
         : `deploy the missing policies, or ${update} without them`,
     )
   }
-  const { hasUrlHashes, policySet } = probe.target
+  const { policySet } = probe.target
   const isCurrent = ({ hashes }: NamedPolicies) => hashes?.startsWith(`${policySet}-`)
-  if (hasUrlHashes && !applied.every(isCurrent)) {
+  if (!applied.every(isCurrent)) {
     return warn(
       check,
       'the webhooks were not generated from the local files; once those are deployed, the functions evaluate all policies for each webhook, with a warning',
       `${update}, before or after you deploy`,
-    )
-  }
-  const removed = applied.flatMap(({ scope, names }) =>
-    names.filter((name) => !probe.target.names[scope].has(name)),
-  )
-  if (removed.some(isShortName)) {
-    return fail(
-      check,
-      'the webhooks have a short name that stands for other policies than the local ones, so they would deny everything once those are deployed',
-      `set \`staleWebhooks: evaluate\` in the config, deploy, then ${update}`,
-    )
-  }
-  if (removed.length > 0) {
-    return fail(
-      check,
-      `the webhooks name ${formatNames(removed)}, which the local files do not have`,
-      `${update} before you deploy; for a rename, deploy both names first`,
     )
   }
   if (lacking === undefined) return skip(check, POLICIES_UNKNOWN)

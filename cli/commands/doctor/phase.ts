@@ -6,17 +6,14 @@ import { counted } from '#shared/numbers.ts'
 import { AUDIT_FINDINGS, AUDIT_MODE } from '#shared/policy/decide.ts'
 import type { AcceptedResponse } from '#shared/tools/apiserver/webhooks/accepted.ts'
 import { diagnoseFindings } from './findings.ts'
-import { readOlderFindings, readOlderProblems, readOlderWarnings } from './older-problems.ts'
-import { getOutcomes } from './pods.ts'
-import { excerpt, failForStatus, type Probe, type Reviewed } from './probe.ts'
+import { excerpt, failAsTooOld, failForStatus, type Probe, type Reviewed } from './probe.ts'
 import { listProblems, type Problem } from './problems.ts'
 
-/** Diagnoses one phase's response. `pod` is the test Pod after the mutate phase. */
+/** Diagnoses one phase's response. */
 export function diagnosePhase(
   phase: Phase,
   reviewed: Reviewed,
   { target, mutateErrors }: Probe,
-  pod: Record<string, unknown>,
 ): Diagnosis {
   if (reviewed.status === 'unusable') {
     const fix = 'the API server treats this as a failed call: check the function log'
@@ -38,9 +35,8 @@ export function diagnosePhase(
   const audited =
     findings === undefined ? '' : `; admitted under Audit: ${excerpt(String(findings))}`
   const explanation = readExplanation(reviewed.answered.text)
-  const problems = explanation
-    ? listExplained(phase, reviewed.response, explanation, mutateErrors)
-    : listUnexplained(phase, reviewed.response, pod)
+  if (explanation === undefined) return failAsTooOld(phase)
+  const problems = listExplained(phase, reviewed.response, explanation, mutateErrors)
   return diagnoseFindings(phase, `${found}${warned}${audited}`, problems, target)
 }
 
@@ -54,18 +50,4 @@ function listExplained(
   const all = mutateErrors.follow(phase, policies)
   const own = phase === 'mutate' ? all.filter((each) => each.status === 'error') : all
   return listProblems({ policies: own, error }, status?.message ?? auditAnnotations[AUDIT_MODE])
-}
-
-function listUnexplained(
-  phase: Phase,
-  { status, warnings, auditAnnotations }: AcceptedResponse,
-  pod: Record<string, unknown>,
-): Problem[] {
-  if (phase === 'validate')
-    return [...readOlderFindings(status?.message, auditAnnotations), ...readOlderWarnings(warnings)]
-  // Mutate always allows, so its errors show only in the outcomes annotation that it writes.
-  const errors = [...getOutcomes(pod)]
-    .filter(([, outcome]) => outcome.status === 'error')
-    .map(([policy, { message }]) => `Policy ${policy} error: ${message}`)
-  return [...readOlderProblems(errors), ...readOlderWarnings(warnings)]
 }

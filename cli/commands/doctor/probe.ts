@@ -37,3 +37,9 @@ export function failForStatus(
 export function excerpt(text: string): string {
   return truncate(text, MAX_QUOTED_CHARS)
 }
+
+/** Fails a check whose response lacks the explanation that was asked for. */
+export function failAsTooOld(check: string): Diagnosis {
+  const found = 'the response has no explanation, so the functions are too old for this command'
+  return fail(check, found, 'deploy them again, and have any gateway pass on the query of a URL')
+}

@@ -6,6 +6,7 @@ import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { textAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { DEFAULT_TIMEOUT_SECONDS } from '#shared/limits/review.ts'
+import { MAX_READABLE_NAMES } from '#shared/limits/webhook.ts'
 import { AUDIT_MODE, AUDIT_POLICY_SET } from '#shared/policy/decide.ts'
 import { POLICY_SCOPES } from '#shared/policy/types.ts'
 import { readAcceptedResponse } from '#shared/tools/apiserver/webhooks/accepted.ts'
@@ -15,8 +16,7 @@ import type { Deployed } from '#shared/tools/fleet/inspect/functions/compare.ts'
 import { type NamedPolicies, withHashes } from '#shared/tools/fleet/inspect/functions/routes.ts'
 import { listPolicyProblems } from '#shared/tools/fleet/inspect/functions/through-cluster.ts'
 import type { Problem } from '#shared/tools/fleet/inspect/problems.ts'
-import { adviseUpdate } from '#shared/tools/fleet/inspect/static-webhooks.ts'
-import { createShortener, mayOverfillUrl } from '#shared/tools/webhook/short-names.ts'
+import { createShortener } from '#shared/tools/webhook/short-names.ts'
 import { createUrlSegments } from '#shared/tools/webhook/url-segment.ts'
 import type { TimedResponse } from './caller.ts'
 import { buildRouteUrl } from './endpoints.ts'
@@ -30,10 +30,9 @@ const LARGE_OBJECT_CHARS = 3 * 1024 * 1024
 
 /** Adds the hashes that the local files would put into a URL with these names. */
 export async function withLocalHashes(
-  { hasUrlHashes, policySet, policies }: ProbeTarget,
+  { policySet, policies }: ProbeTarget,
   named: NamedPolicies,
 ): Promise<NamedPolicies> {
-  if (!hasUrlHashes) return named
   const first = policies.find(
     ({ kind, name }) => POLICY_SCOPES[kind] === named.scope && name === named.names[0],
   )
@@ -41,12 +40,12 @@ export async function withLocalHashes(
   return withHashes(named, await getSegment(first))
 }
 
-/** Gives the URL a short name if its names would not fit. */
+/** Gives the URL a short name if it has many names, as its webhook does. */
 async function shortenIfLong(
   { policies }: ProbeTarget,
   named: NamedPolicies,
 ): Promise<NamedPolicies> {
-  if (!mayOverfillUrl(named.names, { allDeny: true })) return named
+  if (named.names.length <= MAX_READABLE_NAMES) return named
   const names = new Set(named.names)
   const own = policies.filter(({ name }) => names.has(name))
   return { ...named, names: [await createShortener(policies)(named.scope, own)] }
@@ -95,7 +94,7 @@ export async function checkMutate(
   const policies = diagnosePolicies('policies of mutate', mutated, probe.target)
   const isOther = policies.status === 'fail'
   return {
-    diagnoses: [diagnosePhase('mutate', mutated, probe, final), ...(isOther ? [policies] : [])],
+    diagnoses: [diagnosePhase('mutate', mutated, probe), ...(isOther ? [policies] : [])],
     pod: final,
   }
 }
@@ -108,7 +107,7 @@ export async function checkValidate(
   const { target } = probe
   const validated = await review(probe, 'validate', pod)
   const diagnoses = [
-    diagnosePhase('validate', validated, probe, pod),
+    diagnosePhase('validate', validated, probe),
     diagnosePolicies('policies', validated, target),
   ]
   const mode = diagnoseMode(validated, target)
@@ -126,12 +125,7 @@ export async function checkOtherGroups(
     const own = { ...probe, target: { ...probe.target, groups: [group] } }
     const mutated = await checkMutate(own, createTestPod(image))
     pods.push(mutated.pod)
-    const validated = diagnosePhase(
-      'validate',
-      await review(own, 'validate', mutated.pod),
-      own,
-      mutated.pod,
-    )
+    const validated = diagnosePhase('validate', await review(own, 'validate', mutated.pod), own)
     const suffix = ` by ${group.names[0]}${group.names.length > 1 ? ', …' : ''}`
     for (const each of [...mutated.diagnoses.slice(0, 1), validated]) {
       diagnoses.push({ ...each, check: `${each.check}${suffix}` })
@@ -168,10 +162,7 @@ export function diagnosePolicySet(
     ({ type }) => type === 'other-policies',
   )
   if (!other) return ok(check, `policy set ${target.policySet}, matching the local files`)
-  const order = target.hasUrlHashes
-    ? ''
-    : `. If a policy was removed, ${adviseUpdate({ ...target.cluster, tool: target.applied?.tool })} before you deploy (docs/guides/older-projects.md#stalewebhooks)`
-  return fail(check, other.message, `${other.fix}${order}`)
+  return fail(check, other.message, other.fix ?? '')
 }
 
 function diagnosePolicies(check: string, reviewed: Reviewed, target: ProbeTarget): Diagnosis {

@@ -43,8 +43,6 @@ export interface ProbeTarget extends TlsTarget {
   bearer?: string
   /** What the audit annotation `image-policy-set` has to be. */
   policySet: string
-  /** True if the local files have `staleWebhooks: evaluate`. */
-  hasUrlHashes: boolean
   /** The policy set of image reviews, which may use fewer policies. */
   reviewedPolicySet: string
   /** The policies that the local files grant to the cluster. */
