@@ -2,12 +2,10 @@ import { createReadStream } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import path from 'node:path'
 import { text as textOf } from 'node:stream/consumers'
-import { formatNote } from '#cli/config/policy-files.ts'
 import { resolveRealPath } from '#cli/files/paths.ts'
 import type { TextFile } from '#cli/files/read.ts'
 import { listFiles, type WalkOptions } from '#cli/files/walk.ts'
 import { KIB } from '#shared/limits/units.ts'
-import type { PolicyError } from '#shared/policy/types.ts'
 import { badInput } from './errors.ts'
 import { MANIFEST_NAME, readInput, refuseStdinTwice } from './input.ts'
 import type { Io } from './io.ts'
@@ -27,7 +25,6 @@ export class PathReader {
   readonly #io: Io
   readonly #skipped = new Set<string>()
   readonly #misnamed = new Set<string>()
-  readonly #warnings = new Set<string>()
 
   /** Folders skip the `named` files: in `-f pod.yaml .`, the Pod is not stored yet. */
   constructor(io: Io, named: readonly (string | undefined)[]) {
@@ -36,31 +33,29 @@ export class PathReader {
     this.inputs = new Set(named.flatMap((file) => (file ? [path.resolve(file)] : [])))
   }
 
-  /** Notes about the files that were skipped, and the warnings about policies. */
+  /** Notes about the files that were skipped. */
   get notes(): string[] {
     const reasons = {
       'they are not manifests': this.#skipped,
       'only .yaml, .yml and .json files are read from a folder': this.#misnamed,
     }
-    const skipped = Object.entries(reasons).flatMap(([reason, files]) =>
+    return Object.entries(reasons).flatMap(([reason, files]) =>
       files.size > 0 ? `left out, since ${reason}: ${[...files].join(', ')}` : [],
     )
-    return [...skipped, ...this.#warnings]
   }
 
   /**
-   * Yields the manifests, without the policies that a cluster would not get. Throws `CONFIG_INVALID`,
-   * and under `refusesUnrendered` also `POLICY_INVALID`.
+   * Yields the manifests. Throws `CONFIG_INVALID`, or `POLICY_INVALID` if a cluster would get other
+   * policies than the files have.
    */
-  async *read(paths: readonly string[], refusesUnrendered = false): AsyncGenerator<TextFile> {
+  async *read(paths: readonly string[]): AsyncGenerator<TextFile> {
     const isRead = (real: string) => [...this.inputs].some((each) => resolveRealPath(each) === real)
-    const tell = (note: PolicyError) => this.#warnings.add(formatNote(note))
     for (const each of paths) {
       const isFolder = (await stat(each).catch(() => undefined))?.isDirectory()
       const read = isFolder ? await this.#readFolder(each) : [await readInput(this.#io, each)]
       const where = isFolder ? each : (read[0]?.file ?? each)
-      const examined = await examineGiven(where, read, { refusesUnrendered, isRead })
-      const isLoaded = examined ? acceptFolder(where, examined, tell) : () => true
+      const examined = await examineGiven(where, read, { isRead })
+      const isLoaded = examined ? acceptFolder(where, examined) : () => true
       for (const input of read) {
         if (isFolder && !isManifest(input)) this.#skipped.add(input.file)
         else if (isLoaded(input.file)) yield input

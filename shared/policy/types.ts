@@ -51,26 +51,22 @@ export type ValidationAction = 'Deny' | 'Audit' | 'Warn'
  * namespaced one, with `Namespaced` before its name and `n` before its scope.
  * - `phases`: the functions that its webhooks call.
  * - `decidingPhase`: the function that denies for it, and so tells which policies it lacks.
- * - `optIn`: the config key that turns it on under `ignoreOtherKinds`.
  */
 export const POLICY_KINDS = {
   ivpol: {
     kind: 'ImageValidatingPolicy',
     phases: ['mutate', 'validate'],
     decidingPhase: 'validate',
-    optIn: undefined,
   },
   vpol: {
     kind: 'ValidatingPolicy',
     phases: ['validate'],
     decidingPhase: 'validate',
-    optIn: 'validatingPolicies',
   },
   mpol: {
     kind: 'MutatingPolicy',
     phases: ['mutate'],
     decidingPhase: 'mutate',
-    optIn: 'mutatingPolicies',
   },
 } as const
 
@@ -84,8 +80,6 @@ export const POLICY_SCOPES = Object.fromEntries(
     [`Namespaced${kind}`, `n${scope}`],
   ]),
 ) as Readonly<Record<PolicyKind, PolicyScope>>
-
-export const OPT_IN_KEYS = Object.values(POLICY_KINDS).flatMap(({ optIn }) => optIn ?? [])
 
 export function isNamespacedScope(scope: PolicyScope): boolean {
   return scope.startsWith('n')
@@ -268,12 +262,16 @@ export interface CompiledException {
   priority?: number
   /** Epoch milliseconds: the last instant at which it exempts anything. */
   expiresAt?: number
-  /** It can apply only in this namespace, so no other request evaluates its conditions. */
-  onlyIn?: string
+  /**
+   * It can apply only in these namespaces, so no other request evaluates its conditions. A single
+   * one is a string, as stored bundles have it. A function that knows no list applies it nowhere.
+   */
+  onlyIn?: string | readonly string[]
 }
 
-/** False if the exception stays in another namespace. A cluster-scoped object has none. */
+/** False if the exception stays in other namespaces. A cluster-scoped object has none. */
 export function mayApplyIn({ onlyIn }: CompiledException, namespace: string | undefined): boolean {
+  if (typeof onlyIn === 'object') return namespace !== undefined && onlyIn.includes(namespace)
   return onlyIn === undefined || onlyIn === namespace
 }
 
@@ -337,23 +335,27 @@ export interface LoadedPolicies {
   background: readonly CompiledPolicy[]
   errors: readonly PolicyError[]
   warnings: readonly PolicyError[]
-  /** The policies that `ignoreOtherKinds` leaves out. It is absent if there are none. */
+  /** The policies of other kinds, which `ignoreOtherKinds` leaves out. It is absent if there are none. */
   skipped?: readonly SkippedPolicy[]
-  /**
-   * The exceptions that have loaded and may apply outside their namespace. Only one that the config
-   * does not list has a `note`. It is absent if there are none.
-   */
-  wideExceptions?: readonly { key: string; note?: PolicyError }[]
+  /** The exceptions that have loaded and that nothing keeps in a namespace, if there are any. */
+  wideExceptions?: readonly WideException[]
   /** The keys of the unexpired exceptions that `exceptions.namespaces` leaves out, if there are any. */
   ignoredExceptions?: readonly string[]
+}
+
+export interface WideException {
+  /** `namespace/name`. */
+  key: string
+  /** Why a project would refuse it. Only `ANY_REACH` loads one that has this. */
+  note?: PolicyError
+  /** A project would load it if `exceptions.central` had this value, which is the same for all. */
+  central?: string
 }
 
 export interface SkippedPolicy {
   kind: string
   /** `name` or `namespace/name`. */
   key: string
-  /** The key of the config that turns it on. It is absent if Countersign does not run the kind. */
-  optIn: string | undefined
 }
 
 /** One thing wrong with (or notable about) a document. */
@@ -377,13 +379,23 @@ export interface PolicyError {
 
 /** The config's settings for exceptions. */
 export interface ExceptionOptions {
-  /** The namespaces that may hold exceptions; all of them for `*` or when absent. */
+  /** The namespaces that may hold exceptions beside `central`; all of them for `*` or when absent. */
   namespaces?: readonly string[]
   /** An exception reaches namespaced policies of every namespace, as in Kyverno. */
   crossNamespace?: boolean
   /** The exceptions that may apply outside their namespace, as `namespace/name` or by namespace. */
   clusterWide?: readonly string[]
+  /** The namespace whose exceptions may be for other namespaces, if their conditions name those. */
+  central?: string
+  /** Only `ANY_REACH` has it. The config's schema has no such key. */
+  hasAnyReach?: true
 }
+
+/**
+ * For callers without a config, which have nowhere to list an exception: it applies wherever its
+ * conditions hold, as in Kyverno.
+ */
+export const ANY_REACH: ExceptionOptions = { hasAnyReach: true }
 
 /** The images of a request that a policy is about. */
 export type ImagesResult =

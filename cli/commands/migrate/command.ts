@@ -8,7 +8,6 @@ import { formatOption, print } from '#cli/common/output/print.ts'
 import { createProgressReporter } from '#cli/common/output/progress.ts'
 import { quoteForShell } from '#cli/common/output/shell.ts'
 import { escapePlain } from '#cli/common/output/terminal.ts'
-import { RenamedOption } from '#cli/common/renamed-option.ts'
 import { refuseOverwrite } from '#cli/files/overwrite.ts'
 import { readTextIfThere } from '#cli/files/read.ts'
 import { isThere, type NewContent, writeWhole } from '#cli/files/write.ts'
@@ -28,7 +27,7 @@ import { reportControllers } from './unrendered/controllers.ts'
 
 interface MigrateOptions extends MigrationOptions {
   out: string
-  force?: true
+  overwrite?: true
   dryRun?: true
   output: Format
 }
@@ -43,7 +42,7 @@ export function migrateCommand(cli: Cli): Command {
     .description('Translate policies of Kyverno, policy-controller and Connaisseur.')
     .argument('<path...>', 'files and folders, or - for standard input')
     .option('--out <folder>', 'where policies/ and tests/ are written', 'migrated')
-    .addOption(new RenamedOption('--overwrite', 'overwrite existing files', { from: '--force' }))
+    .option('--overwrite', 'overwrite existing files')
     .option('--dry-run', 'write nothing')
     .option('--validate', "also translate Kyverno's validate rules and their exceptions")
     .option('-n, --namespace <name>', 'namespace for a Kyverno Policy that has none')
@@ -115,7 +114,7 @@ async function run(
       files.map(({ file }) => file),
       inputs.files.map(({ name }) => name),
     )
-    if (!options.force) await refuseChanges(files)
+    if (!options.overwrite) await refuseChanges(files)
     await writeWhole(files)
   }
   const inOut = <T extends { file: string }>(each: T) => ({

@@ -1,6 +1,7 @@
 import { loadTrust } from '#cli/config/trust/store.ts'
 import { textAt, valueAt } from '#shared/json/fields.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
+import { ANY_REACH } from '#shared/policy/types.ts'
 import type { MigrationContext } from '#shared/tools/migrate/migration.ts'
 import { type Origin, toText } from '#shared/tools/migrate/notes.ts'
 import { readTrustRoots } from './trust-roots/read.ts'
@@ -29,6 +30,7 @@ async function loadOptions(mirrors: readonly string[]): Promise<LoadOptions> {
     ...options,
     trustedRoot,
     now,
+    exceptions: ANY_REACH,
     kmsRegion: 'us-east-1',
     kmsVault: { address: 'https://vault.invalid' },
   }

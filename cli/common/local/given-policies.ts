@@ -4,27 +4,20 @@ import { parseConfig } from '#cli/config/parse.ts'
 import { getPolicyOptions, STAND_IN } from '#cli/config/policy-settings.ts'
 import { loadTrust } from '#cli/config/trust/store.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
+import { ANY_REACH } from '#shared/policy/types.ts'
 import { isException, kyvernoPolicyKey } from '#shared/tools/apiserver/input/kyverno-policies.ts'
 import type { InputObject } from '#shared/tools/apiserver/source.ts'
 import { readKmsSettings } from './clients.ts'
 
-/**
- * Without a config, keys come from the environment, and policies may name any credentials. Signers
- * count as in a new project, but no other setting of `defaults` applies.
- */
+/** Without a config, keys come from the environment, and policies may name any credentials. */
 export async function createBareConfig(
   env: Io['env'],
 ): Promise<Pick<ConfigFiles, 'config' | 'policyOptions'>> {
   const { region } = readKmsSettings(env)
-  const parsed = parseConfig({ ...STAND_IN, policies: '.', ...(region && { kms: { region } }) })
-  const clusters = parsed.clusters.map((each) => ({
-    ...each,
-    needsSignerAnnotation: true as const,
-  }))
-  const config = { ...parsed, clusters }
+  const config = parseConfig({ ...STAND_IN, policies: '.', ...(region && { kms: { region } }) })
   const trust = await loadTrust([], '.', Date.now())
   const { registries: _, ...policyOptions } = getPolicyOptions(config, trust, Date.now())
-  return { config, policyOptions }
+  return { config, policyOptions: { ...policyOptions, exceptions: ANY_REACH } }
 }
 
 /** A cluster that lists its policies or exceptions gets the given ones too. */

@@ -12,9 +12,6 @@ import { ADMISSION_GROUP } from '#shared/tools/apiserver/api-version.ts'
 export const GITOPS_NAME =
   /(kustomization|kyverno-test|countersign-test|artifacthub-\w+)(\.ya?ml)?$/i
 
-/** Matches every text that has a variable of Flux or envsubst, or a placeholder of Helm. */
-export const MAY_HAVE_VARIABLE = /\$[{A-Za-z_]|\{\{/
-
 /** A file of a policy folder, with what it holds. */
 export interface FolderFile extends TextFile {
   absolute: string

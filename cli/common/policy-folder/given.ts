@@ -17,7 +17,7 @@ const CONCERNS_POLICIES = /kyverno\.io\/|AdmissionPolicy/
 export async function examineGiven(
   where: string,
   read: readonly TextFile[],
-  options: Pick<FolderOptions, 'refusesUnrendered' | 'isRead'>,
+  options: Pick<FolderOptions, 'isRead'>,
 ): Promise<Examination | undefined> {
   if (!read.some(({ text }) => CONCERNS_POLICIES.test(text))) return undefined
   const files = read.filter(

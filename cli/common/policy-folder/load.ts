@@ -9,7 +9,8 @@ import { AdmissionError } from '#shared/errors.ts'
 import type { ExceptionLimit } from '#shared/policy/compile/exception-limit.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import type { LoadedPolicies, PolicyError } from '#shared/policy/types.ts'
-import { GITOPS_NAME, MAY_HAVE_VARIABLE } from './contents.ts'
+import { MAY_HAVE_VARIABLE } from '#shared/tools/scan/read/variables.ts'
+import { GITOPS_NAME } from './contents.ts'
 import type { FolderOptions, Selection } from './select.ts'
 
 // Every command gets the files of a policy folder here, so that all agree on what it holds.
@@ -25,7 +26,7 @@ const AS_IT_IS: Selection = {
 
 /** What a cluster would get from a folder, and where the files cannot tell. */
 export interface Examination extends Selection {
-  /** The variables that a GitOps tool would fill in. */
+  /** The variables that a GitOps tool would fill in. Each refuses the folder. */
   variables: PolicyError[]
 }
 
@@ -54,35 +55,16 @@ export async function examineFolder(
   if (!files.some(({ text }) => MAY_HAVE_VARIABLE.test(text)))
     return { ...selection, variables: [] }
   const { findVariables } = await import('./variables.ts')
-  const found = findVariables(where, applied, options.isOutsideProject)
-  return { ...selection, variables: options.refusesUnrendered ? found.map(asError) : found }
+  return { ...selection, variables: findVariables(where, applied, options.isOutsideProject) }
 }
 
-/** A finding refuses the folder unless it is a note. */
-export function isRefusal({ code }: PolicyError): boolean {
-  return code !== 'POLICY_NOTE'
-}
-
-function asError(finding: PolicyError): PolicyError {
-  return { ...finding, code: 'POLICY_UNSUPPORTED' }
-}
-
-/**
- * Tells the warnings of an examination, and returns a test for the files to load. Throws
- * `POLICY_INVALID` if the folder is refused.
- */
+/** Returns a test for the files to load. Throws `POLICY_INVALID` if the folder is refused. */
 export function acceptFolder(
   where: string,
-  { setAside, withheld, differences, variables }: Examination,
-  tell: ReportNote,
+  { setAside, differences, variables }: Examination,
 ): (file: string) => boolean {
-  const findings = [...differences, ...variables]
-  for (const each of findings.filter((one) => !isRefusal(one))) {
-    const effect = withheld.has(each.file) ? '. The file is not applied here' : ''
-    tell({ ...each, message: each.message + effect })
-  }
-  refuseErrors(where, findings.filter(isRefusal))
-  return (file) => !setAside.has(file) && !withheld.has(file)
+  refuseErrors(where, [...differences, ...variables])
+  return (file) => !setAside.has(file)
 }
 
 /**
@@ -96,7 +78,7 @@ export async function selectPolicyFiles(
 ): Promise<TextFile[]> {
   const read = await readPolicyFolder(where)
   for (const note of read.notes) tell(note)
-  const isLoaded = acceptFolder(where, await examineFolder(where, read, options), tell)
+  const isLoaded = acceptFolder(where, await examineFolder(where, read, options))
   return read.files.filter(({ file }) => isLoaded(file))
 }
 
@@ -109,47 +91,34 @@ export async function loadPolicyFolder(
   options: FolderOptions & ExceptionLimit,
   tell: ReportNote,
 ): Promise<LoadedPolicies> {
-  const read = await readPolicyFolder(where)
-  for (const note of read.notes) tell(note)
-  const examined = await examineFolder(where, read, options)
-  const isEarly = [...examined.differences, ...examined.variables].some(isRefusal)
-  const isLoaded = acceptFolder(where, isEarly ? examined : { ...examined, variables: [] }, tell)
-  const { variables, ...loaded } = await compileFiles(
-    read.files.filter(({ file }) => isLoaded(file)),
-    examined.variables,
-    options,
-  )
-  for (const each of variables) tell(each)
+  const loaded = await compileFiles(await selectPolicyFiles(where, options, tell), [], options)
   refuseErrors(where, loaded.errors)
   return loaded
 }
 
 /**
  * Compiles the files of an examined folder. A variable is reported in place of whatever else it
- * causes in its field. If that is an error, the variable is among `errors` and not `variables`.
+ * causes in its field.
  */
 export async function compileFiles(
   files: readonly TextFile[],
   variables: readonly PolicyError[],
   options: FolderOptions & ExceptionLimit,
-): Promise<LoadedPolicies & { variables: PolicyError[] }> {
+): Promise<LoadedPolicies> {
   const named = files.map(({ file, text }) => ({ name: file, text }))
   const loaded = await loadPolicies(named, options)
   const causes = (variable: PolicyError, other: PolicyError) =>
     variable.file === other.file && variable.path === other.path
-  const isFatal = (each: PolicyError) =>
-    isRefusal(each) || loaded.errors.some((error) => causes(each, error))
   return {
     ...loaded,
     errors: [
-      ...variables.filter(isFatal).map(asError),
+      ...variables,
       ...loaded.errors.filter((error) => !variables.some((each) => causes(each, error))),
     ],
     // Another document of the file may have the same field.
     warnings: loaded.warnings.filter(
       (note) => !variables.some((each) => causes(each, note) && each.line === note.line),
     ),
-    variables: variables.filter((each) => !isFatal(each)),
   }
 }
 

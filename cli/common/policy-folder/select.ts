@@ -18,8 +18,7 @@ import { buildsForTest, describesTest, findFolderTests, listTestFiles } from './
 
 export interface FolderOptions extends LoadOptions {
   /**
-   * No config deploys these files, so nothing has to be loaded that clusters do not get. The folder
-   * is refused only under `refusesUnrendered`.
+   * No config deploys these files, so nothing has to be loaded that clusters do not get.
    */
   isOutsideProject?: boolean
   /** True for a file that the command reads by another way. It takes a real path. */
@@ -32,9 +31,9 @@ export interface Selection {
   setAside: ReadonlySet<string>
   /** What no cluster gets as it is: patches, and the exceptions of tests. */
   unapplied: ReadonlySet<string>
-  /** Outside a project: the exceptions that a cluster may not get, and that are not applied. */
+  /** Outside a project: the files with an exception that a cluster may not get. */
   withheld: ReadonlySet<string>
-  /** The differences from what GitOps applies. They are notes if the folder loads all the same. */
+  /** The differences from what GitOps applies. Each refuses the folder. */
   differences: PolicyError[]
 }
 
@@ -48,14 +47,14 @@ export function selectFiles(
   others: readonly string[],
   options: FolderOptions,
 ): Selection {
-  const { ignoreOtherKinds, checksKustomization, isOutsideProject } = options
+  const { ignoreOtherKinds, isOutsideProject } = options
   // An empty file stays, for its warning.
   const files = read.filter(({ text }) => text.trim() !== '').map(parseFile)
   const tests = findFolderTests(path.resolve(folder), files)
   const isSettings = (each: FolderFile) =>
     (isBuilt(each) || PACKAGE_NAME.test(path.basename(each.file))) && !mayHavePolicy(each)
-  // `scan` and `simulate` have always seen the objects that such a config ignores.
-  const keepsObjects = ignoreOtherKinds === true && (isOutsideProject || !checksKustomization)
+  // `scan` and `simulate` read the objects that lie beside a test as manifests.
+  const keepsObjects = ignoreOtherKinds === true && isOutsideProject === true
   const aside = new Set([
     ...files.filter(isSettings),
     ...listTestFiles(files, tests).filter((each) => !(keepsObjects && hasOnlyObjects(each))),
@@ -71,23 +70,14 @@ export function selectFiles(
     kustomizations,
     tests,
   })
-  // Without ignoreOtherKinds, a document that is now set aside has always stopped the loading.
-  const hasNeverLoaded =
-    !ignoreOtherKinds &&
-    [...aside].some(({ objects, hasSyntaxError }) => objects.length > 0 || hasSyntaxError)
   const names = (list: Iterable<FolderFile>) => new Set(Array.from(list, ({ file }) => file))
-  const isRefused = isOutsideProject
-    ? options.refusesUnrendered
-    : checksKustomization || hasNeverLoaded
   const isWithheld = (each: FolderFile) =>
     hasClusterException(each) && differences.some(({ file }) => file === each.file)
   return {
     setAside: names(aside),
     unapplied: names(unapplied),
     withheld: names(isOutsideProject ? rest.filter(isWithheld) : []),
-    differences: differences.map((each) =>
-      isRefused ? { ...each, code: 'POLICY_UNSUPPORTED' } : each,
-    ),
+    differences: differences.map((each) => ({ ...each, code: 'POLICY_UNSUPPORTED' })),
   }
 }
 

@@ -3,9 +3,11 @@ import { isPolicyKind } from '../document/kinds.ts'
 import { isNamespace } from '../document/names.ts'
 import type { LoadOptions } from '../document/options.ts'
 import { type ExceptionOptions, isNamespacedKind } from '../types.ts'
-import type { WideScope } from './exception-scope.ts'
+import { fitsCentral, listLimits, type WideScope } from './exception-scope.ts'
 import { isAllowedNamespace } from './exception-targets.ts'
 import type { LoadedException } from './exceptions.ts'
+
+const NOT_A_NAMESPACE = 'request.kind.kind != "Namespace"'
 
 /** The project around an exception. Its exceptions are given as `namespace/name`. */
 export interface ExceptionProject extends Pick<LoadOptions, 'exceptions' | 'exceptionLists'> {
@@ -13,6 +15,8 @@ export interface ExceptionProject extends Pick<LoadOptions, 'exceptions' | 'exce
   taken: Set<string>
   /** Those that `exceptions.namespaces` leaves out, and that have not expired. */
   ignored: readonly string[]
+  /** The config's central namespace, or else the one that advice proposes. */
+  central: string | undefined
 }
 
 /** Says where an exception applies outside its namespace, how to end that, and how to allow it. */
@@ -25,15 +29,56 @@ export function describeWideScope(
   const { namespaces = [], namespacePolicy } = scope
   const start = `exception ${exception.name}`
   const listing = adviseListing(exception.name, project.exceptions)
+  if (namespace === project.exceptions?.central)
+    return `${start} ${explainCentral(loaded, scope)}. If it has to reach further, ${listing}`
   if (namespaces.some((each) => each !== namespace) && namespaces.every(isNamespace)) {
     const where = `${namespaces.length > 1 ? 'the namespaces' : 'namespace'} ${namespaces.join(', ')}`
-    return `${start} is in namespace ${namespace}, but applies in ${where}. ${adviseMoving(loaded, scope, project)}. To leave it as it is, ${listing}`
+    const moving = adviseMoving(loaded, scope, project)
+    const [first] = adviseCentral(loaded, scope, project)
+    const advice = first ? `${first}. Or ${moving}` : moving.replace(/^./, (it) => it.toUpperCase())
+    return `${start} is in namespace ${namespace}, but applies in ${where}. ${advice}. To leave it as it is, ${listing}`
   }
   const isLimited = scope.namespaces?.every((each) => each === namespace)
   const fact = isLimited
     ? `may also apply to the Namespace ${namespace} itself, which is cluster-scoped, because policy ${namespacePolicy} matches Namespaces`
     : `may apply outside namespace ${namespace}, because no match condition plainly limits it to that namespace`
   return `${start} ${fact}. If it is only for what is in ${namespace}, ${adviseCondition(loaded, namespace, scope)}. If it has to reach further, ${listing}`
+}
+
+/** Says what keeps an exception of the central namespace from loading, and how to limit it. */
+function explainCentral(loaded: LoadedException, { namespacePolicy }: WideScope): string {
+  const ofKind = namespacePolicy === undefined ? [] : [NOT_A_NAMESPACE]
+  if (listLimits(loaded) !== undefined)
+    return `may also apply to a Namespace itself, which is cluster-scoped, because policy ${namespacePolicy} matches Namespaces. If it is only for what is in its namespaces, ${adviseAdding(loaded, 'not-a-namespace', ofKind)}`
+  const terms = ['request.namespace in ["NAMESPACE"]', ...ofKind]
+  return `is in the central namespace, but no match condition plainly limits it to named namespaces. To limit it, ${adviseAdding(loaded, 'in-namespace', terms)}, with its namespaces in place of NAMESPACE`
+}
+
+/** Says what the key allows, since that is more than the one exception which asks for it. */
+export function describeCentral(namespace: string): string {
+  return `every exception in namespace ${namespace} may apply in the namespaces that its conditions name`
+}
+
+/** Proposes the exception's namespace as the central one, or a move to the one that the config has. */
+function adviseCentral(
+  loaded: LoadedException,
+  scope: WideScope,
+  project: ExceptionProject,
+): string[] {
+  const { central, exceptions } = project
+  if (central === undefined || !fitsCentral(loaded, scope)) return []
+  if (exceptions?.central === undefined) {
+    if (central !== loaded.namespace) return []
+    const adding = adviseSetting(`central: "${central}"`, exceptions)
+    return [
+      `If ${central} is where you keep all exceptions, ${adding}, so that ${describeCentral(central)}`,
+    ]
+  }
+  // From there, it could not reach the namespaced policy that it names today.
+  if (adviseDroppingRefs(loaded, project).length > 0) return []
+  const { key, edit } = adviseRenaming(loaded, central, project)
+  const steps = [edit, ...adviseRelisting(loaded, [key], project)]
+  return [`Move it to the central namespace: ${steps.join('; ')}`]
 }
 
 /**
@@ -53,22 +98,35 @@ export function adviseAccepting(
   return `delete the exception${woken.length > 1 ? 's' : ''} ${woken.join(', ')}, which the config ignores today, and then ${adding}`
 }
 
-/** What is pasted must not repeat a key that the config has. */
 function adviseListing(key: string, options: ExceptionOptions | undefined): string {
-  if (options === undefined) return `add \`exceptions: { clusterWide: [${key}] }\` to the config`
-  return options.clusterWide === undefined
-    ? `add \`clusterWide: [${key}]\` under exceptions in the config`
+  return options?.clusterWide === undefined
+    ? adviseSetting(`clusterWide: [${key}]`, options)
     : `add \`${key}\` to exceptions.clusterWide in the config`
 }
 
+/** What is pasted must not repeat a key that the config has. */
+function adviseSetting(setting: string, options: ExceptionOptions | undefined): string {
+  return options === undefined || options.hasAnyReach
+    ? `add \`exceptions: { ${setting} }\` to the config`
+    : `add \`${setting}\` under exceptions in the config`
+}
+
 function adviseCondition(
-  { exception: { matchConditions } }: LoadedException,
+  loaded: LoadedException,
   namespace: string,
   { namespacePolicy }: WideScope,
 ): string {
-  const name = takeName('in-namespace', '-', new Set(matchConditions.map((each) => each.name)))
-  const ofKind = namespacePolicy === undefined ? '' : ' && request.kind.kind != "Namespace"'
-  const condition = `{ name: ${name}, expression: 'request.namespace == "${namespace}"${ofKind}' }`
+  const ofKind = namespacePolicy === undefined ? [] : [NOT_A_NAMESPACE]
+  return adviseAdding(loaded, 'in-namespace', [`request.namespace == "${namespace}"`, ...ofKind])
+}
+
+function adviseAdding(
+  { exception: { matchConditions } }: LoadedException,
+  wanted: string,
+  terms: readonly string[],
+): string {
+  const name = takeName(wanted, '-', new Set(matchConditions.map((each) => each.name)))
+  const condition = `{ name: ${name}, expression: '${terms.join(' && ')}' }`
   return matchConditions.length === 0
     ? `set \`matchConditions: [${condition}]\` in its spec`
     : `add \`${condition}\` to its matchConditions`
@@ -81,14 +139,10 @@ function adviseMoving(
   project: ExceptionProject,
 ): string {
   const { namespaces = [], namespacePolicy } = scope
-  const oldKey = loaded.exception.name
-  const oldName = oldKey.slice(loaded.namespace.length + 1)
   const copies = namespaces.map((namespace) => {
-    const wanted = `${namespace}/${oldName}`
-    const key = wanted === oldKey ? oldKey : takeName(wanted, '-', project.taken)
-    const name = key.slice(namespace.length + 1)
+    const { key, edit } = adviseRenaming(loaded, namespace, project)
     const edits = [
-      `set \`namespace: "${namespace}"\`${name === oldName ? '' : ` and \`name: ${name}\``} in its metadata`,
+      edit,
       ...(namespaces.length > 1 || namespacePolicy !== undefined
         ? [adviseCondition(loaded, namespace, scope)]
         : []),
@@ -96,19 +150,38 @@ function adviseMoving(
     ]
     return { key, edits: edits.join(', and ') }
   })
-  const clusters = (project.exceptionLists ?? []).filter(({ keys }) => keys.includes(oldKey))
+  const keys = copies.map(({ key }) => key)
   const steps = [
     ...copies.map(({ edits }, at) => (copies.length > 1 ? `in copy ${at + 1}, ${edits}` : edits)),
     ...[adviseAccepting(namespaces, project) ?? []].flat(),
-    ...(clusters.length > 0
-      ? [
-          `replace \`${oldKey}\` with \`${copies.map(({ key }) => key).join(', ')}\` in the exceptions of the cluster${clusters.length > 1 ? 's' : ''} ${clusters.map(({ cluster }) => cluster).join(', ')}`,
-        ]
-      : []),
+    ...adviseRelisting(loaded, keys, project),
   ]
-  const aim = copies.length > 1 ? 'Replace it with a copy for each' : 'Move it there'
+  const aim = copies.length > 1 ? 'replace it with a copy for each' : 'move it there'
   const limit = namespacePolicy === undefined ? '' : ', unless it is for a Namespace itself'
   return `${aim}${limit}: ${steps.join('; ')}`
+}
+
+/** Gives the exception a name that no other one has in its new namespace. */
+function adviseRenaming(loaded: LoadedException, namespace: string, { taken }: ExceptionProject) {
+  const oldKey = loaded.exception.name
+  const oldName = oldKey.slice(loaded.namespace.length + 1)
+  const wanted = `${namespace}/${oldName}`
+  const key = wanted === oldKey ? oldKey : takeName(wanted, '-', taken)
+  const name = key.slice(namespace.length + 1)
+  const edit = `set \`namespace: "${namespace}"\`${name === oldName ? '' : ` and \`name: ${name}\``} in its metadata`
+  return { key, edit }
+}
+
+function adviseRelisting(
+  { exception: { name } }: LoadedException,
+  newKeys: readonly string[],
+  { exceptionLists = [] }: ExceptionProject,
+): string[] {
+  const clusters = exceptionLists.filter(({ keys }) => keys.includes(name))
+  if (clusters.length === 0) return []
+  return [
+    `replace \`${name}\` with \`${newKeys.join(', ')}\` in the exceptions of the cluster${clusters.length > 1 ? 's' : ''} ${clusters.map(({ cluster }) => cluster).join(', ')}`,
+  ]
 }
 
 /** In another namespace, such a reference would start to mean that namespace's policy. */

@@ -1,6 +1,11 @@
-import { findMissingOptIn, isPolicyKind } from '../document/kinds.ts'
-import type { LoadOptions } from '../document/options.ts'
-import { type CompiledPolicy, type ExceptionOptions, isNamespacedKind } from '../types.ts'
+import { isPolicyKind } from '../document/kinds.ts'
+import { isNamespace } from '../document/names.ts'
+import {
+  type CompiledPolicy,
+  compareTexts,
+  type ExceptionOptions,
+  isNamespacedKind,
+} from '../types.ts'
 import {
   excludesNamespaceObjects,
   listNamedNamespaces,
@@ -24,11 +29,11 @@ export interface WideScope {
 export function findWideScope(
   { exception, namespace, refs }: LoadedException,
   policies: readonly CompiledPolicy[],
-  options: LoadOptions,
+  options: ExceptionOptions,
 ): WideScope | undefined {
-  const running = refs.filter(({ kind }) => isPolicyKind(kind) && !findMissingOptIn(kind, options))
+  const running = refs.filter(({ kind }) => isPolicyKind(kind))
   const targets = policies.filter((policy) =>
-    running.some((ref) => reaches(ref, namespace, policy, options.exceptions ?? {})),
+    running.some((ref) => reaches(ref, namespace, policy, options)),
   )
   const named = listNamedNamespaces(exception)
   // A namespaced policy applies in one namespace, which is another only under `crossNamespace`.
@@ -44,6 +49,26 @@ export function findWideScope(
   return stays ? undefined : { namespaces, namespacePolicy }
 }
 
+/** The namespaces that the conditions plainly limit an exception to, if all have valid names. */
+export function listLimits({ exception }: LoadedException): string[] | undefined {
+  const named = listNamedNamespaces(exception)
+  return named?.every(isNamespace) ? named : undefined
+}
+
+/** True if the exception would load in the central namespace, because it names where it applies. */
+export function fitsCentral(loaded: LoadedException, { namespacePolicy }: WideScope): boolean {
+  return namespacePolicy === undefined && listLimits(loaded) !== undefined
+}
+
+/**
+ * Guesses the central namespace from the namespaces of the exceptions that need one. A config has
+ * only one, so all advice has to name the same.
+ */
+export function chooseCentral(holders: readonly string[]): string | undefined {
+  const groups = [...Map.groupBy(holders, (each) => each)]
+  return groups.sort(([a, ofA], [b, ofB]) => ofB.length - ofA.length || compareTexts(a, b))[0]?.[0]
+}
+
 /** True if the config lets the exception apply outside its namespace. */
 export function isListedAsWide(
   { exception, namespace }: LoadedException,
@@ -53,11 +78,13 @@ export function isListedAsWide(
 }
 
 /**
- * Marks an exception that stays in its namespace, so that no other request evaluates it. An error in
- * its conditions would otherwise be an error of a ValidatingPolicy in every namespace.
+ * Marks an exception that stays in these namespaces, so that no other request evaluates it. An error
+ * in its conditions would otherwise be an error of a ValidatingPolicy in every namespace.
  */
-export function confine(loaded: LoadedException): LoadedException {
-  const { exception, forValidating, namespace: onlyIn } = loaded
+export function confine(loaded: LoadedException, namespaces: readonly string[]): LoadedException {
+  const { exception, forValidating } = loaded
+  const [first, second] = namespaces
+  const onlyIn = first !== undefined && second === undefined ? first : namespaces
   return {
     ...loaded,
     exception: { ...exception, onlyIn },

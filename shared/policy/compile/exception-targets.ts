@@ -21,9 +21,9 @@ export interface NamedPolicy {
 /** True if the config accepts exceptions from this namespace. */
 export function isAllowedNamespace(
   namespace: string,
-  { namespaces = ['*'] }: ExceptionOptions,
+  { namespaces = ['*'], central }: ExceptionOptions,
 ): boolean {
-  return namespaces.includes('*') || namespaces.includes(namespace)
+  return namespace === central || namespaces.includes('*') || namespaces.includes(namespace)
 }
 
 /**

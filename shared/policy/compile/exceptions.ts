@@ -1,7 +1,7 @@
 import type { CheckedExpression } from '../../cel/types.ts'
 import { canonicalJson, isRecord, type JsonValue } from '../../json.ts'
 import { type ExceptionSpec, exceptionDocument } from '../document/exception.ts'
-import { findMissingOptIn, isPolicyKind } from '../document/kinds.ts'
+import { isPolicyKind } from '../document/kinds.ts'
 import type { LoadOptions } from '../document/options.ts'
 import type { SourceObject } from '../document/read.ts'
 import { JSON_MODE } from '../document/schema.ts'
@@ -44,9 +44,7 @@ export async function loadException(
   const specPath = [...path, 'spec']
   const written = own(value, 'spec')
   const refs = read?.spec.policyRefs ?? []
-  const namesValidating = refs.some(
-    (ref) => isValidatingRef(ref) && !findMissingOptIn(ref.kind, options),
-  )
+  const namesValidating = refs.some(isValidatingRef)
   const isValidating = namesValidating && refs.every(isValidatingRef)
   const compiled = await compileExpressions(written, specPath, errors, {
     isValidating,
@@ -55,7 +53,7 @@ export async function loadException(
   if (read?.spec.evaluationMode === 'JSON' && options.jsonMode !== true) {
     errors.add([...specPath, 'evaluationMode'], JSON_MODE, 'POLICY_UNSUPPORTED')
   }
-  const [emptied] = read && options.refusesEmptiedExceptions ? listEmptied(read.spec, written) : []
+  const [emptied] = read ? listEmptied(read.spec, written) : []
   if (emptied !== undefined) errors.add([...specPath, emptied], EMPTIED)
   if (read === undefined || errors.count > 0) return undefined
   const { spec } = read
@@ -63,7 +61,7 @@ export async function loadException(
   const hasExpired = options.now !== undefined && isExpired(spec, options.now)
   if (hasExpired)
     addNote(notes, [...specPath, 'expiresAt'], 'the exception has expired, so it exempts nothing')
-  else addScopeNote(spec, written, specPath, notes)
+  else addScopeNote(spec, specPath, notes)
   if (!hasExpired) addExceptionImageNotes(spec, !refs.every(isValidatingRef), specPath, notes)
   const conditions = (checked: ReadonlyMap<string, CheckedExpression>) =>
     spec.matchConditions.map((condition, index) => {
@@ -113,16 +111,10 @@ function listEmptied({ images, allowedValues }: ExceptionSpec, written: unknown)
   return ['images', 'allowedValues'].filter((key) => Object.hasOwn(written, key))
 }
 
-function addScopeNote(spec: ExceptionSpec, written: unknown, path: Path, notes: Diagnostics): void {
-  const { matchConditions: conditions, images, allowedValues } = spec
-  if (images.length + allowedValues.length > 0) return
-  if (conditions.length === 0) {
-    const message =
-      'without matchConditions, images and allowedValues it exempts every request from the policies it names'
-    addNote(notes, path, message)
-  } else if (listEmptied(spec, written).includes('images')) {
-    const message =
-      'an empty list exempts every image: delete the exception, or remove this key if you mean that'
-    addNote(notes, [...path, 'images'], message)
-  }
+function addScopeNote(spec: ExceptionSpec, path: Path, notes: Diagnostics): void {
+  const { matchConditions, images, allowedValues } = spec
+  if (matchConditions.length + images.length + allowedValues.length > 0) return
+  const message =
+    'without matchConditions, images and allowedValues it exempts every request from the policies it names'
+  addNote(notes, path, message)
 }

@@ -30,12 +30,20 @@ import {
   policyId,
   policyKey,
   type SkippedPolicy,
+  type WideException,
 } from '../types.ts'
 import { addContainerNotes } from './container-notes.ts'
 import { isDefinition, needsDefinition, withSchemas } from './definitions.ts'
 import { describeWideScope, type ExceptionProject } from './exception-advice.ts'
 import { checkExpiry, type ExceptionLimit } from './exception-limit.ts'
-import { confine, findWideScope, isListedAsWide } from './exception-scope.ts'
+import {
+  chooseCentral,
+  confine,
+  findWideScope,
+  fitsCentral,
+  isListedAsWide,
+  listLimits,
+} from './exception-scope.ts'
 import {
   addExceptionFieldNotes,
   addTargetNotes,
@@ -76,7 +84,7 @@ class Loader {
   readonly #exceptions: FoundException[] = []
   /** The exceptions that `exceptions.namespaces` leaves out. */
   readonly #ignored: LoadedException[] = []
-  readonly #wide: { key: string; note?: PolicyError }[] = []
+  readonly #wide: WideException[] = []
   readonly #definitions: { value: JsonObject; file: string; object: SourceObject }[] = []
   readonly #errors: PolicyError[] = []
   readonly #warnings: PolicyError[] = []
@@ -98,7 +106,7 @@ class Loader {
   async result(): Promise<LoadedPolicies> {
     const { exceptions = {} } = this.#options
     const current = this.#exceptions.filter(({ exception }) => !exception.hasExpired)
-    for (const found of current) this.#addExceptionNotes(found, exceptions, found === current[0])
+    for (const found of current) this.#addExceptionNotes(found, exceptions)
     const project = this.#describeProject()
     const loaded = this.#exceptions.flatMap((found) => this.#checkScope(found, project) ?? [])
     const definitions = await this.#takeDefinitions()
@@ -176,7 +184,7 @@ class Loader {
     if (kind === 'PolicyException') await this.#exception(file, object, source, found)
     else if (kind !== undefined) await this.#policy(kind, { file, object }, source, found)
     else if (found.errors.count === 0) {
-      const skipped = describeSkipped(value, this.#options)
+      const skipped = describeSkipped(value)
       if (skipped !== undefined) this.#skipped.push(skipped)
     } else this.#hasUnreadDocument = true
     this.#report(file, document, found.errors.found)
@@ -250,18 +258,9 @@ class Loader {
   }
 
   /** Runs after all files are read, because an exception may refer to a policy in a later file. */
-  #addExceptionNotes(
-    { exception, file, object }: FoundException,
-    options: ExceptionOptions,
-    isFirst: boolean,
-  ): void {
+  #addExceptionNotes({ exception, file, object }: FoundException, options: ExceptionOptions): void {
     const { path, document } = object
     const notes = new Diagnostics()
-    if (isFirst && options.namespaces === undefined && !this.#options.confinesExceptions) {
-      const message =
-        'the config accepts exceptions with any metadata.namespace; to accept only some namespaces, set exceptions.namespaces in the config'
-      addNote(notes, [...path, 'metadata'], message)
-    }
     if (!this.#hasUnreadDocument) addTargetNotes(exception, this.#named, options, path, notes)
     addExceptionFieldNotes(exception, this.#policies, path, notes)
     this.#report(file, document, notes.found, this.#warnings)
@@ -269,8 +268,15 @@ class Loader {
 
   #describeProject(): ExceptionProject {
     const toKey = ({ exception }: LoadedException) => exception.name
+    const { exceptions = {} } = this.#options
+    const holders = this.#exceptions.flatMap(({ exception }) => {
+      if (exception.hasExpired || isListedAsWide(exception, exceptions)) return []
+      const scope = findWideScope(exception, this.#policies, exceptions)
+      return scope && fitsCentral(exception, scope) ? exception.namespace : []
+    })
     return {
       ...this.#options,
+      central: exceptions.central ?? chooseCentral(holders),
       taken: new Set(
         [...this.#exceptions.map((each) => each.exception), ...this.#ignored].map(toKey),
       ),
@@ -283,9 +289,14 @@ class Loader {
     { exception, file, object }: FoundException,
     project: ExceptionProject,
   ): LoadedException | undefined {
-    const { confinesExceptions, exceptions } = this.#options
-    const scope = findWideScope(exception, this.#policies, this.#options)
-    if (scope === undefined) return confinesExceptions ? confine(exception) : exception
+    const { exceptions = {} } = this.#options
+    const { hasAnyReach } = exceptions
+    const { namespace } = exception
+    const scope = findWideScope(exception, this.#policies, exceptions)
+    if (scope === undefined) return hasAnyReach ? exception : confine(exception, [namespace])
+    const isCentral = namespace === project.central && fitsCentral(exception, scope)
+    if (isCentral && exceptions.central !== undefined)
+      return confine(exception, listLimits(exception) ?? [])
     if (exception.hasExpired) return exception
     const key = exception.exception.name
     if (isListedAsWide(exception, exceptions)) {
@@ -293,13 +304,14 @@ class Loader {
       return exception
     }
     const finding = locate(file, object.document, {
-      code: confinesExceptions ? 'POLICY_INVALID' : 'POLICY_NOTE',
+      code: hasAnyReach ? 'POLICY_NOTE' : 'POLICY_INVALID',
       path: [...object.path, 'spec', 'matchConditions'],
       message: describeWideScope(exception, scope, project),
     })
-    if (confinesExceptions) this.#errors.push(finding)
-    else this.#wide.push({ key, note: finding })
-    return confinesExceptions ? undefined : exception
+    if (hasAnyReach)
+      this.#wide.push({ key, note: finding, ...(isCentral && { central: namespace }) })
+    else this.#errors.push(finding)
+    return hasAnyReach ? exception : undefined
   }
 
   /** Runs after all files are read, because one policy may match what another leaves out. */

@@ -1,11 +1,8 @@
 import { editDistance } from '../../edit-distance.ts'
 import { textAt } from '../../json/fields.ts'
 import {
-  getClusterScope,
   isMutatingKind,
   isNamespacedKind,
-  OPT_IN_KEYS,
-  POLICY_KINDS,
   POLICY_SCOPES,
   type PolicyKind,
   type SkippedPolicy,
@@ -30,8 +27,8 @@ function listVersions(kind: DocumentKind): string[] {
 /** The group of Kyverno's legacy PolicyException, which is a real kind rather than a typo. */
 const OLD_GROUP = 'kyverno.io'
 
-/** It names all keys, because `ignoreOtherKinds` alone would turn policies off. */
-const IGNORE_ADVICE = `; move it out of the policy folder, or to skip only such kinds, set all of these in the config: ${['ignoreOtherKinds', ...OPT_IN_KEYS].map((key) => `${key}: true`).join(', ')}`
+const IGNORE_ADVICE =
+  '; move it out of the policy folder, or to skip such kinds, set ignoreOtherKinds: true in the config'
 
 /**
  * The kind of a loadable object. Any other object yields undefined and an error, or a warning with
@@ -53,12 +50,6 @@ export function readKind(
   }
   const [group, version = ''] = apiVersion.split('/')
   const what = `${kind} of ${apiVersion}`
-  const optIn = findMissingOptIn(kind, options)
-  if (optIn !== undefined) {
-    const message = `${what} is ignored because of ignoreOtherKinds; to enforce it, set ${optIn}: true in the config`
-    addNote(notes, [...path, 'kind'], message)
-    return undefined
-  }
   if (isDocumentKind(kind) && group === POLICY_GROUP) {
     if (listVersions(kind).includes(version)) return kind
     const served = listVersions(kind).map((each) => `${POLICY_GROUP}/${each}`)
@@ -81,27 +72,16 @@ export function readKind(
   )
 }
 
-/** The key of the config that would turn this kind on, if `ignoreOtherKinds` leaves it out. */
-export function findMissingOptIn(kind: string, options: LoadOptions): string | undefined {
-  const optIn = isPolicyKind(kind) ? POLICY_KINDS[getClusterScope({ kind })].optIn : undefined
-  return options.missingOptIns?.find((key) => key === optIn)
-}
-
 const ENGINE_VERSION = /^((policies\.)?kyverno\.io|policy\.sigstore\.dev)\//
 
 /** Describes an object that `readKind` has left out, if it is a policy of Kyverno or of Sigstore. */
-export function describeSkipped(
-  value: Record<string, unknown>,
-  options: LoadOptions,
-): SkippedPolicy | undefined {
+export function describeSkipped(value: Record<string, unknown>): SkippedPolicy | undefined {
   const [kind = '', apiVersion = ''] = [textAt(value, 'kind'), textAt(value, 'apiVersion')]
-  const optIn = findMissingOptIn(kind, options)
-  if (optIn === undefined && !(ENGINE_VERSION.test(apiVersion) && kind.endsWith('Policy')))
-    return undefined
+  if (!ENGINE_VERSION.test(apiVersion) || !kind.endsWith('Policy')) return undefined
   const metadata = own(value, 'metadata')
   const isNamespaced = kind === 'Policy' || kind.startsWith('Namespaced')
   const namespace = isNamespaced ? textAt(metadata, 'namespace') : undefined
-  return { kind, key: [namespace, textAt(metadata, 'name')].filter(Boolean).join('/'), optIn }
+  return { kind, key: [namespace, textAt(metadata, 'name')].filter(Boolean).join('/') }
 }
 
 function isDocumentKind(kind: string): kind is DocumentKind {

@@ -57,16 +57,11 @@ const fields = {
   uid: optional(anything),
 }
 
-const forbidden: Shape<undefined> = (value, path, errors) =>
-  value === ''
-    ? undefined
-    : errors.add(path, 'Forbidden: this kind of policy belongs to the whole cluster')
-
-/** `metadata` of a cluster-scoped object. */
-export const clusterMetadata = object({ ...fields, namespace: optional(forbidden) })
-
-/** The same with a namespace dropped, as the API server drops it. Published MutatingPolicies have one. */
-export const lenientClusterMetadata = object({ ...fields, namespace: optional(() => undefined) })
+/**
+ * `metadata` of a cluster-scoped object. A namespace is dropped, as the API server drops it, because
+ * kustomize gives its `namespace` to every custom resource.
+ */
+export const clusterMetadata = object({ ...fields, namespace: optional(() => undefined) })
 
 const namespace = named(isNamespace, 'must be a DNS-1123 label')
 

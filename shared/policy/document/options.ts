@@ -38,27 +38,12 @@ export interface LoadOptions {
   /** The revocation mode of notary attestors whose policy sets none. Default: `skip`. */
   notaryRevocation?: RevocationMode
   /**
-   * Which exceptions are accepted. By default all are, for cluster policies and for policies in the
-   * exception's own namespace.
+   * Which exceptions are accepted. By default, one is refused if it may apply outside its own
+   * namespace. A caller without a config passes `ANY_REACH`.
    */
   exceptions?: ExceptionOptions
   /** Objects that are neither policies nor exceptions are left out with a warning. Without it each of them is an error. */
   ignoreOtherKinds?: boolean
-  /** The `optIn` keys that the config needs and lacks. Their kinds are left out with a warning. */
-  missingOptIns?: readonly string[]
-  /** A folder is refused if its kustomization or its tests show that clusters get other policies. */
-  checksKustomization?: boolean
-  /** The namespace that kustomize gives to a cluster-wide policy is dropped with a warning. */
-  dropsStrayNamespace?: boolean
-  /**
-   * A policy is refused if it has a variable that a GitOps tool would fill in. So is a folder outside
-   * the project that differs from its kustomization.
-   */
-  refusesUnrendered?: boolean
-  /** An exception is refused if it has `images` or `allowedValues`, and an item in neither. */
-  refusesEmptiedExceptions?: boolean
-  /** An exception is refused if it may apply outside its namespace, unless `exceptions` lists it. */
-  confinesExceptions?: boolean
   /** The `exceptions` of each cluster that lists its own. Only advice depends on them. */
   exceptionLists?: readonly { cluster: string; keys: readonly string[] }[]
   /** CRDs that MutatingPolicies may use, beside those in the files. */

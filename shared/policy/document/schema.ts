@@ -12,7 +12,7 @@ import { type AttestationFields, attestation } from './attestations.ts'
 import { type AttestorFields, attestor } from './attestors.ts'
 import { MISSING_CONSTRAINTS, matchConstraints } from './constraints.ts'
 import { credentials } from './credentials.ts'
-import { clusterMetadata, lenientClusterMetadata, named, namespacedMetadata } from './metadata.ts'
+import { clusterMetadata, named, namespacedMetadata } from './metadata.ts'
 import { MUTATION_FIELDS, MUTATION_SETTINGS } from './mutations.ts'
 import { isIdentifier, isQualifiedName } from './names.ts'
 import type { LoadOptions } from './options.ts'
@@ -256,20 +256,17 @@ export function readPolicy(
   path: Path,
   errors: Diagnostics,
   kind: PolicyKind = 'ImageValidatingPolicy',
-  { defaultNamespace, jsonMode = false, dropsStrayNamespace }: LoadOptions = {},
+  { defaultNamespace, jsonMode = false }: LoadOptions = {},
 ): PolicyDocument | undefined {
   const isJson = isJsonMode(value)
   if (isJson && !jsonMode) {
     errors.add([...path, 'spec', 'evaluation', 'mode'], JSON_MODE, 'POLICY_UNSUPPORTED')
   }
-  // A folder may have to be rendered, and kustomize gives its `namespace` to every custom resource.
-  const unscoped =
-    kind === 'MutatingPolicy' || dropsStrayNamespace ? lenientClusterMetadata : clusterMetadata
   const metadata: Shape<{
     name: string
     namespace?: string | undefined
     annotations?: Record<string, string> | undefined
-  }> = isNamespacedKind(kind) ? namespacedMetadata(kind, defaultNamespace) : unscoped
+  }> = isNamespacedKind(kind) ? namespacedMetadata(kind, defaultNamespace) : clusterMetadata
   const specs = SPECS[getClusterScope({ kind })]
   const read = documentOf(metadata, isJson && jsonMode ? specs.json : specs.request)(
     value,

@@ -2,7 +2,7 @@ import { textAt } from '#shared/json/fields.ts'
 import { connaisseurPath, migratableKind } from '#shared/policy/document/foreign.ts'
 import { isPolicyKind } from '#shared/policy/document/kinds.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
-import { compareTexts } from '#shared/policy/types.ts'
+import { compareTexts, type WideException } from '#shared/policy/types.ts'
 import { groupsOf } from '#shared/tools/grouped.ts'
 import { planConnaisseur } from './connaisseur/values.ts'
 import { FileNames } from './file-names.ts'
@@ -55,8 +55,8 @@ export interface MigratedException extends Pick<MigratedPolicy, 'name' | 'file' 
 export interface Migration {
   policies: MigratedPolicy[]
   exceptions: MigratedException[]
-  /** What a config has to list in `exceptions.clusterWide`. */
-  wideExceptions: string[]
+  /** The exceptions that load only with `exceptions.central` or `exceptions.clusterWide`. */
+  wideExceptions: WideException[]
   rules: CountedRule[]
   notes: MigrationNote[]
   /** Contents by path, relative to the output folder. */

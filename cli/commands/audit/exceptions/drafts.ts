@@ -1,4 +1,3 @@
-import { hasDefault } from '#shared/deployment/defaults.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { takeName } from '#shared/take-name.ts'
 import type { DraftException } from './render.ts'
@@ -10,17 +9,16 @@ const toKey = (namespace: string, isForTemplates: boolean) => `${namespace} ${is
 export class Drafts {
   readonly #byKey = new Map<string, DraftException>()
   readonly #takenNames: Set<string>
-  /** The namespaces that can hold an exception for another one. */
-  readonly #holders: readonly string[]
+  readonly #central: string | undefined
 
   /** `ignored` has the keys of the exceptions that the config leaves out. Their names are taken too. */
-  constructor({ config, policies }: Deployment, ignored: readonly string[]) {
-    const applied = policies.flatMap(({ exceptions }) => exceptions.map(({ name }) => name))
+  constructor({ config, policies, background = [] }: Deployment, ignored: readonly string[]) {
+    const applied = [...policies, ...background].flatMap(({ exceptions }) =>
+      exceptions.map(({ name }) => name),
+    )
     const keys = [...applied, ...ignored]
     this.#takenNames = new Set(keys.map((key) => key.slice(key.indexOf('/') + 1)))
-    const { defaults, exceptions: { namespaces = ['*'] } = {} } = config
-    const staysHome = hasDefault(defaults, 'confineExceptions') || namespaces.includes('*')
-    this.#holders = staysHome ? [] : namespaces
+    this.#central = config.exceptions?.central
   }
 
   get all(): DraftException[] {
@@ -57,10 +55,9 @@ export class Drafts {
   }
 
   #start({ namespace, policy, isOfWorkload: isForTemplates }: Stranger): DraftException {
-    const holder = this.#holders.includes(namespace) ? namespace : (this.#holders[0] ?? namespace)
     const wanted = `${policy}-${namespace}${isForTemplates ? '-templates' : ''}`
     const name = takeName(wanted, '-', this.#takenNames)
-    const metadata = { name, namespace: holder }
+    const metadata = { name, namespace: this.#central ?? namespace }
     const draft: DraftException = {
       metadata,
       namespace,

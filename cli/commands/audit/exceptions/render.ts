@@ -12,7 +12,7 @@ const NOT_A_POD = { name: 'not-a-pod', expression: 'request.kind.kind != "Pod"' 
 const FOR_TEMPLATES =
   '# Only the templates of workloads need these names. This exception lets no Pod run under one of them.'
 
-/** This holds under every `defaults`: an empty list either does not load, or exempts every image. */
+/** An exception with an empty list does not load. */
 const DELETE_WITH_LAST = '  # With the last image, delete the whole exception.'
 
 /** An exception for the workloads of one namespace. */

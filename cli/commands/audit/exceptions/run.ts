@@ -6,7 +6,6 @@ import { renderDefaultDeny } from '#cli/common/sample-policies/default-deny.ts'
 import { findConfig } from '#cli/config/default-path.ts'
 import { readConfig } from '#cli/config/files.ts'
 import { auditClusters } from '#functions/fleet/audit.ts'
-import { hasDefault } from '#shared/deployment/defaults.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { deduplicateCalls } from '#shared/engine/host-calls/deduplicate.ts'
 import { counted } from '#shared/numbers.ts'
@@ -57,7 +56,7 @@ export async function printExceptions(io: Io, options: ExceptionFlags): Promise<
     io.status?.(
       `auditing: ${counted(targets.length, 'cluster')}, with ${counted(drafts.all.length, 'new exception')}`,
     )
-    const policies = await withExceptions(deployment.policies, drafts.all, expiresAt)
+    const policies = await withExceptions(deployment, drafts.all, expiresAt)
     const enabled = targets.map((each) => enable(each, drafts.all))
     const report = await auditClusters({ ...deployment, policies }, enabled, auditOptions).finally(
       () => io.status?.(''),
@@ -108,7 +107,7 @@ const getKey = ({ metadata }: DraftException) => `${metadata.namespace}/${metada
 
 /** Loads the text that would be printed, so that the next audit tries exactly that. */
 async function withExceptions(
-  policies: readonly CompiledPolicy[],
+  { policies, config }: Deployment,
   drafts: readonly DraftException[],
   expiresAt: string,
 ): Promise<readonly CompiledPolicy[]> {
@@ -118,7 +117,9 @@ async function withExceptions(
     ...[...names].map((name) => renderDefaultDeny(name)),
     renderExceptions(drafts, expiresAt),
   ].join('---\n')
-  const loaded = await loadPolicies([{ name: 'the printed exceptions', text }])
+  // Where `exceptions.namespaces` lacks a printed namespace, the user is told to add it.
+  const exceptions = { ...config.exceptions, namespaces: ['*'] }
+  const loaded = await loadPolicies([{ name: 'the printed exceptions', text }], { exceptions })
   const [error] = loaded.errors
   if (error !== undefined)
     throw badInput(`${error.file} would not load: ${error.path}: ${error.message}`)
@@ -192,12 +193,6 @@ function adviseOnNamespaces(
 ): string[] {
   const holders = [...new Set(drafts.map(({ metadata }) => metadata.namespace))]
   const advice = adviseAccepting(holders, { ...config, ignored })
-  if (advice !== undefined)
-    return [`the config ignores a printed exception unless it lists its namespace: ${advice}`]
-  const isAskedFor =
-    !config.exceptions?.namespaces && !hasDefault(config.defaults, 'confineExceptions')
-  if (holders.length === 0 || !isAskedFor) return []
-  return [
-    `lint warns until the config says which namespaces may hold exceptions: add \`exceptions: { namespaces: [${holders.join(', ')}] }\`, and the namespaces of your other exceptions`,
-  ]
+  if (advice === undefined) return []
+  return [`the config ignores a printed exception unless it lists its namespace: ${advice}`]
 }

@@ -3,11 +3,7 @@ import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { isPinned } from '#shared/image/pin.ts'
 import { isReference } from '#shared/image/reference.ts'
 import { namesSigner } from '#shared/policy/analysis/signers.ts'
-import {
-  getSignerSetting,
-  isDefaultDeny,
-  LISTED_ATTESTATIONS,
-} from '#shared/policy/default-deny.ts'
+import { isDefaultDeny } from '#shared/policy/default-deny.ts'
 import { isNamespace } from '#shared/policy/document/names.ts'
 import type { PreparedPolicy } from '#shared/policy/prepare.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
@@ -57,8 +53,6 @@ export async function createSelector(policies: readonly CompiledPolicy[]) {
     const granted = prepared.filter(
       ({ policy }) => cluster?.policies?.includes(policyKey(policy)) ?? true,
     )
-    const setting = cluster ? getSignerSetting(cluster) : LISTED_ATTESTATIONS
-    const isSigner = ({ policy }: PreparedPolicy) => namesSigner(policy, setting)
     const { namespace } = own
     const findings = own.findings.filter(isAboutImages)
     const others = findings.filter(({ policy = '' }) => !defaultDeny.has(policy))
@@ -87,7 +81,7 @@ export async function createSelector(policies: readonly CompiledPolicy[]) {
         const refusal = explainUnprintable(namespace, [image, running])
         if (refusal !== undefined)
           withheld.push({ namespace, workload, images: [image], reason: refusal, isUnknown: false })
-        else if (granted.some((signer) => isSigner(signer) && mayMatch(signer, each)))
+        else if (granted.some((signer) => namesSigner(signer.policy) && mayMatch(signer, each)))
           withheld.push(withhold(finding, [image]))
         else strangers.push({ namespace, image, running, policy, isOfWorkload, workload })
       }

@@ -3,7 +3,7 @@ import { toRepositoryGlob } from '#cli/common/sample-policies/signer-policy.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { type EvidenceCall, findCalls } from '#shared/policy/analysis/evidence.ts'
 import { isBlocked } from '#shared/policy/analysis/signature-counts.ts'
-import { getSignerSetting, LISTED_ATTESTATIONS, namesMaker } from '#shared/policy/default-deny.ts'
+import { namesMaker } from '#shared/policy/default-deny.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import type { Examined } from '#shared/tools/fleet/signers/examine.ts'
 import { getRepositoryName } from '#shared/tools/fleet/signers/names.ts'
@@ -52,20 +52,9 @@ function toSignerPolicy(
   clusters: readonly ClusterConfig[],
 ): SignerPolicy | undefined {
   if (policy.kind !== 'ImageValidatingPolicy' || policy.autogen !== undefined) return undefined
-  const settings = clusters
-    .filter((each) => each.policies?.includes(policy.name) ?? true)
-    .map(getSignerSetting)
-  // An older config counts a scanner as a signer too, which is no reason to trust it for more images.
+  if (!clusters.some((each) => each.policies?.includes(policy.name) ?? true)) return undefined
   const isOfMaker = ({ attestation }: EvidenceCall) =>
-    settings.some(
-      (setting) =>
-        attestation === undefined ||
-        namesMaker(
-          policy,
-          attestation.name,
-          isByMaker({ attestation }) ? setting : LISTED_ATTESTATIONS,
-        ),
-    )
+    attestation === undefined || namesMaker(policy, attestation.name)
   const calls = findCalls(policy).filter(
     (each) => isOfMaker(each) && !isBlocked(policy, { name: each.attestor }),
   )
