@@ -82,7 +82,6 @@ async function run(io: Io, flags: Flags): Promise<ExitCode> {
     name: flags.name,
     subject: readSubject(flags),
     testNamespace: flags.testNamespace,
-    withEarlierAccount: flags.name === undefined && readSubject(flags) === undefined,
   })
   const own = flags.name === undefined && cluster[LOGINS[login]]
   if (own && 'tokenFile' in own && readSubject(flags) === undefined)
@@ -150,15 +149,12 @@ bound to a service account of that name in countersign-system, or for a login wi
 of it. Unless the login has eks or tokenFile, the account gets a Secret NAME-token of the type
 kubernetes.io/service-account-token, whose token does not expire.
 
-For scripts of version 0.3.0, the roles are also bound to that version's account in kube-system,
-which gets no token. --service-account countersign-system/NAME leaves that account out.
-
 The task replacements refreshes the verified list. With it, the output also has the list's
 empty role and its binding. With replacements.tags, it has the digest map's empty role, its
 MutatingAdmissionPolicy and that policy's binding too.
 
-From defaults: "0.10", a login that writes reports comes with the ClusterRole NAME-report-readers,
-which lets the roles admin and edit read the reports of their namespace.
+A login that writes reports comes with the ClusterRole NAME-report-readers, which lets the roles
+admin and edit read the reports of their namespace.
 
 The roles cover what the policies match and read. Apply them again when that changes.
 \`countersign clusters add --with\` applies them for you, and \`clusters remove\` deletes them.

@@ -1,6 +1,5 @@
 import { badInput } from '#cli/common/errors.ts'
 import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
-import { hasDefault } from '#shared/deployment/defaults.ts'
 import type { LoginName } from '#shared/deployment/logins.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
 import {
@@ -38,12 +37,7 @@ export interface LoginRbacOptions {
   name?: string | undefined
   subject?: Account['subject'] | undefined
   testNamespace: string
-  /** Also binds the account that version 0.3.0 had for this login, if the cluster can have it. */
-  withEarlierAccount?: boolean
 }
-
-/** Scripts for version 0.3.0 apply the roles, and then ask for a token of the account in this namespace. */
-const EARLIER_NAMESPACE = 'kube-system'
 
 export function getAccountName(login: LoginWord): string {
   return `countersign-${login}`
@@ -67,12 +61,6 @@ export function createLoginRbac(
   const hasToken = own === undefined || own.tokenEnv !== undefined
   const { grants, notes } = getRights(config, cluster, login, options)
   const objects = createAccount({ name, cluster: cluster.name, subject, hasToken }, grants)
-  if (options.withEarlierAccount && canHaveEarlierAccount(cluster, login)) {
-    const earlier = { kind: 'ServiceAccount', namespace: EARLIER_NAMESPACE, name } as const
-    const account = { name, cluster: cluster.name, subject: earlier, hasToken: false }
-    // Both accounts share the roles.
-    objects.push(...createAccount(account, grants).filter(({ kind }) => !kind.endsWith('Role')))
-  }
   for (const { kind, metadata } of objects) {
     const why =
       metadata.namespace && explainForbiddenNamespace(cluster.platform, metadata.namespace)
@@ -80,16 +68,6 @@ export function createLoginRbac(
       throw badInput(`${kind} ${metadata.namespace}/${metadata.name} cannot be created: ${why}`)
   }
   return { objects, notes }
-}
-
-/** Version 0.3.0 had no account for `api`, and none for a login with `eks` or `tokenFile`. */
-function canHaveEarlierAccount(cluster: ClusterConfig, login: LoginWord): boolean {
-  const own = cluster[LOGINS[login]]
-  return (
-    login !== 'api' &&
-    (own === undefined || own.tokenEnv !== undefined) &&
-    explainForbiddenNamespace(cluster.platform, EARLIER_NAMESPACE) === undefined
-  )
 }
 
 function getRights(
@@ -122,7 +100,6 @@ function getRights(
     hasList: cluster.replacements !== undefined,
     hasMap: cluster.replacements?.tags === true,
     testNamespace: options.testNamespace,
-    hasReportReaders: hasDefault(config.defaults, 'reportReaders'),
     sinkReports: !config.events?.sinks.some((sink) => 'reports' in sink && sink.reports === 'none'),
   })
 }
