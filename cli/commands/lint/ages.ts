@@ -19,7 +19,7 @@ export function warnOfShortAges(deployment: Deployment): Finding[] {
     const hours = Math.min(...listMaxAges(policy))
     const clusters = deployment.config.clusters.filter(
       (cluster) =>
-        cluster.replacements?.comparesTime &&
+        cluster.replacements &&
         cluster.replacements.validHours >= hours &&
         selectPolicies(deployment, cluster, nodeHash).includes(policy),
     )

@@ -8,7 +8,7 @@ import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.t
 import { listLosses } from '#shared/tools/webhook/verified-list/losses.ts'
 
 /** Says what a budget of the verified list keeps from coming back in an outage. */
-export async function findBudgetNotes(deployment: Deployment): Promise<Diagnostic[]> {
+export async function warnOfBudgets(deployment: Deployment): Promise<Diagnostic[]> {
   const found = []
   for (const cluster of deployment.config.clusters) {
     const lists = await findVerifiedLists({ deployment, cluster, hash: nodeHash })

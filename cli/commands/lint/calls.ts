@@ -2,7 +2,6 @@ import { listWebhookSetups, type ProjectOrPolicies, TARGET } from '#cli/common/w
 import type { Diagnostic } from '#shared/errors.ts'
 import { joinFirst } from '#shared/listing.ts'
 import { counted } from '#shared/numbers.ts'
-import { LISTED_ATTESTATIONS } from '#shared/policy/default-deny.ts'
 import { policyKey } from '#shared/policy/types.ts'
 import { groupsOf } from '#shared/tools/grouped.ts'
 import {
@@ -29,7 +28,7 @@ const CAUSES: Readonly<Record<SplitCause, { field: string; reason: string; fix: 
   imageConditions: {
     field: 'spec.matchConditions',
     reason: 'image policies with match conditions',
-    fix: 'Under `defaults: "0.7"` in the config, policies share one webhook if they have the same match conditions, selectors and failurePolicy (docs/reference/webhooks.md#calls-for-each-pod).',
+    fix: 'Policies share one webhook if they have the same match conditions, selectors and failurePolicy (docs/reference/webhooks.md#calls-for-each-pod).',
   },
   mutatingConditions: {
     field: 'spec.matchConditions',
@@ -67,7 +66,7 @@ const CAUSES: Readonly<Record<SplitCause, { field: string; reason: string; fix: 
 /** Warns if a new Pod would cost many calls of the functions, in the cluster where it costs most. */
 export async function warnAboutManyCalls(subject: ProjectOrPolicies): Promise<Diagnostic[]> {
   const costs = await Promise.all(
-    listWebhookSetups(subject, { target: TARGET, ...LISTED_ATTESTATIONS }).map(async (each) => ({
+    listWebhookSetups(subject, { target: TARGET }).map(async (each) => ({
       where: each.cluster === undefined ? '' : ` in cluster ${each.cluster}`,
       calls: await listPodCalls(each.policies, each.options),
     })),

@@ -177,11 +177,8 @@ with, mutations that break a pinned image, and rules that give another result on
 digest.
 
 Notes never fail the command. A field gets a note if Countersign enforces it and Kyverno ignores it.
-A config gets one if it lacks \`pin\` or the newest \`defaults\`. An exception gets one if it exempts
-every image from default deny. Under older \`defaults\`, so does an exception that may apply outside
-its namespace, and a policy that trusts a GitHub account without its number.
-Warnings that are newer than the config's \`defaults\` are notes too, so that an upgrade does not
-fail --strict.
+A config gets one for keys that have no effect. An exception gets one if it exempts every image from
+default deny, and without a config also if it may apply outside its namespace.
 
 A folder with a config in it is checked as a project: the config, its policies, and its test files.
 Deployment templates and other files outside the policy folder are skipped.

@@ -3,7 +3,7 @@ import type { TextFile } from '#cli/files/read.ts'
 import { listUncovered } from '#shared/policy/analysis/glob-coverage.ts'
 import { isNamespacedSigner, namesSigner } from '#shared/policy/analysis/signers.ts'
 import { denies } from '#shared/policy/decide.ts'
-import { isDefaultDeny, LISTED_ATTESTATIONS } from '#shared/policy/default-deny.ts'
+import { isDefaultDeny } from '#shared/policy/default-deny.ts'
 import { NAMESPACE_NAME_LABEL } from '#shared/policy/selector.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { distinct } from '#shared/tools/grouped.ts'
@@ -21,8 +21,8 @@ export function findIgnoredByDefaultDeny(
   const messages = listWritten(subject.policies)
     .filter(isDefaultDeny)
     .flatMap((policy) => findHiddenMessages(policy).flatMap((each) => locate(policy, each)))
-  const namespaced = listWebhookSetups(subject, { target: TARGET, ...LISTED_ATTESTATIONS }).flatMap(
-    ({ policies }) => findNamespacedSigners(listWritten(policies)),
+  const namespaced = listWebhookSetups(subject, { target: TARGET }).flatMap(({ policies }) =>
+    findNamespacedSigners(listWritten(policies)),
   )
   const list = (areNotes: boolean) =>
     distinct(namespaced.filter(({ isNote }) => isNote === areNotes).map((each) => each.diagnostic))
@@ -49,9 +49,9 @@ function findHiddenMessages({ name, validations }: CompiledPolicy): Mistake[] {
 
 /** Names each namespaced policy with images that default deny fails whoever has signed them. */
 function findNamespacedSigners(policies: readonly CompiledPolicy[]) {
-  const namespaced = policies.filter((each) => isNamespacedSigner(each, LISTED_ATTESTATIONS))
+  const namespaced = policies.filter((each) => isNamespacedSigner(each))
   if (namespaced.length === 0) return []
-  const signers = policies.filter((each) => namesSigner(each, LISTED_ATTESTATIONS))
+  const signers = policies.filter((each) => namesSigner(each))
   return policies.filter(isDefaultDeny).flatMap((defaultDeny) =>
     namespaced.flatMap((policy) => {
       if (!mayOverlap(policy, defaultDeny)) return []

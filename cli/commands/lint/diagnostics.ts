@@ -1,6 +1,6 @@
 import { checkDefaultDeny } from '#cli/common/default-deny/check.ts'
 import { findPlaceholders } from '#cli/common/placeholder.ts'
-import { compileFiles, isRefusal } from '#cli/common/policy-folder/load.ts'
+import { compileFiles } from '#cli/common/policy-folder/load.ts'
 import type { ProjectOrPolicies } from '#cli/common/webhooks/setups.ts'
 import { type ConfigFiles, readConfig, readPolicySettings } from '#cli/config/files.ts'
 import { toDiagnostic as locatePolicyError, readPolicyFolder } from '#cli/config/policy-files.ts'
@@ -10,12 +10,12 @@ import type { TextFile } from '#cli/files/read.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
 import { locateDiagnostic, readYaml } from '#cli/files/yaml.ts'
 import { createDeployment } from '#shared/deployment/create.ts'
-import { hasDefault } from '#shared/deployment/defaults.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
 import { isDefaultDeny } from '#shared/policy/default-deny.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import {
+  ANY_REACH,
   compareTexts,
   type LoadedPolicies,
   type PolicyError,
@@ -26,10 +26,10 @@ import { findExceptionNotes, findNeedlessEntries } from './exceptions.ts'
 import { type Finding, toNote } from './finding.ts'
 import { type ExaminedFolder, selectLinted } from './folders.ts'
 import { findKyvernoNotes } from './kyverno-notes.ts'
-import { findAbsenceNotes, findMistakes, findNewestMistakes } from './mistakes/find.ts'
+import { findMistakes } from './mistakes/find.ts'
 import { findNameMistakes } from './names/find.ts'
-import { findAbsentKeys, findOwnersWithoutNumber } from './older-project.ts'
 import { findHiddenReferrers } from './referrers.ts'
+import { findRetiredKeys } from './retired-keys.ts'
 
 export interface LintDiagnostic extends Omit<PolicyError, 'code'> {
   severity: 'error' | 'warning'
@@ -45,7 +45,7 @@ export interface LintResult {
   diagnostics: readonly LintDiagnostic[]
   /**
    * These are no findings. A project must pass `--strict` before it has an endpoint, with fields
-   * that only Kyverno ignores, and with a config that an older version wrote.
+   * that only Kyverno ignores, and with the keys that other readers of its config may still need.
    */
   notes: readonly Finding[]
   /** True if a note refers to a page of the manual. */
@@ -79,18 +79,12 @@ export async function lintFiles(
     ...options,
     ...config?.read?.exceptionLimit,
   })
-  const refusals = [...differences.filter(isRefusal), ...loaded.errors]
+  const refusals = [...differences, ...loaded.errors]
   const kyverno = findKyvernoNotes(files)
   const { deployment, errors } =
     paths.length > 0 || named === undefined
       ? { errors: [] }
       : await lintDeployment(named, config?.read, { ...loaded, errors: refusals })
-  // A released config may run with `--strict`, so what later versions find must not fail it.
-  const newFindings = [
-    ...(await lintConditions(loaded)),
-    ...(await findMistakes(loaded, files, config?.read?.config)),
-    ...differences.filter((each) => !isRefusal(each)).map(locatePolicyError),
-  ]
   // Beside an error, the policies or the config are incomplete, and so are the webhooks.
   const isSound = refusals.length + errors.length + (config?.diagnostics.length ?? 0) === 0
   const subject: ProjectOrPolicies = deployment ?? {
@@ -98,20 +92,23 @@ export async function lintFiles(
     config: config?.read?.config,
     isPartial: true,
   }
-  const warnsOfNew = hasDefault(config?.read?.config.defaults, 'newLintWarnings')
-  const ofDefaultDeny = isSound ? await checkDefaultDeny(subject) : { warnings: [], notes: [] }
   const ofNames = await findNameMistakes(subject, files)
   const ignored = await lintIgnoredByDefaultDeny(subject, files, isSound)
-  const warnsOfNewest = hasDefault(config?.read?.config.defaults, 'newestLintWarnings')
-  const ofIdentities = await findNewestMistakes(loaded, files)
-  const newestFindings = [...ofNames.warnings, ...ignored.warnings, ...ofIdentities]
-  const warned = [...(warnsOfNewest ? newestFindings : []), ...(warnsOfNew ? newFindings : [])]
+  const warned = [
+    ...ofNames.warnings,
+    ...ignored.warnings,
+    ...(await lintConditions(loaded)),
+    ...(await findMistakes(loaded, files, config?.read?.config)),
+    ...(isSound ? await checkDefaultDeny(subject) : []),
+    ...(await lintDigestMap(deployment)),
+    ...(await lintBudgets(deployment)),
+  ]
   const diagnostics = [
     ...warned.map((each) => toDiagnostic(each, 'warning', 'POLICY_NOTE')),
     ...(config?.diagnostics ?? []),
     ...unread,
     ...refusals.map((error): LintDiagnostic => ({ severity: 'error', ...error })),
-    ...[...loaded.variables, ...loaded.warnings, ...kyverno.warnings].map(
+    ...[...loaded.warnings, ...kyverno.warnings].map(
       (note): LintDiagnostic => ({ severity: 'warning', ...note }),
     ),
     ...(await lintMutations(loaded)),
@@ -119,7 +116,6 @@ export async function lintFiles(
     ...(await lintCopies(loaded, config?.read?.config.registries.copies)),
     ...errors,
     ...(isSound ? await lintCalls(subject) : []),
-    ...ofDefaultDeny.warnings.map((each) => toDiagnostic(each, 'warning', 'POLICY_NOTE')),
     // Must follow `compileFiles`: the notes concern the trusted roots that the policies used.
     ...(config?.read?.trust.notes() ?? []).map((note) =>
       toDiagnostic(note, 'warning', 'CONFIG_NOTE'),
@@ -127,27 +123,21 @@ export async function lintFiles(
   ]
   const policies = new Set(loaded.policies.map(policyId))
   const whole = paths.length === 0 ? config?.read?.config : undefined
-  const absent = whole && named !== undefined ? findAbsentKeys(named, whole) : []
+  const retired = whole && named ? findRetiredKeys(named, config?.read?.written.retired) : []
   const notes = [
     ...(whole ? [...findPlaceholders(whole), ...findHiddenReferrers(whole)] : []),
-    ...absent,
-    ...(whole && named && !warnsOfNewest ? await findOwnersWithoutNumber(named, loaded) : []),
+    ...retired,
     ...(deployment && named ? findNeedlessEntries(named, deployment.config, loaded) : []),
     ...findExceptionNotes(loaded, files).map(toNote),
     ...kyverno.notes.map(locatePolicyError).map(toNote),
-    ...(warnsOfNew ? [] : newFindings.map(toNote)),
-    ...[...(warnsOfNewest ? [] : newestFindings), ...ofNames.notes, ...ignored.notes].map(toNote),
-    ...findAbsenceNotes(loaded, files, config?.read?.config).map(toNote),
-    ...(await lintDigestMap(deployment)),
-    ...(await lintBudgets(deployment)),
-    ...[...ofDefaultDeny.notes, ...(await lintSignerAnnotations(loaded))].map(toNote),
+    ...[...ofNames.notes, ...ignored.notes, ...(await lintSignerAnnotations(loaded))].map(toNote),
   ]
   return {
     files,
     policies,
     diagnostics: inOrder(diagnostics),
     notes,
-    namesManual: absent.length > 0,
+    namesManual: retired.length > 0,
   }
 }
 
@@ -180,7 +170,6 @@ async function lintMutations({ policies }: LoadedPolicies): Promise<LintDiagnost
   )
 }
 
-/** These are warnings under every `defaults`, because no config of an earlier release has copies. */
 async function lintCopies(
   { policies }: LoadedPolicies,
   copies: readonly RegistryCopy[] | undefined,
@@ -205,7 +194,7 @@ async function lintCalls(subject: ProjectOrPolicies): Promise<LintDiagnostic[]> 
 }
 
 async function lintAges(deployment: Deployment | undefined): Promise<LintDiagnostic[]> {
-  if (!deployment?.config.clusters.some(({ replacements }) => replacements?.comparesTime)) return []
+  if (!deployment?.config.clusters.some(({ replacements }) => replacements)) return []
   const { warnOfShortAges } = await import('./ages.ts')
   return warnOfShortAges(deployment).map((note) => toDiagnostic(note, 'warning', 'POLICY_NOTE'))
 }
@@ -218,18 +207,16 @@ async function lintSignerAnnotations({ policies }: LoadedPolicies): Promise<Diag
   return findSignerAnnotationNotes(annotated)
 }
 
-/** These are notes, because `--strict` passes such a project under every released `defaults`. */
 async function lintDigestMap(deployment: Deployment | undefined): Promise<Diagnostic[]> {
   if (!deployment?.config.clusters.some(({ replacements }) => replacements?.tags)) return []
-  const { findDigestMapNotes } = await import('./digest-map.ts')
-  return findDigestMapNotes(deployment)
+  const { warnOfBlockedMap } = await import('./digest-map.ts')
+  return warnOfBlockedMap(deployment)
 }
 
-/** Exceeded budgets are notes, because `--strict` passes them under every released `defaults`. */
 async function lintBudgets(deployment: Deployment | undefined): Promise<Diagnostic[]> {
   if (!deployment?.config.clusters.some(({ replacements }) => replacements)) return []
-  const { findBudgetNotes } = await import('./budgets.ts')
-  return findBudgetNotes(deployment)
+  const { warnOfBudgets } = await import('./budgets.ts')
+  return warnOfBudgets(deployment)
 }
 
 /** Reads the policy files. A read error is thrown, or with `hasOtherErrors` made a diagnostic. */
@@ -259,7 +246,7 @@ function getFolders(read: ConfigFiles | undefined, fallback: PolicySettings | un
 
 async function defaultLoadOptions(): Promise<LoadOptions> {
   const now = Date.now()
-  return { ...(await loadTrust([], '', now)).options, now }
+  return { ...(await loadTrust([], '', now)).options, exceptions: ANY_REACH, now }
 }
 
 export async function lintConfig(

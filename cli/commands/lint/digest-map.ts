@@ -6,11 +6,11 @@ import { findBlockedMap } from '#shared/tools/fleet/inspect/blocked-map.ts'
 import { formatProblem } from '#shared/tools/fleet/inspect/problems.ts'
 import { groupsOf } from '#shared/tools/grouped.ts'
 
-/** A note names at most this many clusters. */
+/** A warning names at most this many clusters. */
 const MAX_NAMES = 3
 
 /** Says so if a cluster asks for the digest map, and the policies keep it from working. */
-export async function findDigestMapNotes(deployment: Deployment): Promise<Diagnostic[]> {
+export async function warnOfBlockedMap(deployment: Deployment): Promise<Diagnostic[]> {
   const found = []
   for (const cluster of deployment.config.clusters)
     for (const { problem, policy } of await findBlockedMap({ deployment, cluster, hash: nodeHash }))

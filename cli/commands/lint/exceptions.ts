@@ -15,7 +15,7 @@ export function findExceptionNotes(loaded: LoadedPolicies, files: readonly TextF
   ]
 }
 
-/** These are notes under every config, because a break-glass exception has to be like that. */
+/** These are notes, because a break-glass exception has to be like that. */
 function findWithoutImages({ policies }: LoadedPolicies, files: readonly TextFile[]): Finding[] {
   const locate = createLocator(files)
   return policies
@@ -46,7 +46,7 @@ export function findNeedlessEntries(
     .filter((entry) => entry.includes('/') && !wideExceptions.some(({ key }) => key === entry))
     .map((entry) => ({
       path: file,
-      message: `exceptions.clusterWide lists ${entry}, but no such exception applies outside its namespace`,
+      message: `exceptions.clusterWide lists ${entry}, but no such exception needs that`,
       fix: 'Remove the entry, or a later exception of that name can apply everywhere without a change of the config',
     }))
 }

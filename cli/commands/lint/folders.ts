@@ -1,6 +1,6 @@
 import path from 'node:path'
 import { hasKustomizationName } from '#cli/common/gitops/kustomizations.ts'
-import { type Examination, examineFolder, isRefusal } from '#cli/common/policy-folder/load.ts'
+import { type Examination, examineFolder } from '#cli/common/policy-folder/load.ts'
 import { type PolicyFolder, readPolicyFolder } from '#cli/config/policy-files.ts'
 import { isWithin } from '#cli/files/paths.ts'
 import type { TextFile } from '#cli/files/read.ts'
@@ -26,11 +26,12 @@ export interface WalkedFolder extends Pick<PolicyFolder, 'files' | 'others'> {
   isProject: boolean
 }
 
-export async function examineWalked(
-  { folder, isProject, ...read }: WalkedFolder,
-  { refusesUnrendered = false }: LoadOptions,
-): Promise<ExaminedFolder> {
-  const examined = await examineFolder(folder, read, { refusesUnrendered, isOutsideProject: true })
+export async function examineWalked({
+  folder,
+  isProject,
+  ...read
+}: WalkedFolder): Promise<ExaminedFolder> {
+  const examined = await examineFolder(folder, read, { isOutsideProject: true })
   // Without a kustomization, this may be a folder of tests, whose exceptions are linted with them.
   const isBuilt = [...read.files.map(({ file }) => file), ...read.others].some((file) =>
     hasKustomizationName(path.basename(file)),
@@ -85,7 +86,7 @@ function summarize(
   { setAside, unapplied, differences, variables }: Examination,
 ): ExaminedFolder {
   // Patches and the other objects of a test would only add errors to the refusal.
-  const dropped = [...setAside, ...(differences.some(isRefusal) ? unapplied : [])]
+  const dropped = [...setAside, ...(differences.length > 0 ? unapplied : [])]
   const resolve = (names: readonly string[]) => new Set(names.map((file) => path.resolve(file)))
   return {
     files: resolve(files.map(({ file }) => file)),

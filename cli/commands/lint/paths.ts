@@ -47,10 +47,7 @@ export async function lintPaths(
   // Tests and drafts may reuse the name of a policy, so they are not loaded with the deployed ones.
   const own = configs.length === 1 ? configs[0] : undefined
   const config = isNearest ? (own ?? named) : (named ?? own)
-  const inForce = config === undefined ? undefined : await readPolicySettings(config)
-  const walked = await Promise.all(
-    folders.map((each) => examineWalked(each, inForce?.options ?? {})),
-  )
+  const walked = await Promise.all(folders.map(examineWalked))
   // Chainsaw's tests and assertions look like policies.
   const isLinted = (file: string) => !walked.some(({ dropped }) => dropped.has(path.resolve(file)))
   const outside = sorted.outside.filter(isLinted)

@@ -9,7 +9,6 @@ import { AdmissionError } from '#shared/errors.ts'
 import { isReference } from '#shared/image/reference.ts'
 import { SEAL_TTL_MS } from '#shared/limits/seal.ts'
 import { findFieldReads } from '#shared/policy/analysis/field-reads.ts'
-import { LISTED_ATTESTATIONS } from '#shared/policy/default-deny.ts'
 import { POD_CREATION } from '#shared/policy/match.ts'
 import { everyExpression } from '#shared/policy/prepare.ts'
 import { type CompiledPolicy, POLICY_SCOPES } from '#shared/policy/types.ts'
@@ -112,7 +111,6 @@ function createApplier(policy: CompiledPolicy) {
     scope: POLICY_SCOPES[policy.kind],
     policies: [],
     forCommand: { triesAgain: true },
-    ...LISTED_ATTESTATIONS,
     signal: new AbortController().signal,
   }
   return async (request: AdmissionRequest): Promise<readonly AppliedPolicy[]> =>

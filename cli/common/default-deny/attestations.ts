@@ -15,12 +15,12 @@ function getType(attestation: Attestation): string {
   return 'intoto' in attestation ? attestation.intoto : attestation.referrer
 }
 
-export function describeTypes(attestations: readonly Attestation[]): string {
+function describeTypes(attestations: readonly Attestation[]): string {
   return distinct(attestations.map(getType)).join(', ')
 }
 
 /** Advises the annotation only for provenance. On a scan, it would admit whatever the scanner has seen. */
-export function adviseAnnotation(attestations: readonly Attestation[]): string | undefined {
+function adviseAnnotation(attestations: readonly Attestation[]): string | undefined {
   const names = attestations.filter(namesBuilder).map(({ name }) => name)
   if (names.length === 0) return undefined
   return `if only builders that you trust can sign this provenance, add the annotation ${SIGNER_ANNOTATION}: ${names.join(',')}`

@@ -2,24 +2,18 @@ import { DEFAULT_DENY_NAME } from '#cli/common/sample-policies/default-deny.ts'
 import type { ProjectOrPolicies } from '#cli/common/webhooks/setups.ts'
 import type { Diagnostic } from '#shared/errors.ts'
 import { namesSigner } from '#shared/policy/analysis/signers.ts'
-import { isDefaultDeny, LISTED_ATTESTATIONS } from '#shared/policy/default-deny.ts'
+import { isDefaultDeny } from '#shared/policy/default-deny.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 
 /**
  * Checks how the policies fit a default-deny policy. The code that generates webhooks is loaded only
  * for a project that has one.
  */
-export async function checkDefaultDeny(
-  subject: ProjectOrPolicies,
-): Promise<{ warnings: Diagnostic[]; notes: Diagnostic[] }> {
+export async function checkDefaultDeny(subject: ProjectOrPolicies): Promise<Diagnostic[]> {
   const ended = subject.policies.filter(hasEnded).map(warnOfEnded)
-  if (!subject.policies.some(isDefaultDeny)) return { warnings: ended, notes: [] }
+  if (!subject.policies.some(isDefaultDeny)) return ended
   const { findDefaultDenyMistakes } = await import('./findings.ts')
-  const findings = await findDefaultDenyMistakes(subject)
-  return {
-    warnings: [...ended, ...findings.filter(({ isNote }) => !isNote)],
-    notes: findings.filter(({ isNote }) => isNote),
-  }
+  return [...ended, ...(await findDefaultDenyMistakes(subject))]
 }
 
 /** True for the policy of `--default-deny`, once somebody has added a scan or a block list to it. */
@@ -28,7 +22,7 @@ function hasEnded(policy: CompiledPolicy): boolean {
   const isNamed =
     kind === 'ImageValidatingPolicy' && name.replace(/-\d+$/, '') === DEFAULT_DENY_NAME
   if (!isNamed || autogen || !required || isDefaultDeny(policy)) return false
-  return !namesSigner(policy, LISTED_ATTESTATIONS)
+  return !namesSigner(policy)
 }
 
 function warnOfEnded({ name, source }: CompiledPolicy): Diagnostic {

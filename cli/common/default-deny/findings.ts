@@ -7,10 +7,10 @@ import {
 import { loadRegex } from '#shared/cel/regex/load.ts'
 import type { Diagnostic } from '#shared/errors.ts'
 import { listUncovered } from '#shared/policy/analysis/glob-coverage.ts'
-import { countsAsSigner, namesSigner } from '#shared/policy/analysis/signers.ts'
+import { countsAsSigner, namesSigner, verifiesAnything } from '#shared/policy/analysis/signers.ts'
 import { listUnlistedAttestations } from '#shared/policy/analysis/sufficient-attestations.ts'
 import { denies } from '#shared/policy/decide.ts'
-import { ANY_ATTESTATION, getSettingAt, isDefaultDeny } from '#shared/policy/default-deny.ts'
+import { isDefaultDeny } from '#shared/policy/default-deny.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import type { Attestation } from '#shared/signature/types.ts'
 import { distinct } from '#shared/tools/grouped.ts'
@@ -20,28 +20,9 @@ import { groupIntoEntries } from '#shared/tools/webhook/entries.ts'
 import { prepareAsDenying } from '#shared/tools/webhook/prepare.ts'
 import { groupPolicySources, type PolicySource } from '#shared/tools/webhook/sources.ts'
 import type { WebhookOptions } from '#shared/tools/webhook/types.ts'
-import {
-  ANNOTATION_FIELD,
-  adviseAnnotation,
-  describeTypes,
-  explainUnlisted,
-  namesBuilder,
-} from './attestations.ts'
+import { explainUnlisted, namesBuilder } from './attestations.ts'
 import { explainMissedRequests } from './missed-requests.ts'
 import type { Obstacle } from './obstacle.ts'
-
-/** Policies without a config are taken to be for a new project. */
-const NEW_PROJECT: WebhookOptions = {
-  target: TARGET,
-  sharedWebhooks: true,
-  trialUntilDeny: true,
-  needsSignerAnnotation: true,
-}
-
-export interface DefaultDenyFinding extends Diagnostic {
-  /** Nothing is wrong today, but the newest `defaults` need a change. */
-  isNote?: true
-}
 
 /** A policy that verifies images which a default-deny policy gets. */
 interface Verifier {
@@ -52,21 +33,19 @@ interface Verifier {
   sharesWebhook: boolean
 }
 
-/** Names each policy that a default-deny policy does not count as its author expects, or counts for too much. */
-export async function findDefaultDenyMistakes(
-  subject: ProjectOrPolicies,
-): Promise<DefaultDenyFinding[]> {
-  const setups = listWebhookSetups(subject, NEW_PROJECT)
+/** Names each policy that a default-deny policy does not count as its author expects. */
+export async function findDefaultDenyMistakes(subject: ProjectOrPolicies): Promise<Diagnostic[]> {
+  const setups = listWebhookSetups(subject, { target: TARGET })
   return distinct((await Promise.all(setups.map(findInSetup))).flat())
 }
 
-async function findInSetup({ policies, options }: WebhookSetup): Promise<DefaultDenyFinding[]> {
+async function findInSetup({ policies, options }: WebhookSetup): Promise<Diagnostic[]> {
   const sources = groupPolicySources(policies).sources.filter(({ route }) => route === 'ivpol')
   const environment = webhookEnvironment(options.minor, await loadRegex())
   const entries = await groupIntoEntries(await prepareAsDenying(sources, environment, options))
   const verifying = await Promise.all(
     sources
-      .filter(({ base }) => namesSigner(base, ANY_ATTESTATION))
+      .filter(({ base }) => verifiesAnything(base))
       .map(async (source) => ({
         source,
         unlisted: await listUnlistedAttestations(source.base),
@@ -79,38 +58,14 @@ async function findInSetup({ policies, options }: WebhookSetup): Promise<Default
       const verifiers = verifying
         .filter(({ source }) => mayOverlap(defaultDeny.base, source.base))
         .map((each) => ({ ...each, sharesWebhook: sharing.has(each.source.key) }))
-      const signers = verifiers.filter((each) =>
-        namesSigner(each.source.base, getSettingAt(each, options)),
-      )
+      const signers = verifiers.filter((each) => namesSigner(each.source.base))
       return [
         ...warnOfUncounted(signers, defaultDeny, options),
         ...verifiers
           .filter(({ unlisted }) => unlisted.length > 0)
-          .flatMap((each) =>
-            getSettingAt(each, options).needsSignerAnnotation
-              ? warnOfUnlisted(each, signers, defaultDeny)
-              : nameVouching(each, defaultDeny),
-          ),
+          .flatMap((each) => warnOfUnlisted(each, signers, defaultDeny)),
       ]
     })
-}
-
-/** Before `defaults: "0.9"`, any attestation counts in the webhook of the default-deny policy. */
-function nameVouching(
-  { source: { base }, unlisted }: Verifier,
-  { key }: PolicySource,
-): DefaultDenyFinding {
-  const path = `${base.source}:1`
-  const start = `policy ${key} takes whoever signs an attestation of type ${describeTypes(unlisted)} for the signer of the images of policy ${base.name}`
-  const annotate = adviseAnnotation(unlisted)
-  const guide = '(docs/guides/older-projects.md#defaults)'
-  if (unlisted.every(namesBuilder)) {
-    const message = `${start}. That ends with defaults: "0.9". To keep it, and ${annotate} ${guide}`
-    return { path, field: ANNOTATION_FIELD, message, isNote: true }
-  }
-  const fix = `${annotate ? `${annotate}, and then ` : ''}set defaults: "0.9" in the config ${guide}`
-  const message = `${start}. A scanner attests whatever is pushed, so a stranger's unsigned image may be admitted: ${fix}`
-  return { path, field: 'spec.attestations', message }
 }
 
 /** Warns of images whose only policy rests on an attestation that does not count. */

@@ -7,14 +7,8 @@ import { type Certificate, describeCertificate } from '#shared/signature/x509/ce
 import { isSelfIssued } from '#shared/signature/x509/chain.ts'
 import type { Mistake } from './mistake.ts'
 
-/**
- * Finds the mistakes in identities that 0.9.0 found, or those that only later versions find. The
- * parser for patterns is loaded only for a policy with a keyless attestor.
- */
-export async function findIdentityMistakes(
-  policy: CompiledPolicy,
-  { areNewest }: { areNewest: boolean },
-): Promise<Mistake[]> {
+/** The parser for patterns is loaded only for a policy with a keyless attestor. */
+export async function findIdentityMistakes(policy: CompiledPolicy): Promise<Mistake[]> {
   const drafts = policy.attestors.map(getDraft)
   if (!drafts.some(({ kind }) => kind === 'cosign-keyless')) return []
   const { explainIdentity } = await import('./identities.ts')
@@ -22,12 +16,10 @@ export async function findIdentityMistakes(
     if (draft.kind !== 'cosign-keyless') return []
     const use = { isTrusted: !isBlocked(policy, draft), hasOwnRoots: Boolean(draft.trust.roots) }
     return draft.identities.flatMap((identity, at) =>
-      explainIdentity(identity, use)
-        .filter(({ isNewest }) => isNewest === areNewest)
-        .map(({ field, message }) => ({
-          message,
-          at: { path: ['attestors', index, 'cosign', 'keyless', 'identities', at, field] },
-        })),
+      explainIdentity(identity, use).map(({ field, message }) => ({
+        message,
+        at: { path: ['attestors', index, 'cosign', 'keyless', 'identities', at, field] },
+      })),
     )
   })
 }

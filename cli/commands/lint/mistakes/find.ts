@@ -31,42 +31,14 @@ export async function findMistakes(
         ...findAbsentNames(policy, variants.get(policyId(policy)), sealsAll),
         ...findPayloadMistakes(policy),
         ...findLookupMistakes(policy),
-        ...(await findIdentityMistakes(policy, { areNewest: false })),
+        ...(sealsAll && policy.admission !== false ? findNeededAbsences(policy) : []),
+        ...(await findIdentityMistakes(policy)),
+        ...(await findOpenWorkflows(policy)),
         ...(await findLoneRoots(policy)),
       ].flatMap((mistake) => listOwners(policy, mistake).flatMap((each) => locate(each, mistake))),
     )
   const diagnostics = (await Promise.all(found)).flat()
   return [...new Map(diagnostics.map((each) => [JSON.stringify(each), each])).values()]
-}
-
-/** Finds the mistakes in identities that 0.9.0 passed. Only `defaults: "0.10"` makes them warnings. */
-export async function findNewestMistakes(
-  { policies, background }: LoadedPolicies,
-  files: readonly TextFile[],
-): Promise<Finding[]> {
-  const locate = createLocator(files)
-  const found = [...policies, ...background]
-    .filter(({ autogen }) => autogen === undefined)
-    .map(async (policy) =>
-      [
-        ...(await findIdentityMistakes(policy, { areNewest: true })),
-        ...(await findOpenWorkflows(policy)),
-      ].flatMap((each) => locate(policy, each)),
-    )
-  return (await Promise.all(found)).flat()
-}
-
-/** Finds the policies that cannot work with the seal alone. These are only notes, so that a released config still passes `--strict`. */
-export function findAbsenceNotes(
-  { policies }: LoadedPolicies,
-  files: readonly TextFile[],
-  config: Config | undefined,
-): Finding[] {
-  if (config?.outcomes.onMissing !== 'deny') return []
-  const locate = createLocator(files)
-  return policies
-    .filter(({ autogen }) => autogen === undefined)
-    .flatMap((policy) => findNeededAbsences(policy).flatMap((mistake) => locate(policy, mistake)))
 }
 
 /** A mistake in a condition belongs to the exceptions that have it, if any do. They share its expression. */

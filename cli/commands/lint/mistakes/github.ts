@@ -26,15 +26,6 @@ const ANY_EVENT: Gap = {
   fix: 'Add buildTrigger to additionalExtensions, with one attestor for each event that signs, such as push',
 }
 
-/** GitHub gives neither number to a later account of the same name, so one of them is enough. */
-const NUMBERS = ['sourceRepositoryOwnerIdentifier', 'sourceRepositoryIdentifier'].map(extensionId)
-
-/** True for a GitHub identity that would also trust the next account of the same name. */
-export function lacksOwnerNumber({ extensions = {}, ...identity }: Identity): boolean {
-  const hasNumber = Object.keys(extensions).some((name) => NUMBERS.includes(extensionId(name)))
-  return !hasNumber && isOnGitHub({ identities: [identity] })
-}
-
 /** Explains how a stranger's run on GitHub can sign with this identity. */
 export function explainOpenWorkflow({ extensions = {}, ...identity }: Identity): Gap[] {
   const keyless = { identities: [identity] }

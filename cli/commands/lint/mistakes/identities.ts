@@ -9,7 +9,6 @@ import {
 } from '#cli/common/identities/mistakes.ts'
 import { extensionId } from '#shared/signature/sigstore/fulcio.ts'
 import type { Identity } from '#shared/signature/types.ts'
-import { wasIssuerKnown, wasPatternWide } from './earlier-rules.ts'
 
 const PATTERN_FIELD = 'subjectRegExp:'
 
@@ -39,27 +38,9 @@ const OWNER_EXTENSIONS = [...SOURCE_EXTENSIONS, extensionId('buildSignerURI')]
  * of a company's own roots have no issuer, so only a pattern for every issuer matches them.
  */
 export function explainIdentity(
-  identity: Identity,
-  use: Use,
-): { field: string; message: string; isNewest: boolean }[] {
-  const { issuer } = identity
-  // To 0.9.0, the issuers that were added later were private ones, of which it checked nothing.
-  const isKnown = !issuer || wasIssuerKnown(issuer)
-  const asBefore = isKnown ? identity : { ...identity, issuer: 'private' }
-  const earlier = explainFields(asBefore, use, wasPatternWide)
-  return [...explainFields(identity, use, () => true)].map(([field, message]) => ({
-    field,
-    message,
-    isNewest: !earlier.has(field),
-  }))
-}
-
-/** `mayBeWide` chooses the patterns that are checked for strangers' identities. */
-function explainFields(
   { issuer, issuerRegExp, subject, subjectRegExp, extensions = {} }: Identity,
   { isTrusted, hasOwnRoots }: Use,
-  mayBeWide: (issuers: readonly string[], pattern: string) => boolean,
-): Map<string, string> {
+): { field: string; message: string }[] {
   const hasOwner = Object.keys(extensions).some((name) =>
     OWNER_EXTENSIONS.includes(extensionId(name)),
   )
@@ -71,8 +52,7 @@ function explainFields(
       : []
   const explainWide = (pattern: string) => {
     if (!isTrusted || hasOwner) return undefined
-    const wide = mayBeWide(issuers, pattern) && explainWidePattern(issuers, pattern, PATTERN_FIELD)
-    return wide || explainMissingAnchor(pattern)
+    return explainWidePattern(issuers, pattern, PATTERN_FIELD) || explainMissingAnchor(pattern)
   }
   const messages = {
     issuer: issuer && explainIssuer(issuer),
@@ -83,9 +63,5 @@ function explainFields(
       subjectRegExp &&
       (explainDeadPattern(issuer, subjectRegExp, PATTERN_FIELD) ?? explainWide(subjectRegExp)),
   }
-  return new Map(
-    Object.entries(messages).flatMap(([field, message]) =>
-      message ? [[field, message] as const] : [],
-    ),
-  )
+  return Object.entries(messages).flatMap(([field, message]) => (message ? { field, message } : []))
 }

@@ -30,7 +30,7 @@ export interface Pins {
   find(image: string): Promise<Pinner | undefined>
 }
 
-type Cluster = Pick<ClusterConfig, 'name' | 'mode' | 'trialUntilDeny' | 'trialKeepsTags'> & {
+type Cluster = Pick<ClusterConfig, 'name' | 'mode'> & {
   has(policy: CompiledPolicy): boolean
 }
 
@@ -104,8 +104,7 @@ function getSelectors({ matchConstraints: { namespaceSelector, objectSelector } 
 function toPinner(policy: CompiledPolicy, cluster: Cluster): Pinner {
   if (cluster.mode === 'audit')
     return { policy, later: `once cluster ${cluster.name} is out of audit mode` }
-  const keepsTags = cluster.trialKeepsTags && isOnTrial(policy, cluster)
-  return keepsTags ? { policy, later: 'once it denies' } : { policy }
+  return isOnTrial(policy) ? { policy, later: 'once it denies' } : { policy }
 }
 
 function listExamples(pinners: readonly Pinner[], texts: readonly string[]): string[] {
