@@ -1,16 +1,15 @@
-import { Option } from 'commander'
+import { Command, Option } from 'commander'
 import type { Cli } from '#cli/common/io.ts'
 import { formatOption } from '#cli/common/output/print.ts'
-import { RenamedOption } from '#cli/common/renamed-option.ts'
 import { copyExample, EXAMPLES } from './example.ts'
 import { DEFAULT_DENY_FILE, PLACEHOLDER_CLUSTER, README_FILE, STEPS_FILE } from './files.ts'
 import { type InitOptions, TARGET_NAMES } from './options.ts'
 import { createProject } from './project.ts'
-import { InitCommand, SIGNER_OPTIONS } from './signer-options.ts'
+import { createSignerOptions, SIGNER_OPTIONS } from './signer-options.ts'
 
 /** `countersign init` creates a project that is ready for `dev` and `build`. */
-export function initCommand(cli: Cli): InitCommand {
-  return new InitCommand('init')
+export function initCommand(cli: Cli): Command {
+  const command = new Command('init')
     .description('Create a project with a config, a starter policy and next steps.')
     .argument('[folder]', 'the project folder; created if missing', '.')
     .addOption(
@@ -20,7 +19,8 @@ export function initCommand(cli: Cli): InitCommand {
     )
     .option('--images <glob...>', 'the images that must be signed (default: all)')
     .option('--default-deny', 'also write a policy against images without a known signer')
-    .addSignerOptions()
+  for (const option of createSignerOptions()) command.addOption(option)
+  return command
     .option('--registry-login <host...>', 'registries that need a user name and a password')
     .option('--cluster <name>', 'name of the first cluster', PLACEHOLDER_CLUSTER)
     .option('--endpoint <url>', 'URL that clusters will call (default: a placeholder)')
@@ -34,9 +34,10 @@ export function initCommand(cli: Cli): InitCommand {
       'the Countersign to install in the project: git+URL#COMMIT or a .tgz (default: this one)',
     )
     .addOption(
-      new RenamedOption('--local-key', 'generate a local test key pair instead of using AWS KMS', {
-        from: '--key',
-      }).conflicts(SIGNER_OPTIONS),
+      new Option(
+        '--local-key',
+        'generate a local test key pair instead of using AWS KMS',
+      ).conflicts(SIGNER_OPTIONS),
     )
     .addOption(
       new Option('--example <name>', 'copy an example with signed images, which works offline')
@@ -50,7 +51,7 @@ export function initCommand(cli: Cli): InitCommand {
           'region',
           'certificateArn',
           'package',
-          'key',
+          'localKey',
           'registryLogin',
           ...SIGNER_OPTIONS,
         ]),
@@ -69,7 +70,7 @@ export function initCommand(cli: Cli): InitCommand {
 const HELP = `
 If any of the files already exists, nothing is written. The next steps are saved to ${README_FILE},
 or to ${STEPS_FILE} if the folder has a README. The project's secrets are added to .gitignore.
-The first cluster's token is saved to tokens/NAME.token. With --target, NAME.token links to it.
+The first cluster's token is saved to tokens/NAME.token.
 
 --images limits the policy to these globs, in which * also matches a slash. For ECR, Google's
 registries, ACR and GHCR it adds the provider to the config, and a step for any login to save. A

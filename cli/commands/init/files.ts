@@ -1,6 +1,5 @@
 import { CREATE_EMPTY_SIGNING_CONFIG, USE_EMPTY_SIGNING_CONFIG } from '#cli/common/output/cosign.ts'
 import { SIGNING_KEY, type Signer } from '#cli/common/sample-policies/init.ts'
-import { NEWEST_DEFAULTS } from '#shared/deployment/defaults.ts'
 
 /** The values substituted into the templates of a new project. */
 export interface Project {
@@ -79,8 +78,6 @@ kms:
       - id: '1'
         env: ${SEAL_VARIABLE}`
   return `# Countersign configuration. It contains no secrets. Check it with \`countersign lint\`.
-# Selects the defaults of this version. An upgrade changes none of them until you raise it.
-defaults: "${NEWEST_DEFAULTS}"
 policies: policies
 # Pin images to their digests only in Pods, so that Helm, Terraform and GitOps tools see no drift.
 pin: pods

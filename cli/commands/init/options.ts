@@ -25,7 +25,7 @@ export interface InitOptions {
   region?: string
   certificateArn?: string
   package?: string
-  key?: true
+  localKey?: true
   publicKey?: string
   certificateIdentity?: string
   certificateIdentityRegexp?: string

@@ -3,7 +3,7 @@ import { lstat, readdir } from 'node:fs/promises'
 import path from 'node:path'
 import type { ExitCode, Io } from '#cli/common/io.ts'
 import { hashToken, newToken } from '#cli/common/logins/token.ts'
-import { getTokenLink, linkToken, saveToken } from '#cli/common/logins/token-files.ts'
+import { saveToken } from '#cli/common/logins/token-files.ts'
 import { print, warnOnStderr } from '#cli/common/output/print.ts'
 import { renderDefaultDeny } from '#cli/common/sample-policies/default-deny.ts'
 import { describeAssumedRuns } from '#cli/common/sample-policies/identity.ts'
@@ -51,7 +51,7 @@ export async function createProject(
   const { target, defaultDeny: hasDefaultDeny = false } = options
   const signer = await readSigner(options)
   const token = newToken()
-  const isLocal = options.key || (target !== undefined && !isOnAws(target))
+  const isLocal = options.localKey || (target !== undefined && !isOnAws(target))
   const keys = isLocal && signer === undefined ? generateKeys() : undefined
   const project: Project = {
     cluster: options.cluster,
@@ -96,8 +96,8 @@ export async function createProject(
   const isAppended = hasIgnoreFile && (plan !== undefined || (await lstat(ignoreFile)).isFile())
   const configFile = path.join(folder, CONFIG_FILE)
   await writeNew(folder, files, isAppended ? ignored : undefined, async () => {
-    for (const file of await saveFirstToken(io, configFile, token, options))
-      files.push({ name: path.relative(folder, file), text: token, mode: SECRET_MODE })
+    const file = await saveToken(configFile, project.cluster, token)
+    files.push({ name: path.relative(folder, file), text: token, mode: SECRET_MODE })
   })
   const written = files.map(({ name }) => path.join(folder, name))
   const steps = plan && [...changeDirectory(folder), ...plan.steps]
@@ -136,24 +136,6 @@ export async function createProject(
     )
   }
   return 0
-}
-
-/** Returns the files that have the token. With a target, scripts for version 0.3.0 read `NAME.token`. */
-async function saveFirstToken(
-  io: Io,
-  configFile: string,
-  token: string,
-  { cluster, target }: InitOptions,
-): Promise<string[]> {
-  const file = await saveToken(configFile, cluster, token)
-  if (target === undefined) return [file]
-  const link = getTokenLink(configFile, cluster)
-  if (await linkToken(configFile, cluster)) return [file, link]
-  warnOnStderr(
-    io,
-    'init',
-  )(`${link} already exists and was left as it is: take the new token from ${file}`)
-  return [file]
 }
 
 function generateKeys() {

@@ -1,4 +1,5 @@
-import { lstat, readdir, readlink, rm, symlink } from 'node:fs/promises'
+import { existsSync } from 'node:fs'
+import { lstat, readdir, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { CommandError } from '#cli/common/errors.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
@@ -8,7 +9,7 @@ import { hashToken } from './token.ts'
 
 // The tokens that are saved beside a config. `tokens/NAME.token` holds a cluster's latest, and
 // `tokens/NAME_HASH.token` each one that it has replaced, which the cluster may still use.
-// `NAME.token` is where scripts for version 0.3.0 read it: a link to the latest, or that version's file.
+// A project may also have stored `NAME.token` beside the config: a token, or a link to the latest.
 
 const FOLDER = 'tokens'
 const SECRET_MODE = 0o600
@@ -34,53 +35,6 @@ export function getTokenFile(configFile: string, name: string): string {
   return path.join(path.dirname(configFile), FOLDER, `${name}.token`)
 }
 
-/** `NAME.token` beside the config, whether or not it exists. */
-export function getTokenLink(configFile: string, name: string): string {
-  return path.join(path.dirname(configFile), `${name}.token`)
-}
-
-/**
- * Makes `NAME.token` give the latest saved token. Returns false, and changes nothing, if another
- * file has that name. The caller sees to it that Git ignores the name. Throws `AdmissionError`.
- */
-export async function linkToken(
-  configFile: string,
-  name: string,
-  createLink: (target: string, link: string) => Promise<void> = symlink,
-): Promise<boolean> {
-  const [file, link] = [getTokenFile(configFile, name), getTokenLink(configFile, name)]
-  if (await isThere(link)) return isLinkOrCopy(link, file)
-  try {
-    await createLink(path.relative(path.dirname(link), file), link)
-  } catch {
-    // FAT has no links, and Windows needs a privilege for them. `saveToken` keeps this copy current.
-    const { token } = await readSaved(file)
-    await writeWhole([{ file: link, content: `${token}\n`, mode: SECRET_MODE }])
-  }
-  return true
-}
-
-/** Whether `link` is a symbolic link to `file`, even a dangling one, or else a copy of `file`. */
-async function isLinkOrCopy(link: string, file: string): Promise<boolean> {
-  const target = await readlink(link).catch(() => undefined)
-  if (target === undefined) return isCopy(link, file)
-  return path.resolve(path.dirname(link), target) === path.resolve(file)
-}
-
-/**
- * Whether `copy` holds the same token as `file`. A file with another token must never be replaced,
- * because it may be the only copy of that token.
- */
-async function isCopy(copy: string, file: string): Promise<boolean> {
-  try {
-    return (
-      (await lstat(copy)).isFile() && (await readSaved(copy)).hash === (await readSaved(file)).hash
-    )
-  } catch {
-    return false
-  }
-}
-
 /**
  * Saves a cluster's token where only its owner reads it and Git ignores it, and returns the file.
  * The token that was there is kept. Call it before the hash is written to the config, so that a
@@ -96,8 +50,6 @@ export async function saveToken(configFile: string, name: string, token: string)
     files.push({ file: kept, content: `${old.token}\n`, mode: SECRET_MODE })
   }
   files.push({ file, content: `${token}\n`, mode: SECRET_MODE })
-  const link = getTokenLink(configFile, name)
-  if (await isCopy(link, file)) files.push({ file: link, content: `${token}\n`, mode: SECRET_MODE })
   await writeWhole(files, { folderMode: FOLDER_MODE })
   return file
 }
@@ -123,13 +75,11 @@ export async function readSavedTokens(
   warn: (message: string) => void,
 ): Promise<SavedToken[]> {
   const saved: SavedToken[] = []
-  const link = getTokenLink(configFile, name)
   for (const file of await listFiles(configFile, name)) {
-    if (file === link && (await isLinkOrCopy(link, getTokenFile(configFile, name)))) continue
-    await readSaved(file).then(
-      (each) => saved.push(each),
-      (thrown: Error) => warn(thrown.message),
-    )
+    // The link beside the config may have outlived its target.
+    if (file === getFileBeside(configFile, name) && !existsSync(file)) continue
+    const each = await readSaved(file).catch((thrown: Error) => void warn(thrown.message))
+    if (each && !saved.some(({ hash }) => hash === each.hash)) saved.push(each)
   }
   return saved
 }
@@ -149,10 +99,14 @@ async function listFiles(configFile: string, name: string): Promise<string[]> {
   const replaced = (await readdir(folder).catch(() => []))
     .filter((each) => REPLACED_NAME.exec(each)?.[1] === name)
     .map((each) => path.join(folder, each))
-  const beside = getTokenLink(configFile, name)
+  const beside = getFileBeside(configFile, name)
   const files: string[] = []
   for (const file of [latest, ...replaced, beside]) if (await isThere(file)) files.push(file)
   return files
+}
+
+function getFileBeside(configFile: string, name: string): string {
+  return path.join(path.dirname(configFile), `${name}.token`)
 }
 
 async function readSaved(file: string): Promise<SavedToken> {
