@@ -10,7 +10,7 @@ import type { FolderOptions } from '#cli/common/policy-folder/select.ts'
 import { findTests, TEST_FILE, type TestDocument } from '#cli/common/test-file.ts'
 import { type ConfigFiles, readConfig } from '#cli/config/files.ts'
 import { loadTrust } from '#cli/config/trust/store.ts'
-import { getTrialSetting } from '#shared/policy/trial.ts'
+import { ANY_REACH } from '#shared/policy/types.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import type { Inputs } from './inputs.ts'
 import { createRecordingFetch } from './record.ts'
@@ -64,21 +64,13 @@ async function test(io: Io, paths: readonly string[], options: TestOptions): Pro
   const read = options.config === undefined ? undefined : await readConfig(options.config)
   const load = read?.policyOptions ?? (await defaultLoadOptions(io.env))
   const { pin = false, strict = false } = options
-  // Without --pin, a tag has the result that Kyverno's CLI gives it, on trial or not.
-  const cluster = read?.config.clusters[0]
-  const pinning = pin
-    ? {
-        pin: cluster?.pin === 'pods' ? cluster.pin : undefined,
-        ...getTrialSetting(cluster ?? {}),
-      }
-    : undefined
-  const signers = cluster && { needsSignerAnnotation: cluster.needsSignerAnnotation === true }
+  const pinning = pin ? { pin: read?.config.clusters[0]?.pin } : undefined
   const tests: TestRun[] = []
   const notes = new Set<string>()
   const warn = (note: string) => notes.add(note)
   for (const file of files) {
     const engine = createEngineFactory(io, options, read, notes)
-    const how = { load, engine, pinning, signers, strict, signal: io.signal, warn }
+    const how = { load, engine, pinning, strict, signal: io.signal, warn }
     tests.push(await runTest(file, how))
   }
   for (const note of notes) io.err(`countersign test: ${note}\n`)
@@ -96,6 +88,7 @@ async function defaultLoadOptions(env: Io['env']): Promise<FolderOptions> {
   const { region, vault } = readKmsSettings(env)
   return {
     ...trust.options,
+    exceptions: ANY_REACH,
     isOutsideProject: true,
     ...(region !== undefined && { kmsRegion: region }),
     ...(vault !== undefined && { kmsVault: vault }),

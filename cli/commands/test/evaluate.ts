@@ -6,13 +6,9 @@ import type { EngineOptions } from '#shared/engine/instance.ts'
 import type { Engine, EngineCall, EngineDecision } from '#shared/engine/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { SEAL_TTL_MS } from '#shared/limits/seal.ts'
-import {
-  ANY_ATTESTATION,
-  LISTED_ATTESTATIONS,
-  type SignerSetting,
-} from '#shared/policy/default-deny.ts'
 import { matchesConstraints } from '#shared/policy/match.ts'
 import { labelsIn, matchesNamespace } from '#shared/policy/selector.ts'
+import { isOnTrial } from '#shared/policy/trial.ts'
 import {
   type ClusterScope,
   type CompiledPolicy,
@@ -22,7 +18,6 @@ import {
   policyKeys,
 } from '#shared/policy/types.ts'
 import { abortAfter } from '#shared/timeout.ts'
-import { listAffectedByDefaults, noteOlderDefaults } from '#shared/tools/older-defaults.ts'
 import type { EvaluatedResource, Verdicts } from './compare.ts'
 import type { Inputs } from './inputs.ts'
 import { getNamespaceObject, toPayloadRequest, toTestRequest } from './requests.ts'
@@ -30,7 +25,7 @@ import { getNamespaceObject, toPayloadRequest, toTestRequest } from './requests.
 export type TestEngineOptions = Omit<EngineOptions, 'policies' | 'outcomes'>
 
 /** The settings of a cluster that say where tags are pinned. */
-export type PinSettings = Pick<EngineCall, 'pin' | 'trialUntilDeny' | 'trialKeepsTags'>
+export type PinSettings = Pick<EngineCall, 'pin'>
 
 interface EvaluateOptions {
   operation: TestOperation
@@ -41,10 +36,7 @@ interface EvaluateOptions {
   options: TestEngineOptions
   /** If this is set, images are pinned first, as the mutating webhook does it. */
   pinning: PinSettings | undefined
-  /** The config's rule for signers. Undefined without a config. */
-  signers: SignerSetting | undefined
   signal: AbortSignal
-  warn: (note: string) => void
 }
 
 /**
@@ -54,16 +46,19 @@ interface EvaluateOptions {
 export async function evaluateAll(
   policies: readonly CompiledPolicy[],
   inputs: Inputs,
-  { operation, scope, mutating, options, pinning, signers, signal, warn }: EvaluateOptions,
+  { operation, scope, mutating, options, pinning, signal }: EvaluateOptions,
 ): Promise<EvaluatedResource[]> {
   const isValidating = scope === 'vpol'
-  const setting = signers ?? LISTED_ATTESTATIONS
-  const mutations = new TestEngine(mutating, options, signal, setting)
-  const forRequests = policies.filter(({ mode }) => mode !== 'JSON')
-  const forJson = policies.filter(({ mode }) => mode === 'JSON').map(matchingEverything)
-  const requests = new TestEngine(forRequests, options, signal, setting)
-  const payloads = new TestEngine(forJson, options, signal, setting)
-  const affected = listAffectedByDefaults(signers ? [] : forRequests)
+  const mutations = new TestEngine(mutating, options, signal)
+  const forRequests = policies
+    .filter(({ mode }) => mode !== 'JSON')
+    .map((each) => (pinning ? each : withoutTrialTags(each)))
+  const forJson = policies
+    .filter(({ mode }) => mode === 'JSON')
+    .map(matchingEverything)
+    .map(withoutTrialTags)
+  const requests = new TestEngine(forRequests, options, signal)
+  const payloads = new TestEngine(forJson, options, signal)
   // Kyverno's CLI sends an empty user. Tests of image policies have always had an administrator.
   const userInfo = inputs.userInfo ?? (scope === 'ivpol' ? undefined : {})
   const evaluated: EvaluatedResource[] = []
@@ -77,10 +72,6 @@ export async function evaluateAll(
       continue
     }
     const verdicts = [...(await requests.evaluate(request, isValidating ? undefined : pinning))]
-    const notes = await noteOlderDefaults(affected, object, verdicts, () =>
-      new TestEngine(forRequests, options, signal, ANY_ATTESTATION).evaluate(request, pinning),
-    )
-    for (const note of notes) warn(note)
     if (isValidating) {
       verdicts.push(...listSkipped(forRequests, verdicts, request, inputs))
       if (forJson.length > 0) verdicts.push(...(await payloads.evaluate(toPayloadRequest(object))))
@@ -116,6 +107,14 @@ function listSkipped(
   return policyKeys(skipped).map((policy) => ({ policy, status: 'skip', message }))
 }
 
+// Without `pinning`, a tag has the result that Kyverno's CLI gives it. In a cluster, a tag that mutate
+// leaves in a template or for a trial would be evaluated as if it were pinned.
+const WANTS_DIGESTS: PinSettings = { pin: 'workloads' }
+
+function withoutTrialTags(policy: CompiledPolicy): CompiledPolicy {
+  return isOnTrial(policy) ? { ...policy, mutateDigest: false } : policy
+}
+
 /** Makes a JSON-mode policy match any payload; its match constraints only apply to requests. */
 function matchingEverything(policy: CompiledPolicy): CompiledPolicy {
   const all = { apiGroups: ['*'], apiVersions: ['*'], operations: ['*'], resources: ['*/*'] }
@@ -131,13 +130,11 @@ class TestEngine {
   readonly #engine: Engine
   readonly #scopes: readonly EngineCall['scope'][]
   readonly #signal: AbortSignal
-  readonly #setting: SignerSetting
 
   constructor(
     policies: readonly CompiledPolicy[],
     options: TestEngineOptions,
     signal: AbortSignal,
-    setting: SignerSetting,
   ) {
     this.#engine = createEngine({
       ...options,
@@ -146,12 +143,11 @@ class TestEngine {
     })
     this.#scopes = [...new Set(policies.map(({ kind }) => POLICY_SCOPES[kind]))].sort()
     this.#signal = signal
-    this.#setting = setting
   }
 
   /** Runs the validate phase; with `pinning`, runs mutate first, as a cluster does. */
   async evaluate(request: AdmissionRequest, pinning?: PinSettings): Promise<Verdicts> {
-    const calls = this.#createCalls().map((call) => ({ ...call, ...pinning }))
+    const calls = this.#createCalls().map((call) => ({ ...call, ...(pinning ?? WANTS_DIGESTS) }))
     const final = pinning ? (await this.mutate(request, calls)).request : request
     const decisions = await Promise.all(calls.map((call) => this.#engine.validate(final, call)))
     return decisions.flatMap(appliedIn)
@@ -175,9 +171,8 @@ class TestEngine {
       cluster: CLUSTER,
       scope,
       policies: [],
-      forCommand: { evaluatesEveryUpdate: true, triesAgain: true },
+      forCommand: { evaluatesEveryUpdate: true, triesAgain: true, listsUnmatched: true },
       signal,
-      ...this.#setting,
     }))
   }
 }

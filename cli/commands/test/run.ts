@@ -12,8 +12,7 @@ import { describeRepeats } from '#shared/engine/messages/repeats.ts'
 import { AdmissionError, type Diagnostic, toAdmissionError } from '#shared/errors.ts'
 import { isRecord } from '#shared/json.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
-import type { SignerSetting } from '#shared/policy/default-deny.ts'
-import { findMissingOptIn, isPolicyKind, POLICY_GROUP } from '#shared/policy/document/kinds.ts'
+import { isPolicyKind, POLICY_GROUP } from '#shared/policy/document/kinds.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { listObjects, readDocuments } from '#shared/policy/document/read.ts'
 import { Diagnostics, own } from '#shared/policy/document/shape.ts'
@@ -47,8 +46,6 @@ export interface RunOptions {
   engine: (test: TestDocument, inputs: Inputs) => Promise<TestEngineOptions>
   /** If this is set, images are pinned first, as the mutating webhook does it. */
   pinning: PinSettings | undefined
-  /** The config's rule for signers. Undefined without a config. */
-  signers: SignerSetting | undefined
   strict: boolean
   signal: AbortSignal
   /** Gets each note, such as on a file or result that is left out, or on a mutation that repeats. */
@@ -89,15 +86,12 @@ const FAMILIES = [
   { flag: 'isMutatingPolicy', noun: 'MutatingPolicy', scope: 'mpol' },
 ] as const
 
-const NOT_OPTED_IN =
-  'MutatingPolicies are not run because of ignoreOtherKinds; set mutatingPolicies: true in the config'
-
 async function evaluateTest(
   test: TestDocument,
-  { load, engine, pinning, signers, strict, signal, warn }: RunOptions,
+  { load, engine, pinning, strict, signal, warn }: RunOptions,
 ): Promise<Pick<TestRun, 'rows' | 'others' | 'error'>> {
   const inputs = await readInputs(test, warn, load)
-  const found = classifyPolicies(inputs, load)
+  const found = classifyPolicies(inputs)
   const options = withRecordedAnswers(await engine(test, inputs), test, inputs)
   const all = await loadTestPolicies(inputs, { ...load, now: options.now() })
   const families = FAMILIES.map((family) => {
@@ -110,14 +104,12 @@ async function evaluateTest(
   const rows: Row[] = []
   let others = 0
   for (const result of test.results ?? []) {
-    const isIgnored = findMissingOptIn('MutatingPolicy', load) && result.isMutatingPolicy
-    if (isIgnored) warn(NOT_OPTED_IN)
-    const meant = isIgnored ? [] : selectFamilies(result, families, found.others)
+    const meant = selectFamilies(result, families, found.others)
     if (meant.length === 0) others++
     for (const { policies, keys, noun, scope, evaluated: known } of meant) {
       const operation =
         result.operation ?? (scope === 'ivpol' ? undefined : inputs.operation) ?? 'CREATE'
-      const how = { operation, scope, mutating, options, pinning, signers, signal, warn }
+      const how = { operation, scope, mutating, options, pinning, signal }
       const evaluated = known.get(operation) ?? (await evaluateAll(policies, inputs, how))
       known.set(operation, evaluated)
       const unscored = found.unscored[scope === 'ivpol' ? 'image' : 'validating']
@@ -180,7 +172,7 @@ async function loadTestPolicies(
 }
 
 /** Keys of unscored policies and of those of other kinds, which compiled policies do not record. */
-function classifyPolicies({ policies }: Inputs, load: LoadOptions) {
+function classifyPolicies({ policies }: Inputs) {
   const unscored = { image: new Set<string>(), validating: new Set<string>() }
   const others = new Set<string>()
   for (const { text } of policies) {
@@ -190,8 +182,7 @@ function classifyPolicies({ policies }: Inputs, load: LoadOptions) {
         if (key === undefined) continue
         const isImage = String(own(value, 'kind')).endsWith('ImageValidatingPolicy')
         const isMutating = isMutatingKind(String(own(value, 'kind')))
-        if (!isOurs(value) || (isMutating && findMissingOptIn('MutatingPolicy', load)))
-          others.add(key)
+        if (!isOurs(value)) others.add(key)
         else if (!isMutating && !isScored(value))
           unscored[isImage ? 'image' : 'validating'].add(key)
       }

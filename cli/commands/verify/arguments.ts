@@ -34,11 +34,6 @@ export class VerifyCommand extends PlainHttpCommand {
       const advice = explainCosignFlag(flag)
       if (advice) this.error(`error: cosign's option '${flag}' is not supported: ${advice}`)
     }
-    if (/\.(rego|cue)$/.test(this.getOptionValue('policy') ?? '')) {
-      this.error(
-        "error: cosign's option '--policy' is not supported: Rego and CUE are not evaluated. Write that file's conditions as validations of a policy, with extractPayload: see docs/guides/sbom.md",
-      )
-    }
     return parsed
   }
 

@@ -6,7 +6,6 @@ import { formatOption, print } from '#cli/common/output/print.ts'
 import { escapePlain } from '#cli/common/output/terminal.ts'
 import { plainHttpOption } from '#cli/common/plain-http.ts'
 import { loadPolicyFolder } from '#cli/common/policy-folder/load.ts'
-import { RenamedOption } from '#cli/common/renamed-option.ts'
 import { formatNote, type ReportNote } from '#cli/config/policy-files.ts'
 import { parseReference } from '#shared/image/reference.ts'
 import { printable } from '#shared/text.ts'
@@ -37,12 +36,9 @@ export function verifyCommand(cli: Cli): Command {
       "Verify an image against a policy's attestors and explain the result of each signature and attestation.",
     )
     .argument('<image>', 'image reference, by tag or digest')
-    .addOption(
-      new RenamedOption(
-        '-p, --policies <path>',
-        "policy document or folder to verify against (default: the config's policies)",
-        { from: '--policy' },
-      ),
+    .option(
+      '-p, --policies <path>',
+      "policy document or folder to verify against (default: the config's policies)",
     )
   return withPrintOptions(withSignerOptions(command))
     .addOption(
@@ -51,7 +47,7 @@ export function verifyCommand(cli: Cli): Command {
         (options) =>
           options.printPolicy ||
           options.addTo !== undefined ||
-          (options.policy === undefined && !hasSignerFlags(options))
+          (options.policies === undefined && !hasSignerFlags(options))
             ? 'optional'
             : 'named',
         'the config with registries, credentials, trusted roots and key services; not searched for with --policies, or a signer without --print-policy or --add-to',
@@ -87,7 +83,7 @@ async function verify(
   const warn = (note: string) => io.err(escapePlain(`countersign verify: ${printable(note)}\n`))
   const run = { io, settings, options, warn, line: command.line, flags: command.options }
   warnOfRepeats(run)
-  if (options.policy !== undefined && hasSignerFlags(options)) throw new CommandError(EITHER)
+  if (options.policies !== undefined && hasSignerFlags(options)) throw new CommandError(EITHER)
   const signer = await readSigner(options, run)
   if (options.printPolicy || options.addTo !== undefined)
     return (await import('./policy/print.ts')).printPolicy(reference, signer, options, run)
@@ -112,7 +108,7 @@ async function chosenDemands(
   { env, warn }: { env: Io['env']; warn(note: string): void },
 ): Promise<Demands> {
   if (signer !== undefined) return { checks: [await toCheck(signer, loading)], validations: [] }
-  const where = options.policy ?? folder
+  const where = options.policies ?? folder
   if (where === undefined) throw new CommandError(EITHER)
   // Admission does not read the variable, and this verdict has to be the same.
   if (env.COSIGN_REPOSITORY)

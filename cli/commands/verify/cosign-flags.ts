@@ -26,6 +26,10 @@ const REFUSED: readonly (readonly [flags: string, advice: string])[] = [
     'leave it out, because no log is ever called. For a log of your own, use --trusted-root',
   ],
   ['--payload --signature --sct', 'attach the signature to the image in its registry'],
+  [
+    '--policy',
+    "Rego and CUE are not evaluated. Write that file's conditions as validations of a policy, with extractPayload, and use --policies: see docs/guides/sbom.md",
+  ],
   ['--private-infrastructure', 'use --insecure-ignore-tlog'],
   ['--sk --slot', 'export the key with `cosign public-key --sk`, and use --key'],
   [

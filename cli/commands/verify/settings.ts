@@ -6,13 +6,14 @@ import { readText } from '#cli/files/read.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
 import type { Config } from '#shared/deployment/config.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
+import { ANY_REACH } from '#shared/policy/types.ts'
 import type { KmsSettings } from '#shared/signature/keys/kms-reference.ts'
 import { hasSignerFlags, type SignerOptions } from './signer-options.ts'
 
 /** The options that say where keys and trust come from. */
 export interface SettingOptions extends SignerOptions {
   config?: string
-  policy?: string
+  policies?: string
   region?: string
   kmsEndpoint?: string[]
   vaultAddress?: string
@@ -52,7 +53,7 @@ async function configured(options: SettingOptions, env: Io['env']): Promise<Sett
   const file = options.config
   if (file === undefined) {
     const trust = await loadTrust([], '', Date.now())
-    const policies = trust.options
+    const policies = { ...trust.options, exceptions: ANY_REACH }
     return {
       kms: kmsSettings(options, env),
       policies,

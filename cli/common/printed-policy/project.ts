@@ -12,12 +12,7 @@ import { toExample } from '#shared/policy/analysis/renamed-globs.ts'
 import { findSharedImage } from '#shared/policy/analysis/shared-image.ts'
 import { namesSigner } from '#shared/policy/analysis/signers.ts'
 import { denies } from '#shared/policy/decide.ts'
-import {
-  getSignerSetting,
-  isDefaultDeny,
-  LISTED_ATTESTATIONS,
-  type SignerSetting,
-} from '#shared/policy/default-deny.ts'
+import { getSignerSetting, isDefaultDeny, type SignerSetting } from '#shared/policy/default-deny.ts'
 import { listObjects, readDocuments } from '#shared/policy/document/read.ts'
 import { Diagnostics, own } from '#shared/policy/document/shape.ts'
 import type { PreparedPolicy } from '#shared/policy/prepare.ts'
@@ -52,7 +47,7 @@ export async function readProject(
 ): Promise<Project> {
   const prepared = await prepareImagePolicies(policies)
   const [cluster] = config?.clusters ?? []
-  const setting = cluster ? getSignerSetting(cluster) : LISTED_ATTESTATIONS
+  const setting = cluster ? getSignerSetting(cluster) : {}
   const rank = (each: PreparedPolicy) =>
     (image && matchesName(each, image) ? 2 : 0) + Number(denies(each.policy))
   const defaultDeny = prepared
@@ -62,7 +57,7 @@ export async function readProject(
     policies,
     copies: config?.registries.copies ?? [],
     setting,
-    signers: prepared.filter(({ policy }) => namesSigner(policy, setting)),
+    signers: prepared.filter(({ policy }) => namesSigner(policy)),
     defaultDeny,
     scope: defaultDeny && (await readScope(defaultDeny)),
   }

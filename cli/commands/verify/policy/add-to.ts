@@ -9,8 +9,7 @@ import { readText } from '#cli/files/read.ts'
 import { replaceText } from '#cli/files/write.ts'
 import { coversImage, listWiderGlobs } from '#shared/policy/analysis/glob-coverage.ts'
 import { addOtherNames } from '#shared/policy/analysis/other-names.ts'
-import { namesSigner } from '#shared/policy/analysis/signers.ts'
-import { ANY_ATTESTATION } from '#shared/policy/default-deny.ts'
+import { verifiesAnything } from '#shared/policy/analysis/signers.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
 import type { ImageReport } from '../report.ts'
 import { printOnStderr } from '../text.ts'
@@ -47,7 +46,7 @@ export async function addToFile(
   const { text } = await readText(file, 'POLICY_INVALID')
   const { policies } = await loadPolicyFolder(file, run.settings.projectPolicies, () => undefined)
   // A scan's policy can be given another signer too.
-  const verifying = policies.filter((each) => namesSigner(each, ANY_ATTESTATION))
+  const verifying = policies.filter(verifiesAnything)
   const signers = await prepareImagePolicies(verifying)
   if (signers.length === 0) throw new Refusal('it has no cluster-wide policy that names a signer')
   const matching = listMatchingSigners({ ...given.project, signers }, reference.text)

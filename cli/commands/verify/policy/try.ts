@@ -1,5 +1,4 @@
 import { matchesName, prepareImagePolicies } from '#cli/common/matching.ts'
-import type { Project } from '#cli/common/printed-policy/project.ts'
 import { applyPolicies } from '#shared/engine/apply-policies.ts'
 import { evaluateWithEvidence } from '#shared/engine/evaluate-with-evidence.ts'
 import type { Finding } from '#shared/engine/finding.ts'
@@ -8,13 +7,11 @@ import { createInstanceState } from '#shared/engine/instance.ts'
 import { withFailingImages } from '#shared/engine/messages/failing-images.ts'
 import type { ImageReference } from '#shared/image/types.ts'
 import { namesSigner } from '#shared/policy/analysis/signers.ts'
-import { isProvenance, LISTED_ATTESTATIONS } from '#shared/policy/default-deny.ts'
 import { matchesConstraints } from '#shared/policy/match.ts'
 import { createView, type RequestView } from '#shared/policy/request-view.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { FactSet } from '#shared/seal/facts.ts'
 import { abortAfter } from '#shared/timeout.ts'
-import { getTypeName } from '#shared/tools/fleet/signers/report.ts'
 import { openQuietly } from '../run.ts'
 import { createPodView, splitValidations } from '../validations.ts'
 import { Refusal } from './advice.ts'
@@ -60,7 +57,7 @@ export async function tryPolicy(
   refuseOwnFailure(changed, first?.finding)
   const isRefusing = matching.includes(changed) && !task.options.requireBoth
   for (const { policy, finding, applies } of outcomes)
-    if (isRefusing && applies && finding?.status === 'fail' && isSigners(policy, task.project))
+    if (isRefusing && applies && finding?.status === 'fail' && namesSigner(policy))
       throw new Refusal(
         `the image would not pass policy ${policy.name}, which matches it too: ${explain(finding)}`,
         `if both policies are for one vendor, keep one: take these images out of ${showFile(policy)}, or delete that policy`,
@@ -127,12 +124,6 @@ function toTried(policy: CompiledPolicy): CompiledPolicy | undefined {
 function omitSelectors(policy: CompiledPolicy): CompiledPolicy {
   const { namespaceSelector: _, objectSelector: __, ...matchConstraints } = policy.matchConstraints
   return { ...policy, matchConstraints }
-}
-
-/** An older config counts a scan as a signer, but a failing scan is no fault of the change. */
-function isSigners(policy: CompiledPolicy, { setting }: Project): boolean {
-  const hasProvenance = policy.attestations.some((each) => isProvenance(getTypeName(each)))
-  return namesSigner(policy, hasProvenance ? setting : LISTED_ATTESTATIONS)
 }
 
 function refuseOwnFailure(policy: CompiledPolicy, finding: Finding | undefined): void {
