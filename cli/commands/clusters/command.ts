@@ -90,8 +90,8 @@ secrets.env and controller.env beside the config.
 
 --with replacements sets that key, and creates the list's role and binding. It also restores a
 binding that was deleted. Together with controller, it lets the controller refresh the list.
-From defaults: "0.7" and Kubernetes 1.36 on, a new list also gets replacements.tags. With that
-key, the command creates or repairs the digest map's role, policy and binding.
+From Kubernetes 1.36 on, a new list also gets replacements.tags. With that key, the command
+creates or repairs the digest map's role, policy and binding. The cluster's pinning stays as it is.
 
 ${EXIT_CODES}
 

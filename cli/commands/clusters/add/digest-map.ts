@@ -1,8 +1,7 @@
 import { badInput } from '#cli/common/errors.ts'
 import { FIELD_MANAGER, type KubeClient, KubeStatusError } from '#shared/cluster/kube-client.ts'
 import { objectPath } from '#shared/cluster/path.ts'
-import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
-import { hasDefault } from '#shared/deployment/defaults.ts'
+import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { objectAt } from '#shared/json/fields.ts'
 import {
   hasSameSpec,
@@ -41,12 +40,8 @@ export async function checkMapKey(found: Inspected): Promise<void> {
  * Decides whether a new list gets `replacements.tags`. The policy and its binding are dry-run,
  * because a managed platform or the login's roles may refuse them, and the list works without.
  */
-export async function choosesMap(
-  plan: Plan,
-  found: Inspected,
-  { defaults }: Pick<Config, 'defaults'>,
-): Promise<boolean> {
-  if (!hasDefault(defaults, 'digestMap') || !(await canHaveMap(found))) return false
+export async function choosesMap(plan: Plan, found: Inspected): Promise<boolean> {
+  if (!(await canHaveMap(found))) return false
   const { policy, binding } = createMap({ name: plan.cluster })
   try {
     for (const object of [policy, binding])

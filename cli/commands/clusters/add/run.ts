@@ -161,7 +161,7 @@ async function planCluster(run: AddRun, plan: Plan, selected: Selected): Promise
   const { keys: ofList, addsTask } = await describeVerifiedList(
     plan,
     { ...entry, ...keys },
-    { found, config: before, flags },
+    { found, flags, hasPin: readDocument(run.planned).pin !== undefined },
   )
   Object.assign(keys, ofList)
   const logins = await describeLogins(plan, found, { ...entry, ...keys }, flags)

@@ -54,21 +54,21 @@ const PINNING_GUIDE = 'docs/reference/verified-list.md#pin-the-workloads'
 /** The command only proposes `pin: workloads`, because it cannot know which tools write the workloads. */
 function warnOfTags({ name, pin, replacements }: ClusterConfig): string[] {
   if (replacements?.tags) return []
-  if (pin !== 'pods')
+  if (pin === 'workloads')
     return [
       `a workload that still names a tag does not come back in an outage until a change of its template pins it: \`countersign audit --cluster ${name}\` names them (${PINNING_GUIDE})`,
     ]
   return [
-    `under pin: pods, a workload that names a tag does not come back in an outage: put digests in your manifests, and those of exempt images also in their exceptions, or add \`pin: workloads\` to the entry of ${name}, and deploy (${PINNING_GUIDE})`,
+    `under pin: pods, a workload that names a tag does not come back in an outage: put digests in your manifests, and those of exempt images also in their exceptions, or set \`pin: workloads\` in the entry of ${name}, and deploy (${PINNING_GUIDE})`,
     `pin: workloads writes digests into templates, so a restart no longer follows a moved tag, Argo CD needs server-side diff, and Terraform's workloads need the annotation ${PIN_ANNOTATION}: pods; ${PINNING_COST}`,
   ]
 }
 
-/** The keys that `--with replacements` adds to an entry. */
+/** The keys that `--with replacements` adds to an entry. `hasPin` is true if the config has `pin` at its top. */
 export async function describeVerifiedList(
   plan: Plan,
   entry: Partial<Entry>,
-  { found, config, flags }: Job,
+  { found, flags, hasPin }: Omit<Job, 'config'> & { hasPin: boolean },
 ): Promise<{ keys: Partial<Entry>; addsTask: boolean }> {
   if (entry.replacements?.tags) await checkMapKey(found)
   if (!flags.with?.includes('replacements')) return { keys: {}, addsTask: false }
@@ -80,9 +80,14 @@ export async function describeVerifiedList(
   plan.changes.push(
     `set replacements, so that Pods stay on the verified list for ${DEFAULT_VALID_HOURS} hours`,
   )
-  const tags = await choosesMap(plan, found, config)
+  const tags = await choosesMap(plan, found)
   if (tags)
     plan.changes.push('set replacements.tags, so that workloads that name tags come back too')
+  const keepsPin = !tags && !hasPin && entry.pin === undefined
+  if (keepsPin)
+    plan.changes.push(
+      'set pin to pods, because a list without replacements.tags would otherwise start to pin workloads',
+    )
   if (!withController)
     plan.warnings.push(
       entry.controller?.sync
@@ -90,7 +95,10 @@ export async function describeVerifiedList(
         : 'the verified list expires unless it is refreshed: run `countersign sync --refresh-only` on a schedule, or run this with --with controller,replacements',
     )
   return {
-    keys: { replacements: { validHours: DEFAULT_VALID_HOURS, ...(tags && { tags }) } },
+    keys: {
+      ...(keepsPin && { pin: 'pods' }),
+      replacements: { validHours: DEFAULT_VALID_HOURS, ...(tags && { tags }) },
+    },
     addsTask,
   }
 }
