@@ -7,7 +7,6 @@ import { CommandError } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
 import { openCloudKeys, withUserLogins } from '#cli/common/logins/cloud-keys.ts'
 import { formatOption, listWarnings, print } from '#cli/common/output/print.ts'
-import { RenamedOption } from '#cli/common/renamed-option.ts'
 import { describeRolloutOrder } from '#cli/common/rollout-order.ts'
 import { readConfig } from '#cli/config/files.ts'
 import { writeWhole } from '#cli/files/write.ts'
@@ -34,7 +33,7 @@ interface BundleOptions {
   sequence?: string
   expiresIn?: string
   pinKeys?: true
-  check?: string
+  inspect?: string
   output: Format
 }
 
@@ -55,20 +54,14 @@ export function bundleCommand(cli: Cli): Command {
       'time until the bundle expires, such as 36h or 30d (default: no expiry)',
     )
     .option('--pin-keys', 'fetch public keys from AWS, Azure and Google Cloud now and embed them')
-    .addOption(
-      new RenamedOption(
-        '--inspect <file>',
-        'verify this bundle and show its contents; writes nothing',
-        { from: '--check' },
-      ),
-    )
+    .option('--inspect <file>', 'verify this bundle and show its contents; writes nothing')
     .addOption(formatOption())
     .addHelpText('after', HELP)
     .action(
       cli.action('bundle', (options: BundleOptions) =>
-        options.check === undefined
+        options.inspect === undefined
           ? make(cli.io, options, Date.now())
-          : check(cli.io, { ...options, check: options.check }, Date.now()),
+          : inspect(cli.io, { ...options, inspect: options.inspect }, Date.now()),
       ),
     )
 }
@@ -101,14 +94,14 @@ function adviseChecks(policyFolder: string): string {
   return `Nothing checks these policies before they get traffic: run \`countersign audit --policies ${policyFolder}\` before you upload the bundle, and \`countersign status\` after.\n`
 }
 
-async function check(
+async function inspect(
   io: Io,
-  options: BundleOptions & { check: string },
+  options: BundleOptions & { inspect: string },
   now: number,
 ): Promise<ExitCode> {
   const { config } = await readConfig(options.config)
   getSettings(config, options.config)
-  const verdict = await getVerdict(options.check, {
+  const verdict = await getVerdict(options.inspect, {
     config,
     platform: createPlatform(io, config),
     now,

@@ -6,23 +6,14 @@ import { kmsSigner, localSigner } from '#cli/signing/keys.ts'
 import { getAudience, PAYLOAD_TYPE, POLICY_FORMAT } from '#functions/policy-bundle/payload.ts'
 import { type Bytes, toBase64, utf8 } from '#shared/bytes.ts'
 import type { Config, PolicyBundleConfig } from '#shared/deployment/config.ts'
-import { hasDefault } from '#shared/deployment/defaults.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
-import { packPolicies, packSimilarPolicies } from '#shared/deployment/packing.ts'
-import type { PackedPolicies } from '#shared/deployment/unpacking.ts'
+import { packSimilarPolicies } from '#shared/deployment/packing.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { type JsonValue, stringifyJson } from '#shared/json.ts'
-import {
-  MAX_POLICY_BUNDLE_BYTES,
-  MAX_POLICY_BUNDLE_POLICIES,
-} from '#shared/limits/policy-bundle.ts'
-import { KIB } from '#shared/limits/units.ts'
+import { MAX_POLICY_BUNDLE_POLICIES } from '#shared/limits/policy-bundle.ts'
 import { policyKeys } from '#shared/policy/types.ts'
 import { preAuthenticationEncoding } from '#shared/signature/dsse.ts'
 import { resolveKeyReference, resolveKmsKey } from '#shared/signature/keys/kms-reference.ts'
-
-/** The largest payload that fits into a bundle in base64, beside the envelope and its signature. */
-const MAX_PAYLOAD_BYTES = ((MAX_POLICY_BUNDLE_BYTES - 2 * KIB) / 4) * 3
 
 export interface BundleTimes {
   sequence: number
@@ -46,30 +37,25 @@ export function createPayload(
   { config, policies, background }: Deployment,
   { sequence, issuedAt, expiresAt }: BundleTimes,
 ): Bytes {
+  const count = policyKeys(policies).length
+  if (count > MAX_POLICY_BUNDLE_POLICIES) {
+    throw invalid(
+      `${count} policies are too many for a policy bundle, since a function can check ${MAX_POLICY_BUNDLE_POLICIES} before its first request times out. Give each vendor one policy for all its repositories, or remove policyBundle from the config and deploy the policies with the functions`,
+    )
+  }
   const { pinned } = config.kms
-  const rest = {
+  const payload = {
     format: POLICY_FORMAT,
     audience: getAudience(config),
     sequence,
     issuedAt: new Date(issuedAt).toISOString(),
     ...(expiresAt !== undefined && { expiresAt: new Date(expiresAt).toISOString() }),
     ...(pinned !== undefined && { pinned }),
+    ...packSimilarPolicies(policies),
+    ...(background !== undefined && { background }),
   }
-  const encode = (packed: PackedPolicies) => {
-    const payload = { ...rest, ...packed, ...(background !== undefined && { background }) }
-    // JSON by construction; interfaces just have no index signature.
-    return utf8(stringifyJson(payload as unknown as JsonValue))
-  }
-  const isTooMany = policyKeys(policies).length > MAX_POLICY_BUNDLE_POLICIES
-  // Functions before 0.9 refuse the small form, so an older config gets it only if it has to.
-  if (isTooMany || !hasDefault(config.defaults, 'smallBundles')) {
-    const large = encode(packPolicies(policies))
-    if (large.length <= MAX_PAYLOAD_BYTES) return large
-  }
-  if (!isTooMany) return encode(packSimilarPolicies(policies))
-  throw invalid(
-    `${policyKeys(policies).length} policies are too many for a policy bundle, since a function can check ${MAX_POLICY_BUNDLE_POLICIES} before its first request times out. Give each vendor one policy for all its repositories, or remove policyBundle from the config and deploy the policies with the functions`,
-  )
+  // JSON by construction; interfaces just have no index signature.
+  return utf8(stringifyJson(payload as unknown as JsonValue))
 }
 
 /** Signs the payload and returns the DSSE envelope as JSON. */

@@ -1,7 +1,6 @@
 import { Command } from 'commander'
 import { configOption } from '#cli/common/config-option.ts'
 import type { Cli } from '#cli/common/io.ts'
-import { RenamedOption } from '#cli/common/renamed-option.ts'
 import { DEFAULT_SHUTDOWN_TIMEOUT_SECONDS } from '#shared/limits/server.ts'
 import type { ServeOptions } from './settings.ts'
 
@@ -17,17 +16,10 @@ export function serveCommand(cli: Cli): Command {
     .option('--tls-cert <file>', 'PEM certificate, followed by its intermediates')
     .option('--tls-key <file>', 'its PEM private key')
     .option('--client-ca <file>', 'PEM CAs of client certificates, for clusters with mtls')
-    .addOption(
-      new RenamedOption('--behind-proxy', 'serve plain HTTP, behind a proxy that terminates TLS', {
-        from: '--plain-http',
-      }),
-    )
-    .addOption(
-      new RenamedOption(
-        '--listen <address>',
-        'address to listen on (default: every interface; 127.0.0.1 with --behind-proxy)',
-        { from: '--host' },
-      ),
+    .option('--behind-proxy', 'serve plain HTTP, behind a proxy that terminates TLS')
+    .option(
+      '--listen <address>',
+      'address to listen on (default: every interface; 127.0.0.1 with --behind-proxy)',
     )
     .option('--port <number>', 'port to listen on', '8443')
     .option('--workers <number>', 'processes that handle reviews, or auto for one per core', '1')

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import { setTimeout } from 'node:timers/promises'
-import { getHeapStatistics, setFlagsFromString } from 'node:v8'
+import { getHeapStatistics } from 'node:v8'
 import { listen } from '#cli/common/listen.ts'
 import type { Samples } from '#cli/common/metrics/samples.ts'
 import { serverPlatform } from '#cli/common/server-platform.ts'
@@ -87,7 +87,6 @@ async function prepare(
     serverBundles,
   })
   await app.prepare()
-  keepOptimizedCode()
   const run = (server: Omit<NodeServer, 'port'>): Omit<RunningServer, 'port'> => {
     const ticks = setInterval(() => void app.refresh(), TICK_MS)
     return {
@@ -194,17 +193,4 @@ class ServerApp implements App {
     if (this.isStopping) return 'stopping'
     return this.#hadPolicies ? undefined : 'no policy bundle yet'
   }
-}
-
-/**
- * When a server falls idle, V8 collects its garbage in a mode that also drops the shapes of objects
- * which live only during a review, and all optimized code that knows them. The next thousands of
- * Pods then run slow code. With this flag V8 makes an ordinary collection, which keeps them.
- *
- * Changing a flag invalidates Node's code cache, so call this once the code is loaded.
- */
-function keepOptimizedCode(): void {
-  // This is the V8 of Node 24. Those of Node 20, 22 and 26 lack the flag, and would print an error.
-  if (process.versions.v8.startsWith('13.6.'))
-    setFlagsFromString('--no-memory-reducer-favors-memory')
 }

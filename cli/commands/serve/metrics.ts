@@ -112,7 +112,7 @@ export class WorkerMetrics {
   /**
    * Series used in alerts start at zero, because `rate` misses the first increment of a new one.
    */
-  constructor({ clusters, policyBundle, events, staleWebhooks }: Config) {
+  constructor({ clusters, policyBundle, events }: Config) {
     for (const { name: cluster, imageReview } of clusters) {
       for (const phase of ['mutate', 'validate', ...(imageReview ? ['image-review'] : [])]) {
         const labels = { cluster, phase }
@@ -121,8 +121,7 @@ export class WorkerMetrics {
         this.#registryCalls.inc(labels, 0)
         this.#kmsCalls.inc(labels, 0)
         this.#unknownLogs.inc(labels, 0)
-        if (staleWebhooks === 'evaluate' && phase !== 'image-review')
-          this.#staleWebhooks.inc(labels, 0)
+        if (phase !== 'image-review') this.#staleWebhooks.inc(labels, 0)
       }
     }
     this.#errors.inc(0)

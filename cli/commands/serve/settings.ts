@@ -17,8 +17,8 @@ export interface ServeOptions {
   tlsCert?: string
   tlsKey?: string
   clientCa?: string
-  plainHttp?: true
-  host?: string
+  behindProxy?: true
+  listen?: string
   port: string
   workers: string
   metricsPort?: string
@@ -47,7 +47,7 @@ export const ADDRESS_FLAGS = { host: '--listen', port: '--port' }
 export function parseSettings(options: ServeOptions): ServeSettings {
   const { workers, metricsPort, metricsHost } = options
   // URLs contain tokens, so plain HTTP listens on loopback unless `--listen` says otherwise.
-  const host = parseHost('--listen', options.host) ?? (options.plainHttp && '127.0.0.1')
+  const host = parseHost('--listen', options.listen) ?? (options.behindProxy && '127.0.0.1')
   if (metricsHost !== undefined && metricsPort === undefined) {
     throw badInput('--metrics-host needs --metrics-port')
   }
@@ -74,8 +74,8 @@ export function parseSettings(options: ServeOptions): ServeSettings {
 }
 
 function getTlsFiles(options: ServeOptions): TlsFiles | undefined {
-  const { tlsCert: cert, tlsKey: key, clientCa, plainHttp } = options
-  if (plainHttp) {
+  const { tlsCert: cert, tlsKey: key, clientCa, behindProxy } = options
+  if (behindProxy) {
     if ((cert ?? key ?? clientCa) === undefined) return undefined
     throw badInput('--behind-proxy cannot be used with --tls-cert, --tls-key or --client-ca')
   }
