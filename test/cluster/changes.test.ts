@@ -1,21 +1,12 @@
 // @module-tag full
 
-import path from 'node:path'
 import { expect, test } from 'vitest'
 import { tracing } from '#test/fakes/pod-mutations.ts'
-import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
 import { DOCTOR_SAYS } from '#test/sentences/status.ts'
-import { DRY_RUN_SAYS } from '#test/sentences/sync.ts'
-import {
-  buildRelease,
-  commitGood,
-  listRunbookSteps,
-  listStepsToVersion,
-  TO_POLICIES,
-} from './parts/going-back.ts'
+import { commitGood, listRunbookSteps, TO_POLICIES } from './parts/going-back.ts'
 import { readBlocks } from './parts/guide.ts'
 import { underLoad } from './parts/load.ts'
-import { outcomesOf, pod } from './parts/objects.ts'
+import { pod } from './parts/objects.ts'
 import { matching, ownWebhooks, UNSIGNED } from './parts/policies.ts'
 import { describeCluster, images, ns, stage } from './parts/suite.ts'
 import { validatingPolicy } from './parts/validating.ts'
@@ -54,7 +45,7 @@ async function deploy(): Promise<void> {
 
 const sync = async () => succeeded(await follow('Changing policies'))
 
-/** The policies before any change under `staleWebhooks: evaluate`, and after each kind of change. */
+/** The policies before any change, and after each kind of change. */
 function listChanges() {
   const about = (name: string, expression: string) =>
     stage.policy(name, { matchImageReferences: [{ expression }] })
@@ -92,9 +83,9 @@ async function companions(): Promise<string> {
 }
 
 /** Commits a project, and then installs a first MutatingPolicy with a policy that needs its work. */
-async function installAfterGoodCommit(settings: { staleWebhooks?: 'evaluate' }): Promise<void> {
+async function installAfterGoodCommit(): Promise<void> {
   const { project } = stage
-  const good = { ...named('signed'), cluster: { context: 'test' }, ...settings }
+  const good = { ...named('signed'), cluster: { context: 'test' } }
   project.write(good)
   succeeded(await project.shell(commitGood('countersign.yaml policies')))
   const isTraced = "object.metadata.?labels.?trail.orValue('') != ''"
@@ -102,22 +93,11 @@ async function installAfterGoodCommit(settings: { staleWebhooks?: 'evaluate' }):
   await stage.install({ ...good, policies: [...good.policies, tracing('a'), needing] })
 }
 
-/** The steps of a block of the runbook. `release` is the command that `npm ci` would install. */
-function toSteps(lines: string[], release?: string): (() => Promise<unknown>)[] {
-  const { project, functions, workspace } = stage
-  const run = async (line: string) => {
-    succeeded(await project.shell(release ? `CLI=${release}; ${line}` : line))
-    await stage.neighbours.inForce()
-  }
-  const deployRelease = async () => {
-    await run(`countersign build --out ${ns.name}`)
-    await functions.deploy(path.join(workspace.folder, ns.name, 'lambda'))
-  }
-  return lines
-    .filter((line) => !line.startsWith('npm ci'))
-    .map((line) =>
-      line !== 'npm run deploy' ? () => run(line) : release ? deployRelease : project.deploy,
-    )
+/** Runs a command of the runbook. */
+async function take(line: string): Promise<void> {
+  if (line === 'npm run deploy') return stage.project.deploy()
+  succeeded(await stage.project.shell(line))
+  await stage.neighbours.inForce()
 }
 
 describeCluster('changes to a running installation', () => {
@@ -143,8 +123,6 @@ describeCluster('changes to a running installation', () => {
   test('the first sync ends a trial whose webhooks were applied by hand', async () => {
     const setUp = (action: string) => ({
       policies: [stage.policy('signed', { validationActions: [action] })],
-      staleWebhooks: 'evaluate' as const,
-      trialUntilDeny: true,
       cluster: { context: 'test' },
     })
     await stage.install(setUp('Audit'))
@@ -158,20 +136,16 @@ describeCluster('changes to a running installation', () => {
     expect(refusal).toContain('failed calling webhook')
   })
 
-  test('under evaluate, policies change and roll back under load in either order, without a wrong verdict', async () => {
+  test('policies change and roll back under load in either order, without a wrong verdict', async () => {
     const { project } = stage
     const { before, split, moved } = listChanges()
     const write = (policies: object[]) => async () =>
-      project.write({ policies, cluster: { context: 'test' }, staleWebhooks: 'evaluate' })
+      project.write({ policies, cluster: { context: 'test' } })
     const warnings = async () =>
       (await ns.kubectl('create --dry-run=server -f -', pod(images.signed.tag))).stderr
     const isStale = async () => expect(await warnings()).toMatch(/^Warning: .*countersign sync`\n$/)
     const isCurrent = async () => expect(await warnings()).toBe('')
-    await stage.install({ policies: before })
-    // The deployed functions still say deny, whatever the files say.
-    await write(moved)()
-    await expect(sync()).rejects.toThrow(DRY_RUN_SAYS.deployFirst)
-    await underLoad(write(before), project.deploy, isStale, sync, isCurrent)
+    await stage.install({ policies: before, cluster: { context: 'test' } })
     for (const policies of [split, before])
       await underLoad(write(policies), project.deploy, isStale, sync, isCurrent)
     for (const policies of [moved, before])
@@ -179,50 +153,10 @@ describeCluster('changes to a running installation', () => {
     await expect.poll(() => ns.audited()).toContain('image-policy-stale-webhook')
   })
 
-  test.each([
-    ['deny', {}, 1],
-    ['evaluate', { staleWebhooks: 'evaluate' }, 0],
-  ] as const)(
-    'under %s, the runbook goes back from a first MutatingPolicy without a wrong verdict',
-    async (_, settings, block) => {
-      await installAfterGoodCommit(settings)
-      await underLoad(...toSteps(listRunbookSteps(TO_POLICIES, block)))
-      expect((await ns.create(pod(images.signed.tag))).metadata.labels?.trail).toBeUndefined()
-    },
-  )
-
-  test.for(['a9155503', '445d737d'])(
-    'the runbook goes back to the release %s without a wrong verdict',
-    { timeout: 900_000 },
-    async (commit) => {
-      const release = await buildRelease(stage.workspace, commit)
-      await installAfterGoodCommit({ staleWebhooks: 'evaluate' })
-      await underLoad(
-        ...toSteps(listRunbookSteps(TO_POLICIES)),
-        ...toSteps(listStepsToVersion(), release),
-      )
-    },
-  )
-
-  test('under deny, a policy is renamed under load, by adding one and removing one, without a wrong verdict', async () => {
-    await stage.install(named('old'))
-    stage.project.write(named('old', 'new'))
-    await underLoad(deploy)
-    stage.project.write(named('new'))
-    await underLoad(apply, async () => expect(await check()).toBe('ok'), deploy)
-    expect(outcomesOf(await ns.create(pod(images.signed.tag)))).toEqual({ new: 'pass' })
-  })
-
-  test('under deny, a removal that is deployed first, against the doctor, denies all until it is applied', async () => {
-    await stage.install(named('signed', 'old'))
-    stage.project.write(named('signed'))
-    expect(await check()).toBeOneOf(['warn', 'FAIL'])
-    await stage.project.deploy()
-    expect(await ns.refusal('create -f -', pod(images.signed.tag))).toMatch(
-      ADMISSION_SAYS.staleWebhook('old'),
-    )
-    await apply()
-    await ns.create(pod(images.signed.tag))
+  test('the runbook goes back from a first MutatingPolicy without a wrong verdict', async () => {
+    await installAfterGoodCommit()
+    await underLoad(...listRunbookSteps(TO_POLICIES).map((line) => () => take(line)))
+    expect((await ns.create(pod(images.signed.tag))).metadata.labels?.trail).toBeUndefined()
   })
 
   test('policies are removed under load without a wrong verdict, and their companions go with them', async () => {

@@ -48,7 +48,6 @@ describe.skipIf(MISSING.length > 0 || isMissing('moto_server'))('clusters add an
     await succeeds('clusters add shop-eu shop-us --yes')
     edit('    context: arn', '    cidrs: [203.0.113.0/24]\n$&')
     edit('    context: gke', '    policies: [signed-images]\n$&')
-    edit('policies: policies\n', '$&validatingPolicies: true\n')
     home.write('project/policies/listed.yaml', READS_CONFIG_MAP)
     const line =
       'clusters add shop-eu --with controller,events,api,pull-secrets --pull-secret-namespaces default'

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest'
 import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
 import { OUTCOMES, pod, SEAL, workload } from './parts/objects.ts'
 import { matching } from './parts/policies.ts'
-import { describeCluster, images, installed, ns, stage } from './parts/suite.ts'
+import { describeCluster, images, installed, ns, PINNING_WORKLOADS, stage } from './parts/suite.ts'
 
 /** What a dry run says. API servers take up their own policies a second or so after they were written, so scenarios poll it. */
 async function said(line: string, input?: object): Promise<string> {
@@ -16,6 +16,7 @@ describeCluster('companion policies', () => {
     installed(() => ({
       policies: [stage.policy('signed', { matchConstraints: matching(['pods'], ['CREATE']) })],
       flags: '--companion',
+      ...PINNING_WORKLOADS,
     }))
 
     test.each([SEAL, OUTCOMES])('a user may remove %s and may not write it', async (key) => {

@@ -52,9 +52,6 @@ output "functions" {
 const createConfig = (server: string) => ({
   policies: 'signed',
   endpoint: ENDPOINT,
-  // A policy bundle changes the policies, and the webhooks stay.
-  staleWebhooks: 'evaluate',
-  deployCheck: 'stop',
   kms: { region: REGION },
   outcomes: { key: { kms: 'awskms:///alias/seal' } },
   registries: {

@@ -1,3 +1,4 @@
+// @module-tag full
 import { beforeAll, describe, expect, test } from 'vitest'
 import { stringify } from 'yaml'
 import { DIGEST_MAP_MINOR } from '#shared/tools/webhook/digest-map/format.ts'

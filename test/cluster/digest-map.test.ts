@@ -290,7 +290,7 @@ function testMap(): void {
       const { project } = stage
       const release = async (webhooks: object) => {
         const cluster = { pin: 'pods', webhooks: { caFile: 'ca.pem', ...webhooks } }
-        project.write({ policies: [stage.policy('signed')], defaults: '0.7', cluster })
+        project.write({ policies: [stage.policy('signed')], cluster })
         await project.deploy()
         await project.countersign('sync')
         await stage.neighbours.inForce()

@@ -1,3 +1,4 @@
+// @module-tag full
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
@@ -47,7 +48,7 @@ async function run(line: string) {
 async function release({ policies, hasMap }: DrawnCluster): Promise<void> {
   const { project, plane } = stage
   const cluster = { context: 'test', replacements: hasMap ? { tags: true } : {} }
-  project.write({ policies, defaults: '0.7', cluster })
+  project.write({ policies, cluster })
   const objects = [createList('prod-eu'), hasMap ? createMap({ name: 'prod-eu' }) : {}]
   const items = objects.flatMap((each) => Object.values(each))
   if (mayMap) succeeded(await plane.kubectl(formatMapDeletion(MAP_KINDS, '').trim()))

@@ -22,6 +22,7 @@ describeCluster('GitOps', () => {
     if (pin === 'pods') {
       test("the guide's annotation pins one workload from its next image on", chooseForOneWorkload)
       test("the guide's steps unpin a workload whose tag stays the same", unpinWorkload)
+      test("an apply keeps the guide's digest, and undoes one set by hand", pinInPlaceAndEdit)
       return
     }
 
@@ -36,12 +37,6 @@ describeCluster('GitOps', () => {
       'a release of Helm 4 that got its digest as the guide says can be upgraded and rolled back',
       pinHelmRelease,
     )
-  })
-
-  describe('with pin: pods and defaults', () => {
-    installed(() => ({ defaults: '0.7', cluster: { pin: 'pods' } }))
-
-    test("an apply keeps the guide's digest, and undoes one set by hand", pinInPlaceAndEdit)
   })
 
   describe('with pinned workloads and replacements', () => {

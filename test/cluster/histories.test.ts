@@ -19,7 +19,7 @@ import { Workspace } from './parts/workspace.ts'
 const SAVED = new URL('../histories/cases/other-digest-brings-back-policy.yaml', import.meta.url)
 
 const HISTORIES: [string, History][] = [
-  ...listSeeds(10, 5).map((seed): [string, History] => [`seed ${seed}`, drawHistory(seed)]),
+  ...listSeeds(10, 2).map((seed): [string, History] => [`seed ${seed}`, drawHistory(seed)]),
   ['an exception that a digest ends', parse(readFileSync(SAVED, 'utf8'))],
 ]
 

@@ -1,3 +1,4 @@
+// @module-tag full
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { objectAt, withMetadata } from '#shared/json/fields.ts'
 import { type JsonObject, stringifyJson } from '#shared/json.ts'

@@ -52,7 +52,6 @@ describeCluster('the guide "Allow only known signers"', () => {
     const own = { publicKey: read(workspace, 'team.pub'), images: [`${registry.host}/shop/*`] }
     await stage.install({
       policies: [parse(renderPolicy({ ...own, action: 'Deny' }))],
-      defaults: '0.10',
       cluster: { context: 'test' },
     })
     for (const [at, image] of running.entries()) {

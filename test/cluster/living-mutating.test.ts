@@ -37,8 +37,7 @@ const TRACING = [
 const rewrite = () => rewriting(ORIGIN, stage.registry.host)
 const setUp = (policies: object[], cluster: object = {}): Setup => ({
   policies: [stage.policy('signed'), rewrite(), secret, ...policies],
-  staleWebhooks: 'evaluate',
-  cluster: { context: 'test', ...cluster },
+  cluster: { context: 'test', pin: 'workloads', ...cluster },
 })
 
 async function getTrail(): Promise<string | undefined> {
@@ -373,11 +372,7 @@ describeCluster('objects under MutatingPolicies', () => {
       'a project with no other policies is synced once its routes are served, and is then protected',
       FULL_ONLY,
       async () => {
-        await deploy({
-          ...setUp([]),
-          policies: [tracing('b'), tracing(`${ns.name}/a`)],
-          staleWebhooks: 'evaluate',
-        })
+        await deploy({ ...setUp([]), policies: [tracing('b'), tracing(`${ns.name}/a`)] })
         const { stdout, stderr } = await stage.functions.while({ mutate: 'unrouted' }, () =>
           stage.project.shell(SYNC),
         )

@@ -1,10 +1,10 @@
 import { beforeAll, describe, expect, test } from 'vitest'
 import { FULL_ONLY } from '#test/runner/full.ts'
-import { describeVariants, testVariants } from '#test/runner/variants.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { imagesOf, ownedBy, pod, type Workload, workload } from './parts/objects.ts'
 import { DENIED, matching, UNSIGNED } from './parts/policies.ts'
 import { defineRollouts, ROLLOUT } from './parts/rollouts.ts'
-import { describeCluster, images, installed, ns, stage } from './parts/suite.ts'
+import { describeCluster, images, installed, ns, PINNING_WORKLOADS, stage } from './parts/suite.ts'
 
 /** Applies a manifest that names a tag, and expects that doing so again would change nothing and does change nothing. */
 async function appliesTwice(kind: Workload, side: 'client' | 'server'): Promise<void> {
@@ -24,8 +24,8 @@ async function appliesTwice(kind: Workload, side: 'client' | 'server'): Promise<
 describeCluster('objects that were admitted', () => {
   beforeAll(defineRollouts)
 
-  describeVariants(['Deny', 'Audit', 'Warn'])('under %s', (action) => {
-    installed(() => ({ policies: [stage.policy('signed', { validationActions: [action] })] }))
+  describe('under a policy about Pods', () => {
+    installed(() => PINNING_WORKLOADS)
 
     test('a new Deployment rolls out and comes to rest with its ReplicaSet', async () => {
       await ns.kubectl(`create deployment web --replicas=2 --image=${images.signed.tag}`)
@@ -87,6 +87,7 @@ describeCluster('objects that were admitted', () => {
   describe('under a policy about creations alone', FULL_ONLY, () => {
     installed(() => ({
       policies: [stage.policy('signed', { matchConstraints: matching(['pods'], ['CREATE']) })],
+      ...PINNING_WORKLOADS,
     }))
 
     test.each([
@@ -117,7 +118,7 @@ describeCluster('objects that were admitted', () => {
         },
       ],
     }
-    installed(() => ({ policies: [stage.policy('signed', spec)] }))
+    installed(() => ({ policies: [stage.policy('signed', spec)], ...PINNING_WORKLOADS }))
 
     test('that of a Deployment is judged, since its Pods are not, and is never patched', async () => {
       await ns.create(workload('Deployment', images.unsigned.pinned, { name: 'bad' }))
@@ -129,7 +130,7 @@ describeCluster('objects that were admitted', () => {
   })
 
   describe('when they are rolled out again', FULL_ONLY, () => {
-    installed()
+    installed(() => PINNING_WORKLOADS)
 
     test('a tag that has moved is taken up only when somebody names its digest', async () => {
       const first = await stage.registry.push(ns.name, { key: 'team' })

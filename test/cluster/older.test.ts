@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { describeVariants } from '#test/runner/variants.ts'
 import { type KubeObject, pod, workload } from './parts/objects.ts'
 import { DENIED, UNSIGNED } from './parts/policies.ts'
-import { describeCluster, images, installed, ns, stage } from './parts/suite.ts'
+import { describeCluster, images, installed, ns, PINNING_WORKLOADS, stage } from './parts/suite.ts'
 
 /** An object with so many Pods, all made before Countersign was turned on. */
 function old(object: KubeObject, pods = 1): Promise<KubeObject> {
@@ -16,7 +16,10 @@ function old(object: KubeObject, pods = 1): Promise<KubeObject> {
 
 describeCluster('objects from before the webhooks', () => {
   describeVariants(['Deny', 'Audit', 'Warn'])('under %s', (action) => {
-    installed(() => ({ policies: [stage.policy('signed', { validationActions: [action] })] }))
+    installed(() => ({
+      policies: [stage.policy('signed', { validationActions: [action] })],
+      ...PINNING_WORKLOADS,
+    }))
 
     test('a Deployment that names a tag is scaled in its one ReplicaSet', async () => {
       const { tag, pinned } = images.signed
@@ -25,7 +28,7 @@ describeCluster('objects from before the webhooks', () => {
       await ns.rollOut()
       await ns.atRest()
       expect(await ns.images('ReplicaSet')).toEqual([tag])
-      expect((await ns.images('Pod')).sort()).toEqual([tag, pinned])
+      expect((await ns.images('Pod')).sort()).toEqual([tag, action === 'Deny' ? pinned : tag])
     })
 
     test('a label on a running Pod does not pin its image', async () => {

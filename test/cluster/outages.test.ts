@@ -14,7 +14,7 @@ import {
   readSection,
 } from './parts/guide.ts'
 import { outcomesOf, pod, workload } from './parts/objects.ts'
-import { DENIED, matching, ownWebhooks, signedPolicy, trusting } from './parts/policies.ts'
+import { DEFAULT_DENY, DENIED, matching, ownWebhooks, trusting } from './parts/policies.ts'
 import { describeCluster, images, installed, ns, stage } from './parts/suite.ts'
 import { validatingPolicy } from './parts/validating.ts'
 import { succeeded } from './parts/workspace.ts'
@@ -23,13 +23,6 @@ const STATES = [
   ['down', /EOF|connection reset/],
   ['slow', /deadline exceeded|Timeout exceeded/],
 ] as const
-
-const DEFAULT_DENY = signedPolicy('default-deny', {
-  matchImageReferences: [{ glob: '*' }],
-  attestors: [],
-  validations: [{ expression: 'true' }],
-  validationConfigurations: { required: true, mutateDigest: false, verifyDigest: false },
-})
 
 /** Short timeouts for the phases that will not answer, which are waited for to the end. */
 function impatient(...phases: string[]): object {
@@ -106,7 +99,6 @@ describeCluster('outages', () => {
   ])('of a busy mutate, %s', (_, others) => {
     // The signer has its own webhooks, so that the API server may show either denial.
     installed(() => ({
-      defaults: '0.10',
       policies: [stage.policy('signed', ownWebhooks('signed')), ...others],
     }))
 

@@ -13,7 +13,7 @@ import {
 } from './parts/moving-tags.ts'
 import { type KubeObject, type Workload, workload } from './parts/objects.ts'
 import { DENIED, exception, matching, UNSIGNED } from './parts/policies.ts'
-import { describeCluster, images, installed, ns, stage } from './parts/suite.ts'
+import { describeCluster, images, installed, ns, PINNING_WORKLOADS, stage } from './parts/suite.ts'
 
 const WITH_VOLUMES = {
   images: [
@@ -58,6 +58,7 @@ describeCluster('pinning', () => {
           matchConstraints: matching(['pods'], operations),
         }),
       ],
+      ...PINNING_WORKLOADS,
     }))
 
     testVariants(['Pod', 'Job', 'Deployment'] as const)(
@@ -87,6 +88,7 @@ describeCluster('pinning', () => {
         stage.policy('signed'),
         exception('vendor', { images: [`${stage.registry.host}/vendor/*:1`] }),
       ],
+      ...PINNING_WORKLOADS,
     }))
 
     test('a Deployment keeps the tag, and makes Pods after the vendor has pushed it again', async () => {
@@ -106,9 +108,9 @@ describeCluster('pinning', () => {
     })
   })
 
-  describe('by default', () => {
+  describe('with pin: workloads', () => {
     // These tests push one tag again within the seconds for which its digest is remembered.
-    installed(() => ({ registries: { tagCacheSeconds: 0 } }))
+    installed(() => ({ ...PINNING_WORKLOADS, registries: { tagCacheSeconds: 0 } }))
 
     test('kubectl warns of a tag that has moved, and of a digest that is gone', async () => {
       const first = await stage.registry.push(ns.name, { key: 'team' })
@@ -161,21 +163,21 @@ describeCluster('pinning', () => {
 
   describe.each([
     { name: 'pin: pods', cluster: { pin: 'pods' } },
-    { name: 'mode: audit', cluster: { mode: 'audit' } },
+    { name: 'mode: audit', cluster: { mode: 'audit', pin: 'workloads' } },
   ] as const)('with $name', FULL_ONLY, ({ cluster }) => {
-    installed(() => ({ cluster }))
-
-    test('a digest that is stored already stays, so that switching restarts nothing', async () => {
-      await stage.beforeWebhooks(() =>
-        ns.kubectl('apply -f -', workload('Deployment', images.signed.pinned)),
-      )
-      await ns.kubectl('apply -f -', workload('Deployment', images.signed.tag))
+    test('a digest that Countersign has added stays, so that switching restarts nothing', async () => {
+      const policies = [stage.policy('signed')]
+      const apply = () => ns.kubectl('apply -f -', workload('Deployment', images.signed.tag))
+      await stage.install({ policies, ...PINNING_WORKLOADS })
+      await apply()
+      await stage.install({ policies, cluster })
+      await apply()
       expect(await ns.images('Deployment')).toEqual([images.signed.pinned])
     })
   })
 
   describe('in audit mode', FULL_ONLY, () => {
-    installed(() => ({ cluster: { mode: 'audit' } }))
+    installed(() => ({ cluster: { mode: 'audit', pin: 'workloads' } }))
 
     test('a Deployment is stored as it was written, and has no diff', async () => {
       const manifest = workload('Deployment', images.signed.tag)
@@ -209,22 +211,14 @@ describeCluster('pinning', () => {
   describe('on trial', FULL_ONLY, () => {
     installed(() => ({
       policies: [stage.policy('signed', { validationActions: ['Audit'] })],
-      trialUntilDeny: true,
+      ...PINNING_WORKLOADS,
     }))
 
-    test.each([
-      { apiVersion: 'databases.example.test/v1', stored: 'tag' },
-      { apiVersion: 'apps/v1', stored: 'pinned' },
-    ] as const)('a Pod of a controller in $apiVersion gets the $stored image', async (row) => {
-      const { apiVersion, stored } = row
-      const ownerReferences = [
-        { apiVersion, kind: 'StatefulSet', name: 'db', uid: 'a', controller: true },
-      ]
-      const { stdout, stderr } = await ns.kubectl(
-        'create --dry-run=server -o jsonpath={.spec.containers[0].image} -f -',
-        workload('Pod', images.signed.tag, { ownerReferences }),
-      )
-      expect([stdout, stderr]).toEqual([images.signed[stored], ''])
+    test('a Deployment and its Pod keep their tag', async () => {
+      const { tag } = images.signed
+      expect((await ns.kubectl('create -f -', workload('Deployment', tag))).stderr).toBe('')
+      await expect.poll(() => ns.images('Pod')).toEqual([tag])
+      expect(await ns.images('Deployment')).toEqual([tag])
     })
   })
 })

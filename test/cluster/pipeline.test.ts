@@ -1,5 +1,5 @@
 // @module-tag full
-import { appendFileSync, readFileSync, symlinkSync } from 'node:fs'
+import { readFileSync, symlinkSync } from 'node:fs'
 import { createServer } from 'node:http'
 import path from 'node:path'
 import { beforeAll, expect, onTestFinished, test } from 'vitest'
@@ -76,10 +76,7 @@ async function run(name: 'lint' | 'what-if' | 'deploy' | 'refresh', { isDeployed
 describeCluster("the workflows of the pipeline's guide", () => {
   beforeAll(async () => {
     const { project, policy, workspace } = stage
-    project.write({
-      policies: [policy('signed', { validationActions: ['Audit'] })],
-      staleWebhooks: 'evaluate',
-    })
+    project.write({ policies: [policy('signed', { validationActions: ['Audit'] })] })
     await project.deploy()
     await (await stage.namespace('shop')).create(pod(images.unsigned.pinned))
     workspace.write('bin/gh', GH)
@@ -96,7 +93,6 @@ describeCluster("the workflows of the pipeline's guide", () => {
     workspace.onClose(account.close)
     account.install(inside('fakes'))
     symlinkSync(inside('fakes/tofu'), inside('bin/tofu'))
-    appendFileSync(inside('countersign.yaml'), 'deployCheck: stop\n')
     workspace.write('repository/package.json', {
       scripts: {
         build: `${inside('fakes/npm')} run build`,

@@ -95,7 +95,7 @@ describe.skipIf(MISSING.length > 0)('platforms', () => {
   function write(members: object = {}, policies = [outside.policy('signed')]) {
     const { webhooks, ...others } = members as { webhooks?: object }
     const own = { tokens: [hashOf(TOKENS.one)], webhooks: { caFile: 'ca.pem', ...webhooks } }
-    outside.project.write({ policies, staleWebhooks: 'evaluate', cluster: { ...own, ...others } })
+    outside.project.write({ policies, cluster: { ...own, ...others } })
   }
 
   async function sync(options: Partial<SyncOptions> = {}) {

@@ -12,7 +12,7 @@ import { followAdvice } from '#test/shared/policy/compile/load/advice.ts'
 import { load } from '#test/shared/policy/documents.ts'
 import { imagesOf, outcomesOf, pod, workload } from './parts/objects.ts'
 import { DENIED, exception, ownWebhooks, UNSIGNED } from './parts/policies.ts'
-import { describeCluster, images, installed, ns, stage } from './parts/suite.ts'
+import { describeCluster, images, installed, ns, PINNING_WORKLOADS, stage } from './parts/suite.ts'
 import { validatingPolicy } from './parts/validating.ts'
 
 const passing = (names: string[]) => Object.fromEntries(names.map((name) => [name, 'pass']))
@@ -274,7 +274,10 @@ describeCluster('policies', () => {
 
   describe('in several webhooks', FULL_ONLY, () => {
     const names = ['first', 'second', 'third']
-    installed(() => ({ policies: names.map((name) => stage.policy(name, ownWebhooks(name))) }))
+    installed(() => ({
+      policies: names.map((name) => stage.policy(name, ownWebhooks(name))),
+      ...PINNING_WORKLOADS,
+    }))
 
     test('the record names every policy that was asked', async () => {
       expect(outcomesOf(await ns.create(pod(images.signed.tag)))).toEqual(passing(names))

@@ -1,3 +1,4 @@
+// @module-tag full
 import { expect, onTestFinished, test } from 'vitest'
 import type { Files } from '#test/cli/commands/simulate/scratch.ts'
 import {

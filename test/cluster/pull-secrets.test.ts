@@ -53,7 +53,7 @@ describeCluster('pull secrets, under the rights that rbac prints', () => {
     const setup = {
       policies: [stage.policy('signed', { matchImageReferences: [{ glob: `${host}/*` }] })],
       registries: { allow: [host], plainHttp: [host] },
-      cluster: { cidrs: ['127.0.0.1/32'], pullSecrets },
+      cluster: { cidrs: ['127.0.0.1/32'], pullSecrets, pin: 'workloads' },
     }
     project.write(setup)
     const { stdout } = await project.countersign('rbac --cluster prod-eu --for pull-secrets')
@@ -114,7 +114,6 @@ describeCluster('pull secrets, under the rights that rbac prints', () => {
         policies: [stage.policy('signed', { matchImageReferences: [{ glob: `${host}/*` }] })],
         registries: { allow: [host], plainHttp: [host], credentials },
         cluster: { context: 'test', replacements: { validHours: 24 } },
-        staleWebhooks: 'evaluate',
       })
       const { role, binding } = createList('prod-eu')
       for (const each of [role, binding]) succeeded(await plane.kubectl('create -f -', each))

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { workload } from './parts/objects.ts'
-import { describeCluster, images, installed, ns, stage } from './parts/suite.ts'
+import { describeCluster, images, installed, ns, PINNING_WORKLOADS, stage } from './parts/suite.ts'
 
 async function createDeployments(count: number, prefix: string, image: string): Promise<void> {
   const items = Array.from({ length: count }, (_, index) =>
@@ -22,7 +22,7 @@ async function available(): Promise<void> {
 }
 
 describeCluster('a cluster that is left alone', () => {
-  installed()
+  installed(() => PINNING_WORKLOADS)
 
   test('50 Deployments, old and new, see no write for a minute', async () => {
     await stage.beforeWebhooks(async () => {

@@ -1,3 +1,4 @@
+// @module-tag full
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { countersign } from '#test/cli/harness.ts'

@@ -1,3 +1,4 @@
+// @module-tag full
 import { afterAll, describe, expect, test } from 'vitest'
 import { type JsonValue, stringifyJson } from '#shared/json.ts'
 import { kubernetesYaml } from '#shared/tools/kubernetes-yaml.ts'

@@ -1,3 +1,4 @@
+// @module-tag full
 // Changes one field at a time in the objects of valid-objects/, and compares the scan with a dry run.
 // With TEST_FULL=1, TEST_SEED=7 draws other changes, TEST_SCALE=10 tries all, and `-t 'Pod '` runs one kind.
 // CHANGES_LOG=FILE appends a line of JSON for each change, with both answers.

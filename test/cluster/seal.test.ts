@@ -3,7 +3,7 @@ import { describeVariants } from '#test/runner/variants.ts'
 import type { Mutation } from './parts/neighbours.ts'
 import { imagesOf, OUTCOMES, outcomesOf, pod, SEAL, workload } from './parts/objects.ts'
 import { DENIED } from './parts/policies.ts'
-import { describeCluster, images, installed, ns, stage } from './parts/suite.ts'
+import { describeCluster, images, installed, ns, PINNING_WORKLOADS, stage } from './parts/suite.ts'
 
 const FORGED = {
   [OUTCOMES]: JSON.stringify({ signed: { status: 'pass' }, other: { status: 'pass' } }),
@@ -33,7 +33,7 @@ const later = (mutation: Mutation) => stage.neighbours.mutatePods(ns.name, mutat
 
 describeCluster('the seal', () => {
   describeVariants(['verify', 'deny'])('with onMissing: %s', (onMissing) => {
-    installed(() => ({ outcomes: { onMissing } }))
+    installed(() => ({ outcomes: { onMissing }, ...PINNING_WORKLOADS }))
 
     test.each([
       ['a name', {}],

@@ -1,3 +1,4 @@
+// @module-tag full
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { TYPES_MINOR } from '#shared/tools/apiserver/kinds/load.ts'

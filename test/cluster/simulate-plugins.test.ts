@@ -1,3 +1,4 @@
+// @module-tag full
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import type { JsonObject } from '#shared/json.ts'

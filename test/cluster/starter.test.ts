@@ -7,7 +7,7 @@ import { parse } from 'yaml'
 import { renderPolicy } from '#cli/common/sample-policies/init.ts'
 import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
 import { type KubeObject, pod, type Spec, type Workload, workload } from './parts/objects.ts'
-import { describeCluster, images, installed, ns, stage } from './parts/suite.ts'
+import { describeCluster, images, installed, ns, PINNING_WORKLOADS, stage } from './parts/suite.ts'
 
 const DENIED = `denied the request: Policy signed-images failed: ${ADMISSION_SAYS.notSignedBy('the key')}`
 const OUTAGE = { mutate: 'down', validate: 'down' } as const
@@ -42,7 +42,7 @@ function mounting(kind: Workload, reference: string): KubeObject {
 
 describeCluster('the policy of init', () => {
   describe('under Deny', () => {
-    installed(() => ({ policies: [starter('Deny')], flags: '--companion' }))
+    installed(() => ({ policies: [starter('Deny')], flags: '--companion', ...PINNING_WORKLOADS }))
 
     test.each(KINDS)('a %s is refused for an unsigned container or image volume', async (kind) => {
       expect(await ns.refusal('create -f -', workload(kind, images.unsigned.tag))).toContain(DENIED)

@@ -7,7 +7,7 @@ import { hashOf } from '#test/fakes/review.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
 import { testVariants } from '#test/runner/variants.ts'
 import type { ControlPlane } from './parts/control-plane.ts'
-import type { Outage } from './parts/functions.ts'
+import { type Outage, TOO_OLD } from './parts/functions.ts'
 import { readBlocks } from './parts/guide.ts'
 import { pod } from './parts/objects.ts'
 import { MISSING } from './parts/programs.ts'
@@ -92,7 +92,7 @@ describe.skipIf(MISSING.length > 0 || SERVER_MINOR < 37)('static webhooks', () =
 
   testVariants<[string, Outage, number, string]>([
     ['are down', { validate: 'down' }, 1, 'fail functions-down'],
-    ['are too old', { mutate: '0.3.0', validate: '0.3.0' }, 2, 'unknown functions-too-old'],
+    ['are too old', TOO_OLD, 2, 'unknown functions-too-old'],
   ])('status finds them although the functions %s', async (_, outage, code, problem) => {
     const found = await project.functions.while(outage, () => project.status())
     expect([found.code, found.webhooks, listProblems(found)]).toEqual([code, 'static', [problem]])
@@ -226,10 +226,7 @@ describe.skipIf(MISSING.length > 0 || SERVER_MINOR < 37)('static webhooks', () =
         return (await project.status()).replacements?.obstacles
       }
       const replace = () => plane.send('POST', `${PODS}?dryRun=All`, owned(signed.pinned))
-      project.editConfig((config) => {
-        config.deleteIn(FLAVOUR)
-        config.set('mutatingPolicies', true)
-      })
+      project.editConfig((config) => config.deleteIn(FLAVOUR))
       await plane.api('POST', PODS, owned(signed.pinned))
       expect(await project.run('clusters add prod-eu --with replacements --yes')).toMatchObject({
         code: 0,

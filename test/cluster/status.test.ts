@@ -62,7 +62,7 @@ describe.skipIf(MISSING.length > 0)('status', () => {
   test('names the webhooks that Flux cannot remove after a sync, and its commands remove them', async () => {
     const { one, project } = fleet
     const policies = [fleet.policy('signed', { validationActions: ['Audit'] })]
-    fleet.write({ policies, config: { defaults: '0.7' } })
+    fleet.write({ policies })
     const files = await project.countersign('webhooks --cluster one --token-file tokens/one.token')
     succeeded(await one.kubectl(`apply ${TOOLS.Flux.flags} -f -`, files.stdout))
     const look = async () => {

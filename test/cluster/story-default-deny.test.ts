@@ -6,15 +6,15 @@ import { checkStarts } from './parts/story/invariants.ts'
 import { admitVendorCopy } from './parts/story/steps/copies.ts'
 import * as names from './parts/story/steps/names.ts'
 import { hostTeams } from './parts/story/steps/teams.ts'
-import { tellStory } from './parts/story/tell.ts'
+import { FULL, tellStory } from './parts/story/tell.ts'
 
 tellStory(
   'the story of default deny',
   [
     ['36 workloads run before Countersign is there', steps.startWorkloads],
-    ['the cluster wants version tags, and forbids latest', names.addNameRules],
+    ['the cluster wants version tags, and forbids latest', names.addNameRules, FULL],
     ['beside signers on trial, it warns of exactly the images without a signer', steps.startTrial],
-    ['the commands foretell what a digest does to those rules', names.foretellDigests],
+    ['the commands foretell what a digest does to those rules', names.foretellDigests, FULL],
     ['beside signers that deny, it warns of the same, and stops nothing', steps.denySigners],
     [
       'Deny without exceptions would stop just the workloads that are warned of',
@@ -25,24 +25,37 @@ tellStory(
       'Deny beside 300 more vendors stops no workload, and a Pod costs two calls',
       steps.denyByDefault,
     ],
-    ['the rules about names meet the digests as foretold', names.meetDigests],
+    ['the rules about names meet the digests as foretold', names.meetDigests, FULL],
     ["a stranger's image stays out, as scan and simulate say", steps.keepStrangersOut],
     ['every workload comes back while the functions are down', steps.loseFunctions],
-    ['every workload comes back while the registry is down', steps.loseRegistry, { only: 'full' }],
-    ['no digest, refresh or trial changes the verdict of a team', hostTeams],
-    ['a vendor that only attests its platforms is trusted by one line', trustAttestingVendor],
+    ['every workload comes back while the registry is down', steps.loseRegistry, FULL],
+    ['no digest, refresh or trial changes the verdict of a team', hostTeams, FULL],
+    ['a vendor that only attests its platforms is trusted by one line', trustAttestingVendor, FULL],
     ["a required scan stops no workload, and admits no stranger's image", edits.requireScan],
-    ['default deny for some namespaces leaves the signers to the others', edits.limitToNamespaces],
-    ["a signer's own timeout stops none of its images", edits.giveSignerTimeout],
+    [
+      'default deny for some namespaces leaves the signers to the others',
+      edits.limitToNamespaces,
+      FULL,
+    ],
+    ["a signer's own timeout stops none of its images", edits.giveSignerTimeout, FULL],
     [
       'the runbook blocks a signed and an exempt image, and the other workloads come back',
       edits.blockDigest,
+      FULL,
     ],
-    ['after these edits, every workload comes back without the functions', steps.loseFunctions],
-    ['a workload whose images another webhook rewrites gets its exceptions', exemptRewritten],
+    [
+      'after these edits, every workload comes back without the functions',
+      steps.loseFunctions,
+      FULL,
+    ],
+    ['a workload whose images another webhook rewrites gets its exceptions', exemptRewritten, FULL],
     ["deleting a vendor's policy denies its images from the next refresh", steps.dropVendor],
-    ["a vendor's copy passes through its origin, and a stranger's image does not", admitVendorCopy],
-    ["Kyverno's CRD accepts the policy", steps.offerToKyverno],
+    [
+      "a vendor's copy passes through its origin, and a stranger's image does not",
+      admitVendorCopy,
+      FULL,
+    ],
+    ["Kyverno's CRD accepts the policy", steps.offerToKyverno, FULL],
   ],
   { variants: [{ pin: 'pods', uploads: true, hasDefaultDeny: true }], check: checkStarts },
 )

@@ -125,31 +125,19 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
     },
   )
 
-  test('nothing is written while the deployment is down, or lacks a policy under deny', async () => {
+  test('nothing is written while the deployment is down, and a policy that it lacks is named', async () => {
     const down = await fleet.functions.while({ mutate: 'down' }, () => fleet.sync())
     expect(down).toMatchObject({
       status: 'failed',
       functions: 'down',
       error: expect.stringMatching(/\bmutate\b.* https:/),
     })
-    const policies = [policy('signed'), policy('new')]
-    // The deployed setting decides, although the local config says `evaluate`.
-    await fleet.deploy({ staleWebhooks: 'deny' })
-    fleet.write({ policies })
-    const refused = await fleet.sync()
-    await fleet.deploy()
-    const namesNew = expect.stringMatching(/^[^:]*: new; /)
-    expect(refused).toMatchObject({
-      status: 'failed',
-      functions: 'other-policies',
-      error: namesNew,
-    })
     expect(await names()).toEqual([])
-    fleet.write({ policies })
+    fleet.write({ policies: [policy('signed'), policy('new')] })
     expect(await fleet.sync()).toMatchObject({
       status: 'synced',
       functions: 'other-policies',
-      warnings: [namesNew],
+      warnings: [expect.stringMatching(/^[^:]*: new; /)],
     })
   })
 

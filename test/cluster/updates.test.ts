@@ -5,7 +5,7 @@ import { scale } from '#test/runner/random.ts'
 import { testVariants } from '#test/runner/variants.ts'
 import { imagesOf, type KubeObject, ownedBy, pod, workload } from './parts/objects.ts'
 import { DENIED, matching } from './parts/policies.ts'
-import { describeCluster, images, installed, ns, stage } from './parts/suite.ts'
+import { describeCluster, images, installed, ns, PINNING_WORKLOADS, stage } from './parts/suite.ts'
 
 const deployment = (image: string) => workload('Deployment', image)
 const template = (spec: object) => JSON.stringify({ spec: { template: { spec } } })
@@ -85,7 +85,7 @@ describeCluster('updates', () => {
   })
 
   describe('of a Deployment', () => {
-    installed()
+    installed(() => PINNING_WORKLOADS)
 
     testVariants(Object.entries(WAYS))(
       'an image that comes by %s is judged and pinned',

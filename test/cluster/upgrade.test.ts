@@ -1,150 +1,189 @@
 // @module-tag full
-import { expect } from 'vitest'
+import { afterAll, expect } from 'vitest'
 import releases from '#test/compat/releases.json' with { type: 'json' }
-import { listStepsToVersion, listUpgradeSteps } from './parts/going-back.ts'
+import { buildRelease, listStepsToVersion, listUpgradeSteps } from './parts/going-back.ts'
 import { startWorkloads } from './parts/story/default-deny/steps.ts'
-import { checkStarts } from './parts/story/invariants.ts'
+import { checkStarts, checkToolsApplyAgain } from './parts/story/invariants.ts'
 import type { Story } from './parts/story/story.ts'
 import { type Step, tellStory } from './parts/story/tell.ts'
-import { addBundle } from './parts/upgrade/bundle.ts'
 import {
   checkOutages,
   checkStatus,
+  checkTrial,
+  readStored,
   replaceAllInOutage,
   whileCreatingPods,
 } from './parts/upgrade/checks.ts'
 import { expectControllerAtRest } from './parts/upgrade/controller.ts'
-import {
-  checkTrial,
-  EARLIER_DEFAULTS,
-  raiseDefaults,
-  setDefaults,
-  skipExceptions,
-} from './parts/upgrade/defaults.ts'
 import { follow } from './parts/upgrade/manual.ts'
-import {
-  commitProject,
-  DEPLOY,
-  initWithRelease,
-  NODE_OF_RELEASE,
-  run,
-  runAll,
-} from './parts/upgrade/project.ts'
-import { protectCluster } from './parts/upgrade/signers.ts'
+import * as oldestRules from './parts/upgrade/oldest-rules.ts'
+import { commitProject, DEPLOY, initWithRelease, runAll } from './parts/upgrade/project.ts'
+import { protectCluster, writeProject } from './parts/upgrade/signers.ts'
+import { Workspace } from './parts/workspace.ts'
 
 // The steps are those of the changelog and the guides. Each release brings them up to date.
 
-const PREVIOUS = '0.9.0'
+const PREVIOUS = '0.10.0'
 
+const LINT = 'countersign lint'
 const SYNC = 'countersign sync'
 const APPLY_MAP_POLICY = 'countersign clusters add prod-eu --with replacements --yes'
 
 const UPGRADE = listUpgradeSteps()
-const [PAUSE = '', ...BACK] = listStepsToVersion({ hasController: true, hasBundle: true }).map(
-  (line) => line.replace('HEAD', 'good'),
-)
+const BACK = listStepsToVersion().map((line) => line.replace('HEAD', 'good'))
 
 const PAUSED = 'fail paused'
 const OTHER_VERSION = 'note other-config'
 
-const listBeforeDeploy = (commands: string[]) => commands.slice(0, commands.indexOf(DEPLOY))
-const listAfterDeploy = (commands: string[]) => commands.slice(commands.indexOf(DEPLOY) + 1)
+/** The sections of the guide to which `deploy` and `lint` point. */
+const WHAT_CHANGES = 'upgrading.md#a-config-of-an-earlier-version'
+const RETIRED_KEYS = 'upgrading.md#retired-keys'
 
-/** Takes a step while Pods are created. Afterwards status has to report just these problems. */
-function underLoad(take: Step[1], ...problems: string[]): Step[1] {
+const TELLING = { variants: [{ pin: 'pods', uploads: false }], check: checkStarts } as const
+
+const outside = new Workspace()
+afterAll(() => outside.close())
+
+/** The previous release's command, which both stories share. */
+let release: string
+let before: Awaited<ReturnType<typeof readStored>>
+
+const listBefore = (command: string, all: string[]) => all.slice(0, all.indexOf(command))
+const listAfter = (command: string, all: string[]) => all.slice(all.indexOf(command) + 1)
+
+/** Takes a step while Pods are created. */
+function underLoad(take: (story: Story) => Promise<unknown>): Step[1] {
+  return (story) => whileCreatingPods(story, () => take(story))
+}
+
+/** Does the same. Afterwards status has to report just these problems, and an outage may stop nothing. */
+function underLoadAndOutages(
+  take: (story: Story) => Promise<unknown>,
+  ...problems: string[]
+): Step[1] {
   return async (story) => {
-    await whileCreatingPods(story, () => take(story))
+    await underLoad(take)(story)
     await checkStatus(story, problems)
     await checkOutages(story)
   }
 }
 
 async function startWithRelease(story: Story): Promise<void> {
-  await initWithRelease(story, releases[PREVIOUS])
+  release ??= await buildRelease(outside, releases[PREVIOUS])
+  await initWithRelease(story, release)
   await startWorkloads(story)
+  await writeProject(story)
 }
 
-async function completeProject(story: Story): Promise<void> {
-  await addBundle(story)
+async function deployRelease(story: Story): Promise<void> {
+  await protectCluster(story)
   await commitProject(story)
   await runAll(story, 'git tag good')
   await expectControllerAtRest(story)
+  before = await readStored(story)
 }
 
-const startUpgrade = (story: Story) => follow(story, [...listBeforeDeploy(UPGRADE), DEPLOY])
+const finishUpgrade = (story: Story) => follow(story, listAfter(DEPLOY, UPGRADE))
 
-async function finishUpgrade(story: Story): Promise<void> {
-  await follow(story, listAfterDeploy(UPGRADE))
+async function deleteRetiredKey(story: Story): Promise<void> {
+  const lint = () => follow(story, [`${LINT} --strict`])
+  expect(await lint()).toContain(RETIRED_KEYS)
+  story.project.edit('countersign.yaml', (config) => config.delete('defaults'))
+  expect(await lint()).not.toContain(RETIRED_KEYS)
+  await runAll(story, SYNC)
+  await checkStatus(story, [])
+  expect(await readStored(story)).toEqual(before)
   await commitProject(story)
-}
-
-async function upgrade(story: Story): Promise<void> {
-  await startUpgrade(story)
-  await finishUpgrade(story)
-}
-
-/** With a policy bundle, the runbook undoes the defaults before it restores the project. */
-async function lowerDefaults(story: Story): Promise<void> {
-  await follow(story, [PAUSE])
-  setDefaults(story, EARLIER_DEFAULTS)
-  await follow(story, [DEPLOY, SYNC])
 }
 
 async function restoreProject(story: Story): Promise<void> {
-  await follow(story, [PAUSE, ...listBeforeDeploy(BACK)], { waitsForBundle: false })
-  expect((await run(story, 'countersign --version')).stdout).toContain(PREVIOUS)
+  const printed = await follow(story, listBefore(DEPLOY, BACK), { waitsForBundle: false })
+  expect(printed).toContain(PREVIOUS)
 }
 
-async function finishGoingBack(story: Story): Promise<void> {
-  const commands = listAfterDeploy(BACK)
-  await follow(story, commands.toSpliced(commands.indexOf(SYNC) + 1, 0, APPLY_MAP_POLICY))
-  await commitProject(story)
+function finishGoingBack(story: Story): Promise<string> {
+  const commands = listAfter(DEPLOY, BACK)
+  return follow(story, commands.toSpliced(commands.indexOf(SYNC) + 1, 0, APPLY_MAP_POLICY))
 }
 
-/** Once a change is complete, a trial pins as the defaults say, and listed Pods need no functions. */
-function atRest(trial: { pins: boolean }): Step[1] {
-  return async (story) => {
-    await checkTrial(story, trial)
-    await replaceAllInOutage(story)
-  }
-}
-
-function listStepsBack(from: string): Step[] {
-  return [
-    [
-      `${from}, the earlier project is restored, publishes a bundle and syncs`,
-      underLoad(restoreProject, PAUSED, OTHER_VERSION),
-    ],
-    [
-      `${from}, the previous release is deployed`,
-      underLoad((story) => follow(story, [DEPLOY]), PAUSED),
-    ],
-    [`${from}, the previous release syncs, and its controller resumes`, underLoad(finishGoingBack)],
-    [`${from} and back, Pods are replaced without the functions`, atRest({ pins: true })],
-  ]
-}
-
-const STEPS: Step[] = [
-  ['36 workloads run, and the previous release writes a project', startWithRelease],
-  ['that release denies by default, with the verified list and the controller', protectCluster],
-  ['its functions take their policies from a bundle', completeProject],
-  ['the new version is installed and deployed', underLoad(startUpgrade, PAUSED)],
+tellStory(
+  'the upgrade of a project with the newest defaults, and back',
   [
-    'the new version publishes a bundle and syncs, and its controller resumes',
-    underLoad(finishUpgrade),
+    ['36 workloads run, and the previous release writes a project', startWithRelease],
+    ['that release denies by default, with the list, the controller and a bundle', deployRelease],
+    [
+      'the new version is installed and deployed, and names no change',
+      underLoadAndOutages(async (story) => {
+        const printed = await follow(story, [...listBefore(DEPLOY, UPGRADE), DEPLOY])
+        expect.soft(printed).not.toContain(WHAT_CHANGES)
+      }, PAUSED),
+    ],
+    [
+      'it publishes a bundle and syncs, and its controller resumes',
+      underLoadAndOutages(finishUpgrade),
+    ],
+    [
+      'the webhooks and the hashes of the list are the same',
+      async (story) => expect(await readStored(story)).toEqual(before),
+    ],
+    ['after the upgrade, Pods are replaced without the functions', replaceAllInOutage],
+    ['deleting the retired key changes nothing', deleteRetiredKey],
+    [
+      'the earlier project is restored, publishes a bundle and syncs',
+      underLoadAndOutages(restoreProject, PAUSED, OTHER_VERSION),
+    ],
+    [
+      'the previous release is deployed',
+      underLoadAndOutages((story) => follow(story, [DEPLOY]), PAUSED),
+    ],
+    ['it syncs, and its controller resumes', underLoadAndOutages(finishGoingBack)],
+    ['back there, Pods are replaced without the functions', replaceAllInOutage],
   ],
-  ['after the upgrade, Pods are replaced without the functions', atRest({ pins: true })],
-  ...listStepsBack('from the new version'),
-  ['the project is upgraded again', underLoad(upgrade)],
-  ['without the entry for an exception, the new defaults are not deployed', skipExceptions],
-  ['the project takes the new defaults', underLoad(raiseDefaults)],
-  ['under the new defaults, Pods are replaced without the functions', atRest({ pins: false })],
-  ['the project returns to the earlier defaults', underLoad(lowerDefaults, PAUSED)],
-  ...listStepsBack('from the new defaults'),
-]
+  TELLING,
+)
 
-tellStory('the upgrade from the previous release, and back', STEPS, {
-  variants: [{ pin: 'pods', uploads: false }],
-  check: checkStarts,
-  nodeVersion: NODE_OF_RELEASE,
-})
+tellStory(
+  'the upgrade of a project without defaults and pin',
+  [
+    ['36 workloads run, and the previous release writes a project', startWithRelease],
+    [
+      'that release denies by default under its oldest rules, and pins templates and trials',
+      async (story) => {
+        oldestRules.useOldestRules(story)
+        await deployRelease(story)
+        await oldestRules.releasePinned(story, '2')
+        await checkTrial(story, 'pinned')
+      },
+    ],
+    [
+      'the new version names the edits, and the previous release publishes them',
+      underLoad(async (story) => {
+        await follow(story, listBefore(LINT, UPGRADE))
+        await oldestRules.makeEdits(story)
+        await oldestRules.publishEdits(story, release)
+      }),
+    ],
+    [
+      'the new version is deployed, and says what changes',
+      underLoad(async (story) => {
+        const commands = [LINT, ...listBefore(DEPLOY, listAfter(LINT, UPGRADE)), DEPLOY]
+        expect.soft(await follow(story, commands)).toContain(WHAT_CHANGES)
+      }),
+    ],
+    [
+      'it publishes a bundle and syncs, and its controller resumes',
+      underLoadAndOutages(finishUpgrade),
+    ],
+    [
+      'the webhooks are fewer, templates are still pinned, and the trial pins nothing',
+      async (story) => {
+        expect.soft((await readStored(story)).webhooks.length).toBeLessThan(before.webhooks.length)
+        await checkToolsApplyAgain(story, ['kubectl'])
+        await oldestRules.releasePinned(story, '3')
+        await checkTrial(story, 'tag')
+      },
+    ],
+    ['after the upgrade, Pods are replaced without the functions', replaceAllInOutage],
+  ],
+  TELLING,
+)

@@ -66,7 +66,7 @@ describeCluster('verdicts', () => {
       async (kind) => {
         expect(await ns.refuseCreation(workload(kind, images.unsigned.tag))).toContain(DENIED)
         expect(imagesOf(await ns.create(workload(kind, images.signed.tag)))).toEqual([
-          images.signed.pinned,
+          images.signed.tag,
         ])
         if (kind === 'CronJob') await ns.kubectl('create job now --from=cronjob/web')
         await expect.poll(() => ns.images('Pod')).toEqual([images.signed.pinned])

@@ -1,5 +1,6 @@
 import { beforeAll, describe, expect, test } from 'vitest'
 import { createDryRunPod } from '#shared/tools/fleet/inspect/dry-run/pod.ts'
+import { DIGEST_MAP_MINOR } from '#shared/tools/webhook/digest-map/format.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
 import { whileAsking } from './parts/load.ts'
 import { describeCluster, stage } from './parts/suite.ts'
@@ -14,7 +15,7 @@ import { bare, INJECT, owned } from './parts/verified-list/objects.ts'
 import { testOutages } from './parts/verified-list/outages.ts'
 import { listRecentScan } from './parts/verified-list/scans.ts'
 import { testSharing } from './parts/verified-list/sharing.ts'
-import { DOWN, openShop, shop } from './parts/verified-list/shop.ts'
+import { DOWN, ON, openShop, shop } from './parts/verified-list/shop.ts'
 import { deployWorkloads, pushed } from './parts/verified-list/workloads.ts'
 import { SERVER_MINOR } from './parts/version.ts'
 
@@ -38,6 +39,12 @@ async function withoutHarm(...steps: (() => Promise<unknown>)[]): Promise<void> 
   expect(await shop.ns.versions()).toEqual(before)
 }
 
+/** `digest-map.test.ts` has the list with the map. This is the list of a cluster that cannot have one. */
+async function leaveOutMap(): Promise<void> {
+  if (SERVER_MINOR >= DIGEST_MAP_MINOR) await follow('Turn it off', { index: 1 })
+  shop.write({ cluster: ON })
+}
+
 // These tell one story, in their order.
 describeCluster("replacement Pods, under init's policy and all built-in libraries", () => {
   beforeAll(async () => {
@@ -48,7 +55,8 @@ describeCluster("replacement Pods, under init's policy and all built-in librarie
   test('turning it on, with requests flowing, denies no good Pod and restarts nothing', async () => {
     expect(await shop.findNeeded(owned(pushed.web.pinned))).toEqual(BOTH)
     await withoutHarm(
-      () => follow('Turn it on'),
+      () => follow('Turn it on', { hasMap: SERVER_MINOR >= DIGEST_MAP_MINOR }),
+      leaveOutMap,
       () => stage.project.deploy(),
       () => follow('Turn it on', { index: 2 }),
     )
@@ -117,14 +125,19 @@ describeCluster("replacement Pods, under init's policy and all built-in librarie
     testKeyless()
   })
 
-  describe("raising defaults over copies of init's policy", testSharing)
+  describe("under copies of init's policy", FULL_ONLY, testSharing)
 
   test(
     'a recent scan comes back in an outage, and one that is almost too old does not',
+    FULL_ONLY,
     listRecentScan,
   )
 
-  describe("under default deny and an exception to the signer's policy", testExceptedSigner)
+  describe(
+    "under default deny and an exception to the signer's policy",
+    FULL_ONLY,
+    testExceptedSigner,
+  )
 
   test('turning it off, with requests flowing, denies no good Pod and restarts nothing', async () => {
     await shop.ns.atRest()

@@ -11,12 +11,12 @@ if (MISSING.length > 0) {
 // The first one sleeps for a minute, which costs nothing while the others work.
 const FIRST = [
   'quiet',
+  'upgrade',
   'story-outages-pinned',
   'story-outages',
   'story',
   'story-default-deny',
-  'story-teams',
-  'story-stolen-key',
+  'story-guides',
   'saved-steps',
   'changes',
   'terraform-api',
@@ -26,6 +26,7 @@ const FIRST = [
   // A control plane is handed on only to the very next file, so those that share one run in a row.
   'policies',
   'verified-list',
+  'exceptions',
   'outages',
   'digest-map',
   'digest-map-setups',

@@ -58,7 +58,7 @@ export async function openMappedShop(running: Record<string, Image>, sidecar: Im
   const policy = stage.policy('signed', {
     images: [{ name: 'volumes', expression: IMAGE_VOLUMES }],
   })
-  project.write({ policies: [policy], defaults: '0.7', cluster: { pin: 'pods' } })
+  project.write({ policies: [policy], cluster: { pin: 'pods' } })
   workspace.write('tokens/prod-eu.token', read('cluster.token'))
   await project.deploy()
   await project.countersign('sync')

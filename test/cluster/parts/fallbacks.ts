@@ -1,15 +1,13 @@
 import { beforeAll, expect, test, vi } from 'vitest'
 import { MARK_ANNOTATION } from '#shared/admission/digest-mark.ts'
 import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
-import { DIGEST_MAP, isFallback } from '#shared/tools/webhook/digest-map/format.ts'
-import { readFormerMapPolicy } from '#test/fakes/digest-map.ts'
+import { isFallback } from '#shared/tools/webhook/digest-map/format.ts'
 import { type MappedShop, UNCOVERED } from './digest-map.ts'
 import { imagesOf, type KubeObject, workload } from './objects.ts'
 import type { Image } from './registry.ts'
 import { images, stage } from './suite.ts'
 import { INJECT } from './verified-list/objects.ts'
 
-const POLICY = `/apis/admissionregistration.k8s.io/v1/mutatingadmissionpolicies/${DIGEST_MAP}`
 const DOWN = { mutate: 'down', validate: 'down' } as const
 const WAIT = { timeout: 60_000, interval: 100 }
 
@@ -42,11 +40,6 @@ export function testFallbacks(getShop: () => MappedShop): void {
   const newPod = (image: string, more = {}) =>
     workload('Pod', image, { name: 'new', ...ownedByOperator('new'), ...more })
   const tryInOutage = (pod: KubeObject) => stage.functions.while(DOWN, () => shop.tryPod(pod))
-  const listProblems = async () => {
-    const { code, stdout } = await stage.project.run('status -o json')
-    const problems: { type: string; fix: string }[] = JSON.parse(stdout).clusters[0].problems
-    return { code, problems: problems.filter(({ type }) => type.startsWith('digest-map')) }
-  }
 
   beforeAll(async () => {
     shop = getShop()
@@ -136,26 +129,11 @@ export function testFallbacks(getShop: () => MappedShop): void {
     }
   })
 
-  test("the policy reads 0.7.0's map, which has no fallbacks", async () => {
+  test('the policy reads a map that has no fallbacks', async () => {
     const owners = (await shop.readMap()).filter((line) => !isFallback(line))
     await shop.withMap(owners, async () => {
       expect(await tryInOutage(shop.nextPod('web'))).toHaveProperty('images')
       expect(await tryInOutage(newPod(built.report.tag))).toHaveProperty('refusal')
     })
-  })
-
-  test("0.7.0's policy reads the map, and status says how to get the new one", async () => {
-    const before = await listProblems()
-    await stage.plane.api('PATCH', POLICY, { spec: readFormerMapPolicy().spec })
-    const pod = newPod(built.report.tag)
-    await expect.poll(() => tryInOutage(pod)).toHaveProperty('refusal')
-    expect(await tryInOutage(shop.nextPod('web'))).toHaveProperty('images')
-
-    const { code, problems } = await listProblems()
-    expect([code, problems]).toMatchObject([before.code, [{ type: 'digest-map-outdated' }]])
-    const [, command] = /`countersign (clusters add.*?)`/.exec(problems[0]!.fix)!
-    await stage.project.countersign(`${command} --yes`)
-    await expect.poll(() => tryInOutage(pod)).toHaveProperty('images')
-    expect((await listProblems()).problems).toEqual([])
   })
 }

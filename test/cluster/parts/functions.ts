@@ -6,6 +6,7 @@ import path from 'node:path'
 import type { DevCertificates } from '#cli/emulators/tls.ts'
 import { closeServer, listenLocally, readRequestBody } from '#cli/http/loopback.ts'
 import { type Lambda, type LambdaOptions, startLambda } from '#test/contract/runtimes/lambda.ts'
+import { withVersion } from '#test/fakes/version.ts'
 import type { KubeObject } from './objects.ts'
 import { AWS_ENV, type Workspace } from './workspace.ts'
 
@@ -36,14 +37,23 @@ export interface Decision {
 /**
  * By function: `down` cuts the connection, `slow` answers later than anybody waits, and
  * `unrouted` is a gateway from before those kinds of policy that check no images.
- * A number is the status with which a Function URL turns the call away. `0.3.0` and `0.2.0` take out
- * the warnings to the dry-run Pod that those releases did not send. A function answers in its place.
+ * A number is the status with which a Function URL turns the call away. A function answers in its place.
  */
-export type Outage = Readonly<
-  Record<string, 'down' | 'slow' | 'unrouted' | '0.3.0' | '0.2.0' | 403 | 429 | StandIn>
->
+export type Outage = Readonly<Record<string, 'down' | 'slow' | 'unrouted' | 403 | 429 | StandIn>>
 
 type StandIn = (url: string, body: string) => Promise<Response>
+
+/** Passes each call on to its function, and changes nothing but the version in the report. */
+export function answerAs(version: string): StandIn {
+  return async (url, body) => {
+    const headers = { 'content-type': 'application/json' }
+    const answer = await fetch(url, { method: 'POST', headers, body })
+    const text = withVersion(await answer.text(), version)
+    return new Response(text, { status: answer.status, headers })
+  }
+}
+
+export const TOO_OLD: Outage = { mutate: answerAs('0.9.0'), validate: answerAs('0.9.0') }
 
 /** What a function was started with. */
 export interface Deployed {
@@ -89,7 +99,7 @@ export async function startFunctions(workspace: Workspace, { key, cert }: DevCer
             headers: { 'content-type': incoming.headers['content-type'] ?? '' },
             body: body || null,
           })
-    const text = asRelease(await answer.text(), outage[phase])
+    const text = await answer.text()
     // All that the API server tells of a function that failed is "unknown".
     if (answer.status >= 500)
       console.error(phase, text, lambdas.get(phase)?.lines.slice(-20).join('\n'))
@@ -162,14 +172,4 @@ export async function startFunctions(workspace: Workspace, { key, cert }: DevCer
       }
     },
   }
-}
-
-function asRelease(text: string, release: Outage[string] | undefined): string {
-  if (release !== '0.3.0' && release !== '0.2.0') return text
-  const review = JSON.parse(text)
-  const unsent = release === '0.3.0' ? 'countersign reports' : 'countersign '
-  review.response.warnings = review.response.warnings?.filter(
-    (each: string) => !each.startsWith(unsent),
-  )
-  return JSON.stringify(review)
 }

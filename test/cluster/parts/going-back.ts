@@ -15,16 +15,13 @@ export function commitGood(files: string): string {
 }
 
 /** The runbook's commands under a heading, one by one. */
-export function listRunbookSteps(heading: string, block = 0): string[] {
-  return toLines(readBlocks('operations.md', heading, 'sh')[block]!)
+export function listRunbookSteps(heading: string): string[] {
+  return toLines(readBlocks('operations.md', heading, 'sh')[0])
 }
 
-/** The runbook's commands that go back to an earlier version, without the steps for what the project lacks. */
-export function listStepsToVersion({ hasController = false, hasBundle = false } = {}): string[] {
-  return readBlocks('operations.md', TO_VERSION, 'sh')
-    .filter((script) => hasController || !script.includes('countersign.dev/paused'))
-    .filter((script) => hasBundle || !script.includes('countersign bundle'))
-    .flatMap(toLines)
+/** The runbook's commands that go back to an earlier version, in a project with a controller and a bundle. */
+export function listStepsToVersion(): string[] {
+  return readBlocks('operations.md', TO_VERSION, 'sh').flatMap(toLines)
 }
 
 /** The guide's command that signs a policy bundle. */

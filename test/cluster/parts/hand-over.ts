@@ -6,7 +6,7 @@ import { handOver } from '#shared/tools/fleet/sync/hand-over.ts'
 import type { SyncOptions } from '#shared/tools/fleet/sync/types.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
 import { openGuide } from './guide.ts'
-import { type Files, type Fleet, type Observer, TOKENS } from './sync.ts'
+import { type Fleet, type Observer, TOKENS } from './sync.ts'
 import { succeeded } from './workspace.ts'
 
 // kubectl applies as each tool does, under its field manager and with its marks.
@@ -38,10 +38,10 @@ export function testHandOver(getFleet: () => Fleet): void {
     getFleet().sync(options, observe, handOver)
   const check = () => getFleet().sync({ mode: 'check' })
 
-  function write(action: Action, config: Files['config'] = { defaults: '0.7' }): void {
+  function write(action: Action): void {
     const fleet = getFleet()
     const policies = [fleet.policy('signed', { validationActions: [action] })]
-    fleet.write({ policies, webhooks: { companion: true }, config })
+    fleet.write({ policies, webhooks: { companion: true } })
   }
 
   /** Changes the files, and applies their webhooks as the tool. */

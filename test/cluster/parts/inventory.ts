@@ -2,7 +2,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import type { History } from '#cli/commands/report/inventory/types.ts'
 import { idOf } from './audit/setup.ts'
 import { pod, workload } from './objects.ts'
-import { exception } from './policies.ts'
+import { DEFAULT_DENY, exception } from './policies.ts'
 import type { Setup } from './project.ts'
 import type { Image } from './registry.ts'
 import { images, ns, stage } from './suite.ts'
@@ -13,13 +13,6 @@ interface Controller {
 }
 
 const END = '2099-01-01T00:00:00.000Z'
-
-const DEFAULT_DENY = {
-  matchImageReferences: [{ glob: '*' }],
-  attestors: [],
-  validations: [{ expression: 'true' }],
-  validationConfigurations: { required: true, mutateDigest: false, verifyDigest: false },
-}
 
 /** Reports the pending Pod as running or finished, as a kubelet would. */
 async function startPod(image: Image, phase: 'Running' | 'Succeeded'): Promise<void> {
@@ -61,7 +54,7 @@ export function testInventory({ configure, runOnce }: Controller): void {
     for (const names of [['signed'], ['signed', 'default-deny']]) {
       const policyRefs = names.map((name) => ({ kind: 'ImageValidatingPolicy', name }))
       const policies = [
-        ...names.map((name) => stage.policy(name, name === 'signed' ? {} : DEFAULT_DENY)),
+        ...names.map((name) => (name === 'signed' ? stage.policy(name) : DEFAULT_DENY)),
         exception('vendor', {
           policyRefs,
           images: [cache.tag, images.unsigned.tag],

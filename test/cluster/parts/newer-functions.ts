@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { withVersion } from '#test/fakes/version.ts'
 import { SYNC_SAYS } from '#test/sentences/sync.ts'
+import { answerAs } from './functions.ts'
 import { workload } from './objects.ts'
 import type { Image } from './registry.ts'
 import { images, ns, stage } from './suite.ts'
@@ -16,13 +16,6 @@ const VALIDATE = 'validatingwebhookconfiguration validate.countersign.dev'
 
 const kubectl = async (line: string) => succeeded(await stage.plane.kubectl(line)).stdout
 const readTimeout = () => kubectl(`get ${VALIDATE} -o jsonpath={.webhooks[0].timeoutSeconds}`)
-
-/** Passes a call on to a function, and changes nothing but the version in its report. */
-async function answerAsNewer(url: string, body: string): Promise<Response> {
-  const headers = { 'content-type': 'application/json' }
-  const answer = await fetch(url, { method: 'POST', headers, body })
-  return new Response(withVersion(await answer.text(), NEWER), { status: answer.status, headers })
-}
 
 async function deleteSignature({ pinned }: Image): Promise<void> {
   const [tagged = '', digest = ''] = pinned.split('@')
@@ -50,7 +43,7 @@ export function testNewerFunctions({ configure, runOnce }: Controller): void {
       `patch ${VALIDATE} --type=json -p [{"op":"replace","path":"/webhooks/0/timeoutSeconds","value":29}]`,
     )
     // One newer function is enough, as in the middle of a deployment.
-    expect(await stage.functions.while({ mutate: answerAsNewer }, runOnce)).toMatchObject({
+    expect(await stage.functions.while({ mutate: answerAs(NEWER) }, runOnce)).toMatchObject({
       code: 2,
       replacements: { entries: 1 },
       errors: expect.arrayContaining([expect.stringContaining(SYNC_SAYS.newerVersion(NEWER))]),

@@ -35,6 +35,14 @@ export function signedPolicy(key: string, spec: object): object {
   }
 }
 
+/** A policy that admits only what a signer's policy has verified. */
+export const DEFAULT_DENY = signedPolicy('default-deny', {
+  matchImageReferences: [{ glob: '*' }],
+  attestors: [],
+  validations: [{ expression: 'true' }],
+  validationConfigurations: { required: true, mutateDigest: false, verifyDigest: false },
+})
+
 /** An exception from the policy `signed`. */
 export function exception(name: string, spec: object): object {
   return {
@@ -45,7 +53,17 @@ export function exception(name: string, spec: object): object {
   }
 }
 
-/** A match condition that always holds. A policy with conditions of its own gets webhooks of its own. */
+/** The config's `exceptions` that let the exceptions in the namespace `default` apply everywhere. */
+export function listClusterWide(documents: readonly object[]): object | undefined {
+  const clusterWide = (
+    documents as { kind: string; metadata: { name: string; namespace?: string } }[]
+  )
+    .filter(({ kind, metadata }) => kind === 'PolicyException' && metadata.namespace === 'default')
+    .map(({ metadata }) => `default/${metadata.name}`)
+  return clusterWide.length === 0 ? undefined : { clusterWide }
+}
+
+/** A match condition that always holds. A policy whose conditions no other has gets webhooks of its own. */
 export function ownWebhooks(name: string): object {
   return { matchConditions: [{ name, expression: `request.namespace != 'not-${name}'` }] }
 }

@@ -7,6 +7,7 @@ import { readDeployment } from '#cli/common/deployment.ts'
 import { newToken } from '#cli/common/logins/token.ts'
 import type { Functions } from './functions.ts'
 import { runInProcess } from './in-process.ts'
+import { listClusterWide } from './policies.ts'
 import { CLI, IS_OTHER_CLI } from './programs.ts'
 import { SERVER_VERSION } from './version.ts'
 import { type Result, succeeded, type Workspace } from './workspace.ts'
@@ -14,11 +15,10 @@ import { type Result, succeeded, type Workspace } from './workspace.ts'
 /** What a scenario wants of config, policies and webhooks. */
 export interface Setup {
   policies: readonly object[]
-  defaults?: '0.7' | '0.8' | '0.9' | '0.10'
-  staleWebhooks?: 'evaluate' | undefined
-  trialUntilDeny?: boolean | undefined
   contact?: string
   policyBundle?: object
+  /** `exceptions` in the config. By default, those in the namespace `default` apply everywhere. */
+  exceptions?: object
   /** Members of `outcomes` in the config. */
   outcomes?: object
   /** `events` in the config. */
@@ -77,11 +77,9 @@ export function createProject(
 
     write({
       policies,
-      defaults,
-      staleWebhooks,
-      trialUntilDeny,
       contact,
       policyBundle,
+      exceptions = listClusterWide(policies),
       outcomes,
       events,
       registries,
@@ -89,11 +87,9 @@ export function createProject(
     }: Setup): void {
       const config = {
         policies: 'policies',
-        defaults,
-        staleWebhooks,
-        trialUntilDeny,
         contact,
         policyBundle,
+        exceptions,
         endpoint: functions.url,
         outcomes: { key: { secrets: [{ id: '1', env: 'SEAL_SECRET' }] }, ...outcomes },
         events,

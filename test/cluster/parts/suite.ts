@@ -48,6 +48,9 @@ export function describeCluster(
   })
 }
 
+/** The setup of tests about the digests in templates. */
+export const PINNING_WORKLOADS = { cluster: { pin: 'workloads' } }
+
 /** Installs Countersign for the tests of a block: with one policy, `signed`, unless the setup has others. */
 export function installed(setup: () => Partial<Setup> = () => ({})): void {
   beforeAll(() => stage.install({ policies: [stage.policy('signed')], ...setup() }))

@@ -14,7 +14,7 @@ import { hashOf } from '#test/fakes/review.ts'
 import { IMAGE_VOLUME_FLAGS, startApiServer } from './control-plane.ts'
 import { pod } from './objects.ts'
 import { startOutside } from './outside.ts'
-import { UNSIGNED } from './policies.ts'
+import { listClusterWide, UNSIGNED } from './policies.ts'
 import { closedPort } from './ports.ts'
 import { succeeded, Workspace } from './workspace.ts'
 
@@ -113,7 +113,7 @@ export async function startFleet(workspace: Workspace) {
     workspace.write('policies/all.yaml', policies.map((each) => stringify(each)).join('---\n'))
     workspace.write('countersign.yaml', {
       policies: 'policies',
-      staleWebhooks: 'evaluate',
+      exceptions: listClusterWide(policies),
       endpoint: functions.url,
       outcomes: { key: { secrets: [{ id: '1', env: 'SEAL_SECRET' }] } },
       registries: { allow: [registry.host], plainHttp: [registry.host] },
@@ -159,8 +159,8 @@ export async function startFleet(workspace: Workspace) {
   workspace.write('tokens/two.token', TOKENS.two)
   await deploy()
 
-  async function deploy(config: object = {}) {
-    write({ one: { tokens: [TOKENS.one, TOKENS.rotated].map(hashOf) }, config })
+  async function deploy() {
+    write({ one: { tokens: [TOKENS.one, TOKENS.rotated].map(hashOf) } })
     await project.deploy()
   }
 

@@ -14,7 +14,6 @@ export function testNameRules(): void {
     const { tag, pinned } = images.signed
     const setUp = (action: string) => ({
       policies: [stage.policy('signed', { validationActions: [action] })],
-      defaults: '0.10' as const,
       cluster: { context: 'prod-eu', pin: 'pods' as const },
     })
     const namespaceSelector = { matchLabels: { 'kubernetes.io/metadata.name': ns.name } }

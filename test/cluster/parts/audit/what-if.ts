@@ -127,7 +127,10 @@ export function testWhatIf(): void {
     FULL_ONLY,
     async () => {
       const image = await stage.registry.push('lifecycle', { key: 'team' })
-      await stage.install({ policies: [stage.policy('signed')], cluster: { context: 'prod-eu' } })
+      await stage.install({
+        policies: [stage.policy('signed')],
+        cluster: { context: 'prod-eu', pin: 'workloads' },
+      })
       await ns.create(workload('Deployment', image.tag))
       await ns.create(workload('CronJob', image.tag, { name: 'nightly' }))
       const annotations = { [PIN_ANNOTATION]: 'pods' }
@@ -171,7 +174,6 @@ export function testWhatIf(): void {
         stage.install({
           policies: listPolicies(action, exempt),
           cluster: { context: 'prod-eu', pin: 'pods' },
-          trialUntilDeny: true,
         })
       await install('Audit', [vendor.tag])
       for (const [at, image] of [images.signed, vendor].entries()) {

@@ -19,7 +19,7 @@ export type Cloud = Awaited<ReturnType<typeof startCloud>>
 export async function startCloud(
   workspace: Workspace,
   registryHost: string,
-  options: Pick<Options, 'faults' | 'nodeVersion'> = {},
+  options: Pick<Options, 'faults'> = {},
 ) {
   const tofu = await startTofu(workspace)
   const account = openAccount(tofu.moto)

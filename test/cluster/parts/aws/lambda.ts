@@ -21,8 +21,6 @@ export interface Options {
   /** Further settings of every instance. */
   settings?: Partial<LambdaOptions>
   faults?: Faults | undefined
-  /** The release of Node 24 that runs the functions, in place of the newest. */
-  nodeVersion?: string | undefined
 }
 
 /**
@@ -32,7 +30,7 @@ export interface Options {
  */
 export async function runLambdas(
   workspace: Workspace,
-  { account, proxy, functions, settings, faults, nodeVersion }: Options,
+  { account, proxy, functions, settings, faults }: Options,
 ): Promise<Record<string, string>> {
   const root = path.join(workspace.folder, 'versions')
   /** By role: the function that has it. */
@@ -54,7 +52,7 @@ export async function runLambdas(
     callers.set(Role.split('/').at(-1), kind)
     const login = proxy.assumeRole(kind, await account.readRole(Role))
     const env = { ...Environment.Variables, ...login, ...settings?.env }
-    const node = await node24(nodeVersion)
+    const node = await node24()
     return { folder, kind, options: { node, timeoutMs: Timeout * 1000, ...settings, env } }
   }
 

@@ -148,6 +148,6 @@ export function useClusters(): void {
   afterAll(() => Promise.all([home, first, second].map((each) => each.close())))
   beforeEach(async () => {
     rmSync(project, { recursive: true, force: true })
-    await countersign(['init', project, '--key', '--endpoint', 'https://127.0.0.1:1'])
+    await countersign(['init', project, '--local-key', '--endpoint', 'https://127.0.0.1:1'])
   })
 }

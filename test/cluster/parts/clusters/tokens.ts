@@ -66,7 +66,7 @@ export function testTokens(): void {
     ])
   })
 
-  test("today's rbac keeps the token of 0.3.0's account working, and remove deletes that account too", async () => {
+  test('rbac leaves a stored account in kube-system working, and remove deletes that account too', async () => {
     await succeeds('clusters add shop-eu --yes')
     const recorded = JSON.parse(
       readFileSync(

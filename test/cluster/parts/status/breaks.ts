@@ -3,7 +3,7 @@ import type { ClusterStatus } from '#shared/tools/fleet/status/report.ts'
 import { getStatusLabel, type StatusLabel } from '#shared/tools/fleet/status/table.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { testVariants } from '#test/runner/variants.ts'
-import type { Outage } from '../functions.ts'
+import { type Outage, TOO_OLD } from '../functions.ts'
 import { trusting } from '../policies.ts'
 import { ADMISSION, type Files, TOKENS } from '../sync.ts'
 import { SERVER_MINOR } from '../version.ts'
@@ -124,21 +124,15 @@ const BREAKS: Break[] = [
     label: 'differs',
   },
   {
-    name: 'the functions of 0.3.0',
-    outage: { mutate: '0.3.0', validate: '0.3.0' },
+    name: 'functions that are too old',
+    outage: TOO_OLD,
     code: 2,
     problems: ['unknown functions-too-old'],
   },
   {
-    name: 'the functions of 0.2.0',
-    outage: { mutate: '0.2.0', validate: '0.2.0' },
-    code: 2,
-    problems: ['unknown functions-too-old'],
-  },
-  {
-    name: 'the functions of 0.2.0 behind webhooks that fail open',
+    name: 'functions that are too old behind webhooks that fail open',
     synced: OPEN,
-    outage: { mutate: '0.2.0', validate: '0.2.0' },
+    outage: TOO_OLD,
     code: 2,
     problems: ['unknown functions-too-old', 'note failing-open'],
   },

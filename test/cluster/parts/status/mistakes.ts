@@ -21,8 +21,7 @@ export function testMistakes(): void {
       const { one, registry, images } = fleet
       succeeded(await shell('countersign init fresh --local-key'))
       const read = (file: string) => readFileSync(`${fleet.workspace.folder}/${file}`, 'utf8')
-      const { defaults, pin } = parse(read('fresh/countersign.yaml'))
-      const config = { defaults, pin }
+      const config = { pin: parse(read('fresh/countersign.yaml')).pin }
       const starter = (action: string) => {
         const policy = parse(read('fresh/policies/signed-images.yaml'))
         policy.spec.validationActions = [action]
@@ -36,8 +35,8 @@ export function testMistakes(): void {
           spec: { ...policy.spec, autogen: { podControllers: { controllers: [] } } },
         }
       }
-      const release = async (policies: object[], webhooks = {}, more = {}) => {
-        const files = { policies, config: { ...config, ...more }, webhooks }
+      const release = async (policies: object[], webhooks = {}) => {
+        const files = { policies, config, webhooks }
         await deploy(files)
         await install(files)
       }
@@ -97,8 +96,7 @@ export function testMistakes(): void {
       )
       expect(stdout.replace(VARYING, '_')).toBe(shown.replace(VARYING, '_'))
       const policyRefs = [{ kind: 'ImageValidatingPolicy', name: 'signed-images' }]
-      const exceptions = { clusterWide: ['default/all'] }
-      await release([starter('Deny'), exception('all', { policyRefs })], {}, { exceptions })
+      await release([starter('Deny'), exception('all', { policyRefs })])
       expect(await look()).toEqual(['0 covers-nothing 0 of 1', 'exception-too-wide'])
       expect((await one.verdicts()).unsigned).toBe('admitted')
     },

@@ -12,27 +12,23 @@ import * as pinned from './steps/pinned.ts'
 import * as releasing from './steps/releasing.ts'
 import { hostTeamsAndLift } from './steps/teams.ts'
 import type { Story } from './story.ts'
-import type { Step, StepOptions } from './tell.ts'
+import { FULL, type Step, type StepOptions } from './tell.ts'
 
 // The steps of the story, in order. docs/development/testing.md says how to add one.
 
 const PINNED = { only: 'workloads' } as const
-const FULL = { only: 'full' } as const
 
 /** The tools take longest to check, so several steps in a row share the check of a later one. */
 const TOOLS_LATER = { tools: [] } as const
 
-/** A step that ends with the policies that it began with needs no new forecast either. */
-const UNCHANGED = { ...TOOLS_LATER, hasOwnForecast: true } as const
-
 /** The life of the cluster until it gets the verified list. */
 export const FIRST_HALF: Step[] = [
   ['36 workloads run before Countersign is there', arriving.startWorkloads, TOOLS_LATER],
-  ['the cluster wants version tags, and forbids latest', names.addNameRules, UNCHANGED],
+  ['the cluster wants version tags, and forbids latest', names.addNameRules, FULL],
   ['the trial warns and stops nothing', arriving.startTrial, TOOLS_LATER],
-  ['the commands foretell what a digest does to those rules', names.foretellDigests, UNCHANGED],
+  ['the commands foretell what a digest does to those rules', names.foretellDigests, FULL],
   ['the policy denies on the own registry, after a what-if', arriving.denyOwnRegistry, TOOLS_LATER],
-  ['those rules meet the digests as foretold', names.meetDigests, UNCHANGED],
+  ['those rules meet the digests as foretold', names.meetDigests, FULL],
   [
     'the policy denies everywhere, with an exception for the vendors',
     arriving.denyAllButVendors,
@@ -87,7 +83,6 @@ export const SECOND_HALF: Step[] = [
   ['a restart pins the old tags of a workload', listing.pinByRestarting, PINNED],
   ...listOutageSteps('* with an exception', {
     'the functions are down': TOOLS_LATER,
-    'the registry answers 503': {},
   }),
   ['an exception is deployed while the registry is down', incidents.exemptDuringOutage, FULL],
   ['a login is deployed while the registry is down', incidents.logInDuringOutage, FULL],
@@ -95,14 +90,10 @@ export const SECOND_HALF: Step[] = [
   ['a policy denies too much, as deploy has foretold before --force', incidents.denyTooMuch, FULL],
   ['going back to Audit brings the refused Pods back', incidents.goBackToAudit, FULL],
   ['the runbook goes back to the last good policies', incidents.goBackToGood, PINNED],
-  ['the policy denies again, on the own registry only', listing.denyOwnRegistryAgain, TOOLS_LATER],
-  ...listOutageSteps('a glob on the own registry', { 'KMS is down': {} }),
+  ['the policy denies again, on the own registry only', listing.denyOwnRegistryAgain, FULL],
+  ...listOutageSteps('a glob on the own registry', {}),
   ["after the audit's advice, every workload comes back", listing.followAdvice, PINNED],
-  [
-    'no digest, refresh or trial changes the verdict of a team',
-    hostTeamsAndLift,
-    { ...UNCHANGED, only: 'pods' },
-  ],
+  ['no digest, refresh or trial changes the verdict of a team', hostTeamsAndLift, { only: 'pods' }],
   ['the runbook blocks two images, and the others come back', blockAndLift, { only: 'pods' }],
   // This step has every tool apply again by itself.
   ['Countersign leaves, and the cluster goes on without it', leaving.leave, { tools: [] }],

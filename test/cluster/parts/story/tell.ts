@@ -15,6 +15,8 @@ export interface StepOptions extends Checks {
   only?: Pin | 'full'
 }
 
+export const FULL = { only: 'full' } as const
+
 export type Step = [name: string, take: (story: Story) => Promise<void>, options?: StepOptions]
 
 /** For a story with another project than the usual one. */
@@ -22,8 +24,6 @@ interface Telling {
   variants?: readonly Variant[]
   /** It runs after every step. */
   check?: typeof checkInvariants
-  /** The release of Node 24 that runs the functions, in place of the newest. */
-  nodeVersion?: string
 }
 
 export const VARIANTS: Variant[] = [
@@ -47,7 +47,7 @@ export function tellStory(
 function tellVariant(
   variant: Variant,
   steps: readonly Step[],
-  { check = checkInvariants, nodeVersion }: Telling,
+  { check = checkInvariants }: Telling,
 ): void {
   const { pin } = variant
   let cloud: Cloud
@@ -56,7 +56,7 @@ function tellVariant(
 
   /** The API server and the user's commands reach the Function URLs, and the commands reach moto. */
   async function openAccount({ workspace, registry }: Outside): Promise<string[]> {
-    cloud = await startCloud(workspace, registry.host, { nodeVersion })
+    cloud = await startCloud(workspace, registry.host)
     Object.assign(workspace.env, cloud.network, { AWS_ENDPOINT_URL: cloud.tofu.moto })
     // Otherwise the API server would refuse a privileged Pod before any policy does.
     return ['--allow-privileged=true']

@@ -5,13 +5,13 @@ import { readBlocks } from '../guide.ts'
 import { PHASES } from '../story/platform.ts'
 import type { Story } from '../story/story.ts'
 import { succeeded } from '../workspace.ts'
-import { DEPLOY, run, runAll } from './project.ts'
+import { run, runAll } from './project.ts'
 
 const PATH = '/policies/prod.json'
 
 let store: ObjectStore
 
-/** Gives the functions a policy bundle, without which they deny everything. */
+/** Gives the project a policy bundle, without which the functions deny everything. */
 export async function addBundle(story: Story): Promise<void> {
   store = await startObjects()
   story.stage.workspace.onClose(() => store.close())
@@ -21,7 +21,6 @@ export async function addBundle(story: Story): Promise<void> {
   story.project.edit('countersign.yaml', (config) => config.set('policyBundle', settings))
   await runAll(story, readBundleCommand())
   uploadBundle(story)
-  await runAll(story, DEPLOY, 'countersign sync')
 }
 
 export function uploadBundle({ project }: Story): void {

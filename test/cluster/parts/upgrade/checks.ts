@@ -9,6 +9,8 @@ import { listTagged } from '../story/outages.ts'
 import { INTRUDER, MADE_UP_OWNER } from '../story/rules.ts'
 import { type Answer, DOWN, type Story } from '../story/story.ts'
 import type { Workload } from '../story/workloads.ts'
+import { ADMISSION } from '../sync.ts'
+import { ROLE, type Rule } from '../verified-list/shop.ts'
 import { SERVER_MINOR } from '../version.ts'
 import { expectControllerAtRest } from './controller.ts'
 import { record, run } from './project.ts'
@@ -45,7 +47,7 @@ async function tryForbidden(story: Story): Promise<string[]> {
 }
 
 /** Does the work while controllers replace Pods and clients ask for more, and expects no wrong verdict. */
-export async function whileCreatingPods(story: Story, work: () => Promise<void>): Promise<void> {
+export async function whileCreatingPods(story: Story, work: () => Promise<unknown>): Promise<void> {
   const lasting = listLasting(story)
   // A refresh learns of a sidecar from a running Pod, so workloads with one get only dry runs here.
   const idle = story.pick(
@@ -125,4 +127,28 @@ export async function replaceAllInOutage(story: Story): Promise<void> {
   recordTried()
   await expectControllerAtRest(story)
   await checkStatus(story, [])
+}
+
+/** Replaces the Pod that only the trial covers, and expects it to get a digest or to keep its tag. */
+export async function checkTrial(story: Story, form: 'tag' | 'pinned'): Promise<void> {
+  const workload = story.find(ON_TRIAL)
+  await story.replacePods([workload])
+  const { containers } = story.starts.findLast(({ app }) => app === ON_TRIAL)!
+  const expected = story.builds.find(workload.image)[form]
+  expect.soft(containers[0]!.image, 'the image under a trial').toBe(expected)
+}
+
+/** Our webhooks with the number of their changes, and the hashes under which the list has entries. */
+export async function readStored({
+  stage,
+}: Story): Promise<{ webhooks: object[]; hashes: Set<string> }> {
+  const get = async (where: string) => JSON.parse(await stage.plane.api('GET', where))
+  const webhooks: object[] = []
+  for (const phase of ['mutating', 'validating']) {
+    const where = `${ADMISSION}/${phase}webhookconfigurations?labelSelector=countersign.dev/cluster`
+    for (const { metadata, webhooks: own } of (await get(where)).items)
+      webhooks.push(...own.map((each: object) => ({ ...each, generation: metadata.generation })))
+  }
+  const rules: Rule[] = (await get(ROLE)).rules
+  return { webhooks, hashes: new Set(rules.flatMap(({ resources }) => resources)) }
 }

@@ -2,20 +2,15 @@ import { appendFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { packPackage } from '#cli/commands/init/pack.ts'
 import { packageVersion } from '#cli/common/package.ts'
-import { node24 } from '#test/contract/runtimes/node24.ts'
 import { ROOT } from '#test/docs/pages.ts'
 import { Scratch } from '#test/package/scratch.ts'
-import { buildRelease, commitGood } from '../going-back.ts'
-import { SEARCH_PATH } from '../programs.ts'
+import { commitGood } from '../going-back.ts'
 import { waitForRbac } from '../rbac.ts'
 import type { Story } from '../story/story.ts'
 import { OWN } from '../story/workloads.ts'
 import { type Result, succeeded } from '../workspace.ts'
 
 export const DEPLOY = 'npm run deploy'
-
-/** On a later Node, the calls of 0.9.0 through the test's proxy can fail with "socket hang up". */
-export const NODE_OF_RELEASE = '24.23.0'
 
 /** `STEPS_LOG=FILE` records what the commands print, the controller's runs and the Pods that were tried. */
 export function record(text: string): void {
@@ -37,15 +32,7 @@ export async function run(story: Story, command: string): Promise<Result> {
     : workspace.run('sh', args))
   const { code, stdout, stderr } = result
   record(`$ ${line}\n${stdout}${stderr}[exit code ${code}, ${new Date().toISOString()}]`)
-  if (isNpm && code === 0) await switchNode(story)
   return result
-}
-
-/** Runs the last release on an earlier Node, as the runbook says. */
-async function switchNode({ project, stage }: Story): Promise<void> {
-  const { version } = JSON.parse(project.read('node_modules/countersign/package.json'))
-  const node = version === packageVersion() ? process.execPath : await node24(NODE_OF_RELEASE)
-  stage.workspace.env.PATH = path.dirname(node) + path.delimiter + SEARCH_PATH
 }
 
 export async function waitUntilInForce({ stage }: Story): Promise<void> {
@@ -56,11 +43,10 @@ export async function runAll(story: Story, ...commands: string[]): Promise<void>
   for (const command of commands) succeeded(await run(story, command))
 }
 
-/** Replaces the story's project with the one that this release's `init` writes, with the same two edits. */
-export async function initWithRelease(story: Story, commit: string): Promise<void> {
+/** Replaces the story's project with the one that `init` of the command `release` writes, with the same two edits. */
+export async function initWithRelease(story: Story, release: string): Promise<void> {
   const { project } = story
   const { workspace, registry } = story.stage
-  const release = await buildRelease(workspace, commit)
   await runAll(
     story,
     `node '${release}' init admission --target terraform --cluster prod-eu --default-deny --images '${registry.host}/${OWN}/*'`,

@@ -14,6 +14,7 @@ import { POLICY } from '../story/project.ts'
 import { translateRules } from '../story/steps/migrating.ts'
 import type { Story } from '../story/story.ts'
 import { OWN, VENDORS } from '../story/workloads.ts'
+import { addBundle } from './bundle.ts'
 import { DEPLOY, runAll, waitUntilInForce } from './project.ts'
 
 /** The workload whose vendor signs nothing, and attests its provenance. */
@@ -25,9 +26,9 @@ export const ON_TRIAL = 'autoscaler'
 /** The workload that gets a vendor's agent, and so needs an exception from another namespace. */
 export const WITH_AGENT = 'report'
 
-export const WIDE_EXCEPTION = { namespace: VENDORS, name: 'agent' }
+export const WIDE_EXCEPTION = `${VENDORS}/agent`
 
-const ATTESTED_POLICY = 'policies/built-by-vendor.yaml'
+export const ATTESTED_POLICY = 'policies/built-by-vendor.yaml'
 const TRIAL_POLICY = 'policies/on-trial.yaml'
 
 const nameRelease = (story: Story, name: string, version: string) =>
@@ -72,16 +73,19 @@ function exemptAgent({ project, injected }: Story): void {
   project.write('policies/agent.yaml', {
     apiVersion: 'policies.kyverno.io/v1',
     kind: 'PolicyException',
-    metadata: WIDE_EXCEPTION,
+    metadata: { namespace: VENDORS, name: 'agent' },
     spec: {
       policyRefs: [{ name: 'default-deny', kind: 'ImageValidatingPolicy' }],
       images: [injected.agent],
     },
   })
+  project.edit('countersign.yaml', (config) =>
+    config.setIn(['exceptions', 'clusterWide'], [WIDE_EXCEPTION]),
+  )
 }
 
-/** Takes the project to default deny, with the verified list, the digest map and the controller. */
-export async function protectCluster(story: Story): Promise<void> {
+/** Writes a project with default deny, the verified list, the digest map and the controller. */
+export async function writeProject(story: Story): Promise<void> {
   await trustProvenance(story)
   await addScanPolicy(story, [OWN])
   await translateRules(story)
@@ -99,9 +103,14 @@ export async function protectCluster(story: Story): Promise<void> {
   const exempt = (await printExceptions(story)).filter((each) => each !== attested)
   expect(story.project.read('policies/exceptions.yaml')).not.toContain(story.injected.agent)
   await startTrial(story)
-  await runAll(story, DEPLOY, 'countersign sync')
-  await waitUntilInForce(story)
   const keys = ['image-signing', 'builder', ...SIGNING_VENDORS] as const
   story.intent = { denies: true, covered: '', exempt, keys }
+}
+
+/** Deploys that project with a bundle, and gives every workload a Pod that has met its functions. */
+export async function protectCluster(story: Story): Promise<void> {
+  await addBundle(story)
+  await runAll(story, DEPLOY, 'countersign sync')
+  await waitUntilInForce(story)
   await story.replacePods(story.workloads)
 }

@@ -45,7 +45,7 @@ export function testExceptedSigner(): void {
       from('signer', {}),
       from('default-deny', { images: [`${older}:*`, `${older}@*`] }),
     ]
-    return shop.release({ defaults: '0.9', policies, cluster: ON })
+    return shop.release({ policies, cluster: ON })
   })
   afterAll(() => shop.release({ cluster: ON }))
 

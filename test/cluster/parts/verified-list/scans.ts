@@ -42,7 +42,7 @@ function requireScan(check: string) {
     attestations: [{ name: 'scan', intoto: { type: SCAN } }],
     validations: [{ expression }],
   })
-  return { defaults: '0.9', policies: [shop.starter, scanned], cluster: ON } as const
+  return { policies: [shop.starter, scanned], cluster: ON } as const
 }
 
 export async function listRecentScan(): Promise<void> {

@@ -3,17 +3,12 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { renderPolicy } from '#cli/common/sample-policies/init.ts'
 import { localSigner } from '#cli/emulators/publish/evidence.ts'
-import { FULL_ONLY } from '#test/runner/full.ts'
-import { whileAsking } from '../load.ts'
 import type { KubeObject } from '../objects.ts'
 import { exception } from '../policies.ts'
-import type { Setup } from '../project.ts'
 import type { Image } from '../registry.ts'
 import { stage } from '../suite.ts'
 import { bare, hardened, owned } from './objects.ts'
 import { ON, shop } from './shop.ts'
-
-const WITHOUT_KEYS = { staleWebhooks: undefined, trialUntilDeny: undefined }
 
 /** A copy of `init`'s policy for the images below `shop/FOLDER/`, with a key of its own. */
 function createTeam(name: string, folder = name) {
@@ -34,14 +29,15 @@ async function listCalls(pod: KubeObject): Promise<string[]> {
     .map(({ phase }) => phase)
 }
 
-/** Three teams each have `init`'s policy, and the project gets `defaults` while Pods are asked for. */
+/** Ten teams each have `init`'s policy, and one has an exception. */
 export function testSharing(): void {
   let policies: object[]
   let images: Record<'signed' | 'exempt' | 'foreign' | 'exemptFromOne', Image>
 
   beforeAll(async () => {
     const [pay, vendor] = [createTeam('pay'), createTeam('vendor')]
-    const teams = [pay, vendor, createTeam('cards', 'pay/cards')]
+    const others = [...'abcdefg'].map((name) => createTeam(`team-${name}`))
+    const teams = [pay, vendor, createTeam('cards', 'pay/cards'), ...others]
     const exempting = exception('legacy', {
       policyRefs: [{ kind: 'ImageValidatingPolicy', name: 'pay' }],
       images: [`${stage.registry.host}/shop/*/legacy:*`],
@@ -76,45 +72,14 @@ export function testSharing(): void {
     return wrong
   }
 
-  test.each<[string, 'deploy' | 'sync', Partial<Setup>]>([
-    ['with the list', 'deploy', { cluster: ON }],
-    ['with the list', 'sync', { cluster: ON }],
-    ['with the list and none of its keys', 'deploy', { cluster: ON, ...WITHOUT_KEYS }],
-    ['with the list and none of its keys', 'sync', { cluster: ON, ...WITHOUT_KEYS }],
-    ['without the list', 'deploy', {}],
-    ['without the list', 'sync', {}],
-    ['without the list and with none of its keys', 'deploy', WITHOUT_KEYS],
-    ['without the list and with none of its keys', 'sync', WITHOUT_KEYS],
-  ])(
-    '%s, %s first, no verdict is wrong, and a Pod then costs two calls',
-    FULL_ONLY,
-    async (_, first, setup) => {
-      const { project, neighbours } = stage
-      const { signed } = images
-      await shop.release({ ...setup, policies })
-      await shop.ns.kubectl('apply -f -', hardened('CronJob', signed.pinned, { name: 'pay' }))
-      if (setup.cluster) await project.countersign('sync --refresh-only')
-      expect((await listCalls(bare(signed.tag))).length).toBeGreaterThanOrEqual(6)
-
-      shop.write({ ...setup, ...WITHOUT_KEYS, policies, defaults: '0.7' })
-      const deploy = () => project.deploy()
-      const sync = () => project.countersign('sync').then(neighbours.inForce)
-      await whileAsking(first === 'deploy' ? [deploy, sync] : [sync, deploy], findWrongVerdicts)
-
-      expect(await listCalls(bare(signed.tag))).toEqual(['mutate', 'validate'])
-      if (setup.cluster === undefined) return
-      // Functions that get other settings confirm a refresh only after their deployment.
-      if (first === 'sync') await project.countersign('sync --refresh-only')
-      await shop.awaitRbac()
-      expect(await listCalls(owned(signed.pinned))).toEqual([])
-      await project.countersign('status')
-    },
-  )
-
-  test('ten copies cost a Pod two calls too', async () => {
-    const others = [...'abcdefg'].map((name) => createTeam(`team-${name}`).policy)
-    await shop.release({ policies: [...policies, ...others], defaults: '0.7', cluster: ON })
+  test('no verdict is wrong, and a Pod costs two calls, or none once it is listed', async () => {
+    const { signed } = images
+    await shop.release({ policies, cluster: ON })
+    await shop.ns.kubectl('apply -f -', hardened('CronJob', signed.pinned, { name: 'pay' }))
+    await stage.project.countersign('sync --refresh-only')
+    await shop.awaitRbac()
     expect(await findWrongVerdicts()).toEqual([])
-    expect(await listCalls(bare(images.signed.tag))).toEqual(['mutate', 'validate'])
+    expect(await listCalls(bare(signed.tag))).toEqual(['mutate', 'validate'])
+    expect(await listCalls(owned(signed.pinned))).toEqual([])
   })
 }

@@ -114,10 +114,9 @@ async function createShop() {
   function write({ cluster, ...setup }: Partial<Setup> = {}): void {
     project.write({
       policies: [starter],
-      staleWebhooks: 'evaluate',
-      trialUntilDeny: true,
       ...setup,
       cluster: {
+        pin: 'workloads',
         // A silent network is waited for to the end.
         timeouts: { mutateSeconds: 15, validateSeconds: 15 },
         webhooks: { caFile: 'ca.pem', companion: true },

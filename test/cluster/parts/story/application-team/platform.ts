@@ -7,6 +7,7 @@ import {
   printExceptions,
   SIGNING_VENDORS,
   setAction,
+  trustKeyAgain,
 } from '../default-deny/vendors.ts'
 import { deployOrUpload } from '../deploying.ts'
 import { POLICY } from '../project.ts'
@@ -14,7 +15,7 @@ import type { Story } from '../story.ts'
 import { OWN } from '../workloads.ts'
 import { CONTACT, createAdmin, HOME, nameImage } from './team.ts'
 
-// What the platform team does, so that an application team has something to meet.
+// What the platform team does, so that an application team and a thief have something to meet.
 
 /** Without its second policy, the project is the one that `init` writes without `--default-deny`. */
 export async function denyOwnImages(story: Story): Promise<void> {
@@ -31,6 +32,7 @@ export async function denyOwnImages(story: Story): Promise<void> {
   project.remove(DEFAULT_DENY)
   for (const file of [POLICY, ...SIGNING_VENDORS.map(nameVendorPolicy)])
     setAction(story, file, 'Deny')
+  for (const vendor of ['streams', 'monitoring'] as const) await trustKeyAgain(story, vendor)
   project.edit('countersign.yaml', (config) => {
     config.set('contact', CONTACT)
   })
@@ -44,7 +46,7 @@ export async function denyOwnImages(story: Story): Promise<void> {
   await deployOrUpload(story, {
     denies: true,
     covered,
-    keys: ['image-signing', ...SIGNING_VENDORS],
+    keys: ['image-signing', ...SIGNING_VENDORS, 'streams-new', 'monitoring-new'],
   })
 }
 
@@ -75,11 +77,18 @@ function writeOtherRules(story: Story): void {
   })
 }
 
+const ADD_LIST = 'clusters add prod-eu --with replacements --yes'
+
+export async function turnListOn(story: Story): Promise<void> {
+  succeeded(await story.project.run(ADD_LIST))
+  await deployOrUpload(story, { hasList: true })
+}
+
 export async function denyByDefault(story: Story): Promise<void> {
   story.stage.workspace.write(DEFAULT_DENY, renderDefaultDeny())
   const exempt = await printExceptions(story)
   setAction(story, DEFAULT_DENY, 'Deny')
-  succeeded(await story.project.run('clusters add prod-eu --with replacements --yes'))
+  succeeded(await story.project.run(ADD_LIST))
   await deployOrUpload(story, { covered: '', exempt, hasList: true })
 }
 

@@ -61,6 +61,20 @@ export async function printVendorPolicies(story: Story): Promise<void> {
   }
 }
 
+export const nameOther = (story: Story, vendor: Vendor) =>
+  `${nameRepository(story, `${vendor}-tools`)}1`
+
+export const nameOtherPolicy = (vendor: Vendor) => `policies/${vendor}-tools.yaml`
+
+/** Gives a vendor's key a second policy that denies, for an image that no workload runs. */
+export async function trustKeyAgain(story: Story, vendor: Vendor): Promise<void> {
+  const { tag } = await story.builds.push(nameOther(story, vendor), vendor)
+  const file = nameOtherPolicy(vendor)
+  const line = `verify ${tag} --key ${vendor}.pub --print-policy --output-file ${file}`
+  succeeded(await story.project.run(line))
+  setAction(story, file, 'Deny')
+}
+
 /** Writes the key of a vendor that only attests, and `provenance.json`. Returns the public key. */
 export function createBuilder({ project, stage }: Story): string {
   const key = project.createKey('builder')
@@ -103,7 +117,9 @@ export function writeIdleVendors({ stage }: Story): void {
 
 /** Has `audit` print exceptions for a month, and lets these namespaces hold exceptions. */
 export async function printExceptionsTo({ project }: Story, file: string, namespaces: string[]) {
-  project.edit('countersign.yaml', (config) => config.set('exceptions', { namespaces }))
+  project.edit('countersign.yaml', (config) =>
+    config.setIn(['exceptions', 'namespaces'], namespaces),
+  )
   const date = new Date(Date.now() + 30 * DAY_MS).toISOString().slice(0, 10)
   succeeded(await project.run(`audit --print-exceptions --expires ${date} --output-file ${file}`))
 }

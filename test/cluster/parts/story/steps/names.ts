@@ -1,6 +1,5 @@
 import { expect } from 'vitest'
 import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
-import { IS_FULL } from '#test/runner/full.ts'
 import { DIGEST_SAYS } from '#test/sentences/digests.ts'
 import { matching } from '../../policies.ts'
 import { setAction } from '../default-deny/vendors.ts'
@@ -53,8 +52,7 @@ export async function foretellDigests(story: Story): Promise<void> {
   project.edit(POLICY, (policy) =>
     policy.setIn(['spec', 'matchImageReferences', 0, 'glob'], `${stage.registry.host}/${OWN}/*`),
   )
-  // A deployment that stops takes long, so other runs have only the one without default deny.
-  if (IS_FULL || !story.hasDefaultDeny) await expectStop(story, listOwn(story))
+  await expectStop(story, listOwn(story))
   writeProjectRules(story)
   await Promise.all([expectLintWarns(story), expectWhatIfFails(story), expectScanFails(story)])
 

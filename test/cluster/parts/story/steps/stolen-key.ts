@@ -7,21 +7,13 @@ import { waitForRbac } from '../../rbac.ts'
 import { succeeded } from '../../workspace.ts'
 import { deniesByDefault } from '../application-team/platform.ts'
 import type { Build } from '../builds.ts'
-import { startWorkloads } from '../default-deny/steps.ts'
-import {
-  DEFAULT_DENY,
-  nameVendorPolicy,
-  SIGNED_BY,
-  SIGNING_VENDORS,
-  setAction,
-} from '../default-deny/vendors.ts'
-import { deployInFullRun, deployOrUpload } from '../deploying.ts'
+import { nameOther, nameOtherPolicy, nameVendorPolicy, SIGNED_BY } from '../default-deny/vendors.ts'
+import { deployInFullRun } from '../deploying.ts'
 import { listBlocked, listFailing, sortNames, tryNextPods } from '../invariants.ts'
 import { listRefused } from '../outages.ts'
-import { POLICY } from '../project.ts'
 import { INTRUDER, MADE_UP_OWNER } from '../rules.ts'
 import { DOWN, type Story } from '../story.ts'
-import { locateKind, OWN, VENDORS, type Workload } from '../workloads.ts'
+import { locateKind, VENDORS, type Workload } from '../workloads.ts'
 
 const PAGE = 'operations.md'
 const HEADING = "A vendor's key was stolen"
@@ -43,34 +35,6 @@ interface Theft {
   /** A second policy has the key, for this image, of which there is no new release. */
   other: Build
 }
-
-export async function denySigners(story: Story): Promise<void> {
-  const { project, stage } = story
-  await startWorkloads(story)
-  project.remove(DEFAULT_DENY)
-  for (const file of [POLICY, ...SIGNING_VENDORS.map(nameVendorPolicy)])
-    setAction(story, file, 'Deny')
-  succeeded(await project.run('clusters add prod-eu --context test --with replacements --yes'))
-  for (const vendor of ['streams', 'monitoring'] as const) {
-    const { tag } = await story.builds.push(nameOther(story, vendor), vendor)
-    const file = nameOtherPolicy(vendor)
-    succeeded(
-      await project.run(`verify ${tag} --key ${vendor}.pub --print-policy --output-file ${file}`),
-    )
-    setAction(story, file, 'Deny')
-  }
-  await deployOrUpload(story, {
-    denies: true,
-    covered: `${stage.registry.host}/${OWN}/`,
-    keys: ['image-signing', ...SIGNING_VENDORS, 'streams-new', 'monitoring-new'],
-    hasList: true,
-  })
-}
-
-const nameOther = ({ stage }: Story, vendor: Vendor) =>
-  `${stage.registry.host}/${VENDORS}/${vendor}-tools:1`
-
-const nameOtherPolicy = (vendor: Vendor) => `policies/${vendor}-tools.yaml`
 
 const nameException = (vendor: Vendor) => `policies/${vendor}-confirmed.yaml`
 
