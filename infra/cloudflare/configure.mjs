@@ -79,9 +79,4 @@ if (controller !== undefined) {
   writeConfig('wrangler.controller', 'controller-worker', [controller], (settings, env) =>
     bindWorker(settings, gate, env),
   )
-  // Only projects of earlier versions have this script. In later ones, `npm run deploy` does both.
-  if (JSON.parse(readFileSync('package.json', 'utf8')).scripts?.['deploy:controller'])
-    console.error(
-      'The controller is a Worker of its own. Deploy it with: npm run deploy:controller',
-    )
 }

@@ -2,7 +2,7 @@
 // apart from the module, the programs for developers, and the functions with the example config.
 // `--cli` stops after the command line. Other arguments go to `countersign build`.
 import { spawnSync } from 'node:child_process'
-import { copyFile, rm, writeFile } from 'node:fs/promises'
+import { rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { build } from 'esbuild'
 import { nameBuild, root } from './checkout.mjs'
@@ -54,8 +54,6 @@ const libraries = [...new Set([...inCli, ...inOthers.flat()])].sort()
 await writeFile(path.join(dist, 'LICENSES.txt'), formatLicences(libraries))
 await writeFile(path.join(dist, 'sbom.cdx.json'), formatSbom(libraries))
 writeManifests(libraries, path.join(dist, 'libraries'))
-// Projects have copies of the Containerfile of 0.4.0 to 0.7.0, which runs `npm ci` with this file.
-await copyFile(path.join(root, 'package-lock.json'), path.join(dist, 'cli/package-lock.json'))
 await Promise.all(PROGRAMS.map(buildProgram))
 
 const args = ['build', '--config', 'infra/countersign.yaml', ...process.argv.slice(2)]

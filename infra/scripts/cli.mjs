@@ -96,8 +96,7 @@ export async function buildCli(buildName) {
     outdir,
     bundle: true,
     platform: 'node',
-    // Projects have copies of earlier Containerfiles, which run the command on Node 24.
-    target: 'node24',
+    target: 'node26',
     // With its ES modules, the AWS SDK keeps its named exports, and loses what is not used.
     mainFields: ['module', 'main'],
     conditions: ['module'],
