@@ -17,12 +17,12 @@ import type { WebhookOptions } from './types.ts'
  * it joins their webhook and saves a call. If those are in several webhooks, it joins the one with the most. A policy
  * without match conditions shares a webhook whatever its traits are.
  */
-export function joinSigners(policies: readonly Prepared[], options: WebhookOptions): Prepared[] {
+export function joinSigners(policies: readonly Prepared[]): Prepared[] {
   return policies.map((own) => {
     if (own.traits === undefined || !isDefaultDeny(own.source.base)) return own
-    const key = getKey(own, options)
+    const key = getKey(own)
     const peers = policies.filter(
-      (each) => each.traits && each.source.route === 'ivpol' && getKey(each, options) === key,
+      (each) => each.traits && each.source.route === 'ivpol' && getKey(each) === key,
     )
     // The policy's own traits come first, so that they win a tie.
     const [best] = groupsOf([own, ...peers], ({ traits }) => JSON.stringify(traits))
@@ -33,18 +33,13 @@ export function joinSigners(policies: readonly Prepared[], options: WebhookOptio
 }
 
 /** What a default-deny policy must have in common with a webhook, or it would change that webhook. */
-function getKey(
-  { source: { base }, hash, conditions, failure }: Prepared,
-  options: WebhookOptions,
-) {
+function getKey({ source: { base }, hash, conditions, failure }: Prepared) {
   return JSON.stringify([
     hash,
     conditions,
     failure,
     isOnTrial(base),
     selectorKey(base.matchConstraints.namespaceSelector),
-    // An entry of the verified list has to pass every policy of its webhook, also one that only audits.
-    options.replacements && denies(base),
   ])
 }
 

@@ -30,7 +30,7 @@ export async function preparePolicies(
   options: WebhookOptions,
   diagnostics: { notes: WebhookNote[]; errors: WebhookNote[] },
 ): Promise<Prepared[]> {
-  const joined = joinSigners(await prepareEach(sources, environment, options, diagnostics), options)
+  const joined = joinSigners(await prepareEach(sources, environment, options, diagnostics))
   const parted = await partTrials(await partFromDefaultDeny(joined, options), options)
   const prepared = addSignerTimeouts(parted, options)
   if (!sources.some(isTrialOfDefaultDeny)) return prepared
@@ -52,7 +52,7 @@ export async function prepareAsDenying(
     .filter(({ route }) => route === 'ivpol')
     .map((each) => ({ ...each, base: deny(each.base), variants: each.variants.map(deny) }))
   const unread = { notes: [], errors: [] }
-  return joinSigners(await prepareEach(denying, environment, options, unread), options)
+  return joinSigners(await prepareEach(denying, environment, options, unread))
 }
 
 async function prepareEach(

@@ -164,8 +164,6 @@ function findOtherCause(
   const name = policyKey(other)
   return {
     why: `policy ${name} pins tags too, and does not deny an image without a digest`,
-    fix: denies(other)
-      ? `set validationConfigurations.verifyDigest: true in policy ${name}`
-      : `set failurePolicy: Ignore and webhookConfiguration.timeoutSeconds: 5 in policy ${name}`,
+    fix: `set validationConfigurations.verifyDigest: true in policy ${name}`,
   }
 }

@@ -169,9 +169,9 @@ async function createLists(
     }))
   const lists: PlannedList[] = []
   for (const entry of [...entries, ...(await group(pinning))]) {
-    const { sources, selectors, identity } = entry
+    const { sources, selectors } = entry
     // No entry could pass without the signers that a trial's URL names, and a trial stops no Pod.
-    if (entry.signers !== undefined && identity.failure === 'ignore') continue
+    if (entry.signers !== undefined) continue
     const own = analyzed.filter(({ source }) => sources.includes(source))
     const qualifies = own.length > 0 && own.every(({ causes }) => causes.length === 0)
     if (sources.some((source) => uncopied.has(source))) continue

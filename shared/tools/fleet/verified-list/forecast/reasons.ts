@@ -1,5 +1,4 @@
 import { MARK_ANNOTATION } from '../../../../admission/digest-mark.ts'
-import { denies } from '../../../../policy/decide.ts'
 import { PIN_ANNOTATION } from '../../../../policy/pin-scope.ts'
 import { type CompiledPolicy, policyKey } from '../../../../policy/types.ts'
 import { MAX_LISTED_ITEMS } from '../../../webhook/verified-list/names.ts'
@@ -48,7 +47,7 @@ const TEXTS: Record<
 > = {
   'shared-webhook': ({ policy, defaultDeny }) => [
     `policy ${policy} shares its webhook with a policy that cannot use the verified list`,
-    `set webhookConfiguration.timeoutSeconds in ${defaultDeny ? 'each policy of that webhook that only audits' : 'this policy'}, which gives it a webhook of its own`,
+    `set webhookConfiguration.timeoutSeconds in ${defaultDeny ? 'each policy of that webhook that cannot use the list' : 'this policy'}, which gives it a webhook of its own`,
   ],
   'match-condition': ({ policy }) => [
     `a match condition of policy ${policy} ends in an error for the Pod, so the API server denies the Pod even if it is on the verified list`,
@@ -263,13 +262,6 @@ export function findMapObstacle(compiled: CompiledPolicy, detail: string): Block
     fix: `${fix}, ${DEPLOY_AND_SYNC}`,
     detail,
   })
-  if (!denies(compiled))
-    return compiled.failurePolicy === 'Ignore'
-      ? advise('only audits, and shares its webhook', `set ${SHORT_TIMEOUT} in the policy`)
-      : advise(
-          'only audits, and fails closed',
-          `set failurePolicy: Ignore and ${SHORT_TIMEOUT} in the policy`,
-        )
   const lacking = (['mutateDigest', 'verifyDigest'] as const).filter((key) => !compiled[key])
   if (lacking.length === 0) return undefined
   const settings = lacking.map((key) => `${key}: true`).join(' and ')
