@@ -7,12 +7,23 @@ import { toHex, utf8 } from '#shared/bytes.ts'
 import type { Config } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import type { JsonObject } from '#shared/json.ts'
-import { isImagePolicy } from '#shared/policy/types.ts'
+import { type CompiledPolicy, isImagePolicy } from '#shared/policy/types.ts'
 import { listSamples, preload } from './preload.ts'
 
 const NAME = 'warm-up'
 
 const POD = { apiVersion: 'v1', kind: 'Pod', metadata: { name: NAME }, spec: { containers: [] } }
+
+/** Mutate seals a policy that matches no image only if it has something to tell, such as this. */
+const NOTE: CompiledPolicy['auditAnnotations'][number] = {
+  key: NAME,
+  valueExpression: {
+    source: `"${NAME}"`,
+    type: 'string',
+    ast: { id: 1, pos: [0, NAME.length + 2], k: 'const', value: { string: NAME } },
+    needs: [],
+  },
+}
 
 /** Loads and compiles the code that the first reviews will need. It makes no network call. */
 export async function warmUp(
@@ -40,10 +51,9 @@ export function reviewEmptyPod(
   const samples = listSamples(deployment)
   const images = samples.filter(isImagePolicy)
   const scope = images.length === 0 && phase === 'validate' ? 'vpol' : 'ivpol'
-  const policies = (scope === 'vpol' ? samples.filter((each) => !each.mutations) : images).slice(
-    0,
-    1,
-  )
+  const policies = (scope === 'vpol' ? samples.filter((each) => !each.mutations) : images)
+    .slice(0, 1)
+    .map((each) => ({ ...each, auditAnnotations: [NOTE] }))
   const review = createThrowaway({ config, hash, policies }, platform, phases)
   // The shortest deadline there is, so that no policy can hold up the start.
   return review(`${scope}/${phase}?timeout=1ms`, POD)

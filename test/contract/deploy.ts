@@ -7,6 +7,7 @@ import { parseConfig } from '#cli/config/parse.ts'
 import { createDeployment } from '#shared/deployment/create.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
+import { ANY_REACH } from '#shared/policy/types.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { load } from '#test/shared/policy/documents.ts'
 
@@ -35,14 +36,17 @@ export interface Served {
   close(): Promise<void>
 }
 
-/** A deployment of documents that must load without an error, in a config of one cluster with these members. */
+/**
+ * A deployment of documents that must load without an error, in a config of one cluster with these
+ * members. Its exceptions load as if `exceptions.clusterWide` listed them, unless `options` says otherwise.
+ */
 export async function deploymentOf(
   documents: readonly object[],
   members: object = {},
   cluster: object = {},
   options?: LoadOptions,
 ): Promise<Deployment> {
-  const { policies, errors } = await load(documents, options)
+  const { policies, errors } = await load(documents, { exceptions: ANY_REACH, ...options })
   if (errors.length > 0) throw new TypeError(JSON.stringify(errors))
   const config = parseConfig({
     policies: 'policies',

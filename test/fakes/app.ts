@@ -5,6 +5,16 @@ import { createMutateApp } from '#functions/mutate.ts'
 import { createValidateApp } from '#functions/validate.ts'
 import { createInstanceState } from '#shared/engine/instance.ts'
 import type { Engine } from '#shared/engine/types.ts'
+import type { CompiledPolicy } from '#shared/policy/types.ts'
+
+/** All that the middleware reads of a policy. Without one that denies, it turns a denial into a warning. */
+export const DENYING_POLICY = {
+  kind: 'ImageValidatingPolicy',
+  name: 'signed',
+  validationActions: ['Deny'],
+  failurePolicy: 'Fail',
+  matchConstraints: {},
+} as unknown as CompiledPolicy
 
 export interface AppOptions extends Omit<Services, 'instance' | 'inFlight'> {
   /** A webhook is mounted for each of its phases. */

@@ -12,7 +12,7 @@ import { tryParseJson } from '#shared/json/try-parse.ts'
 import { isJsonObject, type JsonObject } from '#shared/json.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import type { PolicyFile } from '#shared/policy/document/options.ts'
-import { isImagePolicy, type PolicyError } from '#shared/policy/types.ts'
+import { ANY_REACH, isImagePolicy, type PolicyError } from '#shared/policy/types.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { parseYaml } from '#shared/yaml.ts'
 import { RESOURCES } from './cluster-store.ts'
@@ -60,6 +60,7 @@ export async function createCluster(
   const { now } = runtime
   const loaded = await loadPolicies(options.files, {
     defaultNamespace: namespace,
+    exceptions: ANY_REACH,
     ignoreOtherKinds: options.ignoreOtherKinds === true,
     now: now(),
     ...(trustedRoot !== undefined && { trustedRoot: () => trustedRoot }),

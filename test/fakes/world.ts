@@ -23,8 +23,7 @@ import { AdmissionError } from '#shared/errors.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { SEAL_TTL_MS } from '#shared/limits/seal.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
-import { ANY_ATTESTATION } from '#shared/policy/default-deny.ts'
-import type { CompiledPolicy } from '#shared/policy/types.ts'
+import { ANY_REACH, type CompiledPolicy } from '#shared/policy/types.ts'
 import type { KmsPort } from '#shared/ports.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
 import { secretKeyRing } from '#shared/seal/keyring.ts'
@@ -134,9 +133,10 @@ export async function createWorld(): Promise<World> {
   }
 }
 
+/** Like a caller without a config, it loads an exception wherever that applies. */
 export async function policiesOf(texts: readonly string[]): Promise<readonly CompiledPolicy[]> {
   const files = texts.map((text, index) => ({ name: `policy-${index}.yaml`, text }))
-  const { policies, errors } = await loadPolicies(files)
+  const { policies, errors } = await loadPolicies(files, { exceptions: ANY_REACH })
   if (errors.length > 0) throw new Error(JSON.stringify(errors, null, 2))
   return policies
 }
@@ -198,13 +198,14 @@ export function requestFor(
   return toAdmissionRequest({ operation: 'CREATE', object, ...submission })
 }
 
+/** A call of a cluster with `pin: workloads`, so that a test of a template sees what mutate writes. */
 export function callFor(overrides: Partial<EngineCall> = {}): EngineCall {
   return {
     cluster: 'prod',
     scope: 'ivpol',
     policies: [],
+    pin: 'workloads',
     signal: new AbortController().signal,
-    ...ANY_ATTESTATION,
     ...overrides,
   }
 }

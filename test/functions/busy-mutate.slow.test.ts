@@ -50,7 +50,7 @@ const UNSIGNED = /^403 .*no signature found/
 /** Gives the functions that send an object while mutate is idle, and while it is busy for the URLs that match. */
 async function open(documents: readonly object[], { config, cluster }: Settings = {}) {
   const deployed = await deploy(world, documents, {
-    config: { defaults: '0.10', ...config },
+    config: { ...config },
     cluster: { limits: { concurrentReviews: 1000 }, ...cluster },
   })
   const through = async (post: Deployed['post'], urls = /ivpol\/mutate/) => {
@@ -133,7 +133,6 @@ describe('while mutate is busy', () => {
     ['a namespaced policy that pins', [namespaced, WANTS_DIGESTS]],
     ['a condition that the digest makes false', [shop(RELEASES)]],
     ['a trial beside the signer', [shop(), byName('false', AUDIT)]],
-    ['older defaults', [shop(), defaultDeny()], { config: { defaults: '0.7' } }],
     ['onMissing: deny', [shop(), WANTS_DIGESTS], SEAL_ONLY],
     ['onMissing: deny and default deny', [shop(OWN_WEBHOOK), defaultDeny()], SEAL_ONLY],
   ])('under %s, a signed tag gets 503 and an unsigned one 403', async (_, documents, settings) => {

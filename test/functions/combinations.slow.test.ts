@@ -31,20 +31,10 @@ beforeAll(async () => {
 })
 afterAll(() => world.close())
 
-async function startCluster(
-  { onMissing, pin, trialUntilDeny, hasNewDefaults }: Project,
-  documents: object[],
-  random: Random,
-) {
-  const { mutating, validating, answer } = await installDocuments(
-    world,
-    documents,
-    onMissing,
-    { pin },
-    { trialUntilDeny },
-    // The URLs of these webhooks carry no hash of the policies.
-    hasNewDefaults ? { defaults: '0.7', staleWebhooks: 'deny' } : {},
-  )
+async function startCluster({ onMissing, pin }: Project, documents: object[], random: Random) {
+  const { mutating, validating, answer } = await installDocuments(world, documents, onMissing, {
+    pin,
+  })
   const chain = await createChain([mutating, validating])
   const ports = { answer, startedAt: world.clock.now, random: () => random.next() }
   /** The answer to a request, and to those that controllers then make. */
@@ -121,7 +111,7 @@ test.each(listSeeds(40, 12))('policies of all kinds hold together (seed %i)', as
       stored,
     ])
 
-    if (name !== 'signed' || !isSound || project.pin !== 'pods' || !project.hasNewDefaults) continue
+    if (name !== 'signed' || !isSound || project.pin !== 'pods') continue
     // An exception can make mutate pin the template, and the edit would then change nothing.
     if (JSON.stringify(stored.spec).includes([...signed][0]!)) continue
     const withDigest = JSON.parse(JSON.stringify(workload(kind, [...signed][0]!, metadata)))

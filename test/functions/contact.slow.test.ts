@@ -30,7 +30,7 @@ beforeEach(() => world.reset())
 afterAll(() => world.close())
 
 const settings = (cluster: object = {}, config: object = {}) => ({
-  config: { defaults: '0.10', contact, ...config },
+  config: { contact, ...config },
   cluster,
 })
 
@@ -83,15 +83,13 @@ test('the contact ends the denial past the limit of concurrent reviews', async (
   ])
 })
 
-test.each([
-  ['is too large', PATH, { a: 'a'.repeat(70_000) }, 413],
-  ['names an unknown policy', `${PATH}/gone`, {}, 403],
-])('the contact ends the denial of a review that %s', async (_, path, annotations, code) => {
-  const own = settings({ limits: { bodyBytes: 65_536 } }, { staleWebhooks: 'deny' })
+test('the contact ends the denial of a review that is too large', async () => {
+  const own = settings({ limits: { bodyBytes: 65_536 } })
+  const annotations = { a: 'a'.repeat(70_000) }
   const { post } = await deploy(world, PROJECT, own)
   const pod = podWith([signed.pinned], { name: 'web', namespace: 'shop', annotations })
-  const { status } = JSON.parse(await (await post(path, toReview(pod))).text()).response
-  expect([status.code, findEnding(status.message)]).toEqual([code, ENDING])
+  const { status } = JSON.parse(await (await post(PATH, toReview(pod))).text()).response
+  expect([status.code, findEnding(status.message)]).toEqual([413, ENDING])
 })
 
 test('a caller without a token does not get the contact', async () => {
@@ -124,17 +122,9 @@ test.each<[string, object[], object?]>([
   expect(warnings.join('').length).toBeLessThanOrEqual(MAX_WARNINGS_CHARS)
 })
 
-test.each<[string, object[], string, object]>([
-  ['passes', PROJECT, signed.tagged, {}],
-  [
-    'fails a policy that only audits',
-    [signer('shop', 'release', AUDIT)],
-    unsigned.tagged,
-    { trialUntilDeny: false },
-  ],
-])('a Pod that %s gets no warning', async (_, documents, image, config) => {
-  const { admit } = await start(world, documents, settings({}, config))
-  expect((await admit(podWith([image]))).warnings).toEqual([])
+test('a Pod that passes gets no warning', async () => {
+  const { admit } = await start(world, PROJECT, settings())
+  expect((await admit(podWith([signed.tagged]))).warnings).toEqual([])
 })
 
 test('another contact changes no webhook and no hash of the settings, and keeps a seal', async () => {

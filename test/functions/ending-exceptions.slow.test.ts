@@ -23,7 +23,6 @@ const says = (name: string, days: number, what = 'Deployment web') =>
 const BOTH = ['shop', 'default-deny']
 const IMAGE = { images: [unsigned.tagged] }
 const BY_DIGEST = { images: [unsigned.pinned.replace(/:[^:/]+@/, '@')] }
-const NEWEST = { defaults: '0.10' }
 const APART = { webhookConfiguration: { timeoutSeconds: 15 } }
 
 /** An exception for `shop` that ends in so many days, or never. */
@@ -44,8 +43,7 @@ function deployment(...images: string[]): JsonObject {
   }
 }
 
-async function open(documents: object[], { config, cluster }: Settings = {}) {
-  const settings = { config: { ...NEWEST, ...config }, ...(cluster && { cluster }) }
+async function open(documents: object[], settings?: Settings) {
   const { admit } = await start(world, documents, settings)
   return async (...request: Parameters<typeof admit>) => {
     const { denial, warnings, ...rest } = await admit(...request)
@@ -95,11 +93,6 @@ describe('an exception to image policies', () => {
     expect((await admit(deployment(signed.tagged, unsigned.tagged))).warnings).toEqual(expected)
   })
 
-  test('is silent under older defaults, where kubectl may treat warnings as errors', async () => {
-    const admit = await open([...policies, ending('a', 3, IMAGE)], { config: { defaults: '0.9' } })
-    expect((await admit(deployment(unsigned.tagged))).warnings).toEqual([])
-  })
-
   test.each<[string, Settings]>([
     ['pin: pods', {}],
     ['pin: workloads', { cluster: { pin: 'workloads' } }],
@@ -143,13 +136,10 @@ describe('an exception to image policies', () => {
     expect((await admit(deployment(unsigned.tagged))).warnings).toEqual([])
   })
 
-  test.each([
-    ['warns during a trial', NEWEST, [says('a', 3)]],
-    ['is silent if its policy only audits', { trialUntilDeny: false }, []],
-  ])('%s', async (_, config, expected) => {
+  test('warns during a trial', async () => {
     const documents = [signer('shop', 'release', AUDIT), ending('a', 3, IMAGE, ['shop'])]
-    const admit = await open(documents, { config })
-    expect((await admit(deployment(unsigned.tagged))).warnings).toEqual(expected)
+    const admit = await open(documents)
+    expect((await admit(deployment(unsigned.tagged))).warnings).toEqual([says('a', 3)])
   })
 
   test('warns of an unchanged workload, and asks no registry', async () => {

@@ -8,7 +8,7 @@ import { handleRequest } from '#functions/runtimes/web.ts'
 import { createDeployment } from '#shared/deployment/create.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
-import type { CompiledPolicy } from '#shared/policy/types.ts'
+import { ANY_REACH, type CompiledPolicy } from '#shared/policy/types.ts'
 import { withoutSummaries } from '#test/fakes/denial.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
@@ -67,7 +67,10 @@ export function configOf({ cluster = {}, members = {} }: Setup) {
 
 export async function policiesIn(texts: readonly string[]): Promise<readonly CompiledPolicy[]> {
   const files = texts.map((text, index) => ({ name: `${index}.yaml`, text }))
-  const { policies, errors } = await loadPolicies(files, { kmsRegion: 'eu-central-1' })
+  const { policies, errors } = await loadPolicies(files, {
+    kmsRegion: 'eu-central-1',
+    exceptions: ANY_REACH,
+  })
   expect(errors).toEqual([])
   return policies
 }

@@ -95,8 +95,8 @@ describe('under stale webhooks', () => {
   test.each([
     ['runs only what is named', 'a b', 'b', 'b'],
     ['denies for an unknown name', 'b', 'b c', expect.stringContaining('no such policy loaded')],
-  ])('staleWebhooks: deny %s', async (_, functions, webhooks, expected) => {
-    expect(await trail(functions, webhooks, { staleWebhooks: 'deny' })).toEqual(expected)
+  ])('a URL without hashes %s', async (_, functions, webhooks, expected) => {
+    expect(await trail(functions, webhooks, { withoutHashes: true })).toEqual(expected)
   })
 })
 
@@ -124,10 +124,7 @@ test('the image is verified and pinned under the name that a policy gives it', a
 })
 
 async function post(documents: object[], route: string, changes = {}, options?: ReleaseOptions) {
-  const { app, lines } = await createRelease(world, documents, {
-    staleWebhooks: 'deny',
-    ...options,
-  })
+  const { app, lines } = await createRelease(world, documents, options)
   const init = {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
@@ -194,16 +191,9 @@ test('MutatingPolicies come out of a policy bundle as they went in', async () =>
   )
 })
 
-test.each<[object, boolean]>([
-  [{}, true],
-  [{ ignoreOtherKinds: true, validatingPolicies: true }, false],
-  [{ ignoreOtherKinds: true, mutatingPolicies: true }, true],
-])('with %j in the config, MutatingPolicies are applied: %s', async (members, isApplied) => {
-  const { config } = await deploymentOf([policyDocument()], members)
+test('MutatingPolicies are applied under ignoreOtherKinds', async () => {
+  const { config } = await deploymentOf([policyDocument()], { ignoreOtherKinds: true })
   const options = getPolicyOptions(config, await loadTrust([], '.', NOW), NOW)
   const { policies, warnings } = await load([mutating('a', [mark('a')])], options)
-  expect(policies.length > 0).toBe(isApplied)
-  expect(listed(warnings)).toEqual(
-    isApplied ? [] : [expect.stringContaining('set mutatingPolicies: true')],
-  )
+  expect([policies.length > 0, listed(warnings)]).toEqual([true, []])
 })

@@ -10,7 +10,6 @@ import {
   createRelease,
   pair,
   type Release,
-  type ReleaseOptions,
   signedBy,
   startApiServer,
   startCluster,
@@ -30,12 +29,9 @@ beforeAll(async () => {
 afterAll(() => world.close())
 
 const SIX = ['b', 'c', 'd', 'e', 'f', 'g']
-/** Under `deny`, only names that do not fit a URL get a short name. */
-const FORTY = Array.from({ length: 40 }, (_, at) => `${'x'.repeat(200)}-${at}`)
-const DENY = { staleWebhooks: 'deny' } as const
 
 /** `auditing` are those of the policies that are on trial. */
-const release = (names: string[], options: ReleaseOptions = {}, auditing: string[] = []) =>
+const release = (names: string[], auditing: string[] = []) =>
   createRelease(
     world,
     names.map((name) =>
@@ -46,24 +42,20 @@ const release = (names: string[], options: ReleaseOptions = {}, auditing: string
         auditing.includes(name) ? { validationActions: ['Audit'] } : {},
       ),
     ),
-    { shortUrls: true, trialUntilDeny: true, ...options },
   )
 
 describe('the functions, called by a short name,', () => {
   const STALE = /generated from other policies/
-  const UNKNOWN = /stands for other policies than this cluster has loaded/
 
   // biome-ignore format: one row per line
-  test.each<[string, string[], string[], ReleaseOptions, boolean, RegExp]>([
-    ['evaluate its policies', SIX, SIX, {}, true, /^$/],
-    ['evaluate all policies if one was added', ['a', ...SIX], SIX, {}, true, STALE],
-    ['evaluate all policies if one is not deployed yet', SIX, ['a', ...SIX], {}, true, STALE],
-    ['evaluate its policies under deny', FORTY, FORTY, DENY, true, /^$/],
-    ['deny everything under deny if they do not know it', FORTY, ['a', ...FORTY], DENY, false, UNKNOWN],
-  ])('%s', async (_, deployed, applied, options, admitsSigned, warning) => {
-    const create = await startCluster(world, pair(await release(deployed, options), await release(applied, options)))
+  test.each<[string, string[], string[], RegExp]>([
+    ['evaluate its policies', SIX, SIX, /^$/],
+    ['evaluate all policies if one was added', ['a', ...SIX], SIX, STALE],
+    ['evaluate all policies if one is not deployed yet', SIX, ['a', ...SIX], STALE],
+  ])('%s', async (_, deployed, applied, warning) => {
+    const create = await startCluster(world, pair(await release(deployed), await release(applied)))
     const [signed, unsigned] = [await create(images.signed.tagged), await create(images.unsigned.tagged)]
-    expect([signed.verdict === 'admitted', unsigned.verdict === 'admitted']).toEqual([admitsSigned, false])
+    expect([signed.verdict === 'admitted', unsigned.verdict === 'admitted']).toEqual([true, false])
     expect(signed.warnings.join()).toMatch(warning)
   })
 
@@ -75,9 +67,11 @@ describe('the functions, called by a short name,', () => {
   })
 })
 
-test('a log line names five policies of a URL that has all names', async () => {
-  const own = await release(SIX, { ...DENY, defaults: '0.9' })
-  await (await startCluster(world, pair(own, own)))(images.signed.tagged)
+test('a log line names five policies of a stored URL that has all names', async () => {
+  const own = await release(SIX)
+  const text = JSON.stringify(own.mutating).replace(/\/mutate\/[^"]+/, `/mutate/${SIX.join('/')}`)
+  const stored = { ...own, mutating: JSON.parse(text) }
+  await (await startCluster(world, pair(own, stored)))(images.signed.tagged)
   expect(own.lines.find((line) => line.asked)?.asked).toEqual([...SIX.slice(0, 5), 'and 1 more'])
 })
 
@@ -118,7 +112,7 @@ describe('status, for the short name of a trial,', () => {
     ['cannot tell of static webhooks if the name is of other policies', SIX, [], ['unknown not-tested'], true],
     ['finds nothing if no policy denies', SIX, SIX, [], false],
   ])('%s', async (_, names, auditing, ofStatic, ofStored) => {
-    const [deployed, applied] = [await release(names, {}, auditing), await release(ALL, {}, ALL)]
+    const [deployed, applied] = [await release(names, auditing), await release(ALL, ALL)]
     expect([await listOfStatic(deployed, applied), isOpened(deployed, applied)]).toEqual([ofStatic, ofStored])
   })
 })

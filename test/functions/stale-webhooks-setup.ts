@@ -4,10 +4,9 @@ import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { createApp } from '#functions/app.ts'
 import type { Bindings } from '#functions/middleware/http.ts'
 import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
-import { getUrlPolicySet } from '#shared/deployment/deployment.ts'
+import { getClusterPolicies } from '#shared/deployment/deployment.ts'
 import { type JsonObject, stringifyJson } from '#shared/json.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
-import { ANY_ATTESTATION } from '#shared/policy/default-deny.ts'
 import { scriptedReply } from '#shared/tools/apiserver/answers/scripted.ts'
 import type { WebhookClient } from '#shared/tools/apiserver/webhook-client.ts'
 import { generateWebhooks } from '#shared/tools/webhook/generate.ts'
@@ -43,12 +42,10 @@ export function signedBy(world: World, key: KeyName, policyKey: string, spec: ob
 }
 
 export interface ReleaseOptions {
-  staleWebhooks?: 'evaluate' | 'deny'
+  /** The URLs have only names, as some that clusters have stored. */
+  withoutHashes?: true
   /** Whether the functions can look namespaces up. */
   api?: 'up' | 'down'
-  trialUntilDeny?: true
-  shortUrls?: true
-  defaults?: string
   /** Members of the cluster in the config. */
   cluster?: object
 }
@@ -59,24 +56,12 @@ export type Release = Awaited<ReturnType<typeof createRelease>>
 export async function createRelease(
   world: World,
   documents: readonly object[],
-  {
-    staleWebhooks = 'evaluate',
-    api,
-    trialUntilDeny,
-    shortUrls,
-    defaults,
-    cluster,
-  }: ReleaseOptions = {},
+  { withoutHashes, api, cluster }: ReleaseOptions = {},
 ) {
   const server = 'https://kubernetes.example'
   const deployment = await deploymentOf(
     documents,
-    {
-      staleWebhooks,
-      ...(defaults && { defaults }),
-      ...(trialUntilDeny && { trialUntilDeny }),
-      registries: { plainHttp: [world.registry.host] },
-    },
+    { registries: { plainHttp: [world.registry.host] } },
     { ...cluster, ...(api && { api: { server, tokenEnv: 'KUBERNETES' } }) },
   )
   const fetchAny: typeof fetch = async (input, init) => {
@@ -97,10 +82,7 @@ export async function createRelease(
   }
   const generated = await generateWebhooks(deployment.policies, {
     target: { kind: 'url', base: `https://admission.example.com/v1/prod/${TOKEN}` },
-    ...ANY_ATTESTATION,
-    policySet: getUrlPolicySet(deployment, {}, nodeHash),
-    trialUntilDeny,
-    shortUrls,
+    policySet: withoutHashes ? undefined : getClusterPolicies(deployment, {}, nodeHash).policySet,
   })
   const { mutating, validating }: Record<'mutating' | 'validating', JsonObject> = JSON.parse(
     JSON.stringify(generated),

@@ -2,12 +2,10 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { WorkerMetrics } from '#cli/commands/serve/metrics.ts'
 import { formatSamples } from '#cli/common/metrics/samples.ts'
 import { objectsAt, stringAt } from '#shared/json/fields.ts'
-import { ANY_ATTESTATION } from '#shared/policy/default-deny.ts'
 import { generateWebhooks } from '#shared/tools/webhook/generate.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
 import { createWorld, type KeyName, type PushedImage, type World } from '#test/fakes/world.ts'
 import { testVariants } from '#test/runner/variants.ts'
-import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
 import { listed, load, policyDocument } from '#test/shared/policy/documents.ts'
 import {
   createRelease,
@@ -153,15 +151,15 @@ describe('at every step of a change and of its rollback, the verdicts that both 
     ).toEqual([])
   })
 
-  test('deny is switched to evaluate', { timeout: 120_000 }, async () => {
+  test('URLs get hashes', { timeout: 120_000 }, async () => {
     const policies: Policy[] = [A, ['b', 'audit', inEnv('prod')], ['lab/c', 'release']]
-    const old = await release(policies, { staleWebhooks: 'deny' })
+    const old = await release(policies, { withoutHashes: true })
     expect(await findWrongVerdicts(old, await release(policies))).toEqual([])
   })
 })
 
 describe('a request from a stale webhook', () => {
-  const DENY = { staleWebhooks: 'deny' } as const
+  const NAMES_ONLY = { withoutHashes: true } as const
   const UNDECIDED = /failed to execute matching: namespace "shop" is not known/
   const NO_EVIDENCE = { validations: [{ expression: 'true' }] }
   type Side = [Policy[], ReleaseOptions?]
@@ -170,7 +168,13 @@ describe('a request from a stale webhook', () => {
     ['is denied by a policy that it does not name', [[A]], [[A, B]], 'release', /Policy b failed/],
     ['is denied by a namespaced policy', [[A]], [[A, ['shop/b', 'audit']]], 'release', /by audit/],
     ['is not judged by another namespace', [[A]], [[A, ['lab/b', 'audit']]], 'release', 'admitted'],
-    ['without hashes is judged by all policies', [[A], DENY], [SPLIT], 'audit', /Policy rest/],
+    [
+      'without hashes is judged by all policies',
+      [[A], NAMES_ONLY],
+      [SPLIT],
+      'audit',
+      /Policy rest/,
+    ],
     [
       'that fails open is denied by a policy that does not',
       [[['a', 'release', { failurePolicy: 'Ignore' }]]],
@@ -225,7 +229,7 @@ describe('a request from a stale webhook', () => {
     ],
     [
       'without hashes is denied if a name is unknown and a selector cannot be decided',
-      [[A], DENY],
+      [[A], NAMES_ONLY],
       [[['b', 'release', inEnv('prod')]]],
       'both',
       UNDECIDED,
@@ -237,26 +241,19 @@ describe('a request from a stale webhook', () => {
       'both',
       UNDECIDED,
     ],
-    ['is told to sync', [[A, B]], [[A], DENY], 'both', ADMISSION_SAYS.staleWebhook('b')],
-    ['is denied under deny for an unknown name', [[A, B]], [[A], DENY], 'both', /names "b", but/],
-    ['slips through a split under deny', [[A], DENY], [SPLIT, DENY], 'audit', 'admitted'],
   ])('%s', async (_, webhooks, functions, image, expected) => {
     const rollout = pair(await release(...functions), await release(...webhooks))
     const { verdict, status } = await (await startCluster(world, rollout))(images[image].tagged)
     expect(verdict === 'admitted' ? verdict : status.message).toMatch(expected)
   })
 
-  test.each(['evaluate', 'deny'] as const)(
-    'advises no sync for static webhooks under %s',
-    async (staleWebhooks) => {
-      const cluster = { kubernetes: '1.37', webhooks: { flavour: 'static' } }
-      const old = await release([A, B], { staleWebhooks })
-      const next = await release([A], { staleWebhooks, cluster })
-      const { warnings } = await (await startCluster(world, pair(next, old)))(images.both.tagged)
-      expect(warnings.join()).toContain('install the files of `countersign webhooks`')
-      expect(warnings.join()).not.toContain('sync')
-    },
-  )
+  test('advises no sync for static webhooks', async () => {
+    const cluster = { kubernetes: '1.37', webhooks: { flavour: 'static' } }
+    const [old, next] = [await release([A, B]), await release([A], { cluster })]
+    const { warnings } = await (await startCluster(world, pair(next, old)))(images.both.tagged)
+    expect(warnings.join()).toContain('install the files of `countersign webhooks`')
+    expect(warnings.join()).not.toContain('sync')
+  })
 
   test('leaves one warning, audit annotations and a metric, and a current one none', async () => {
     const [old, next] = [await release([A, ['b', 'audit', OWN_WEBHOOK]]), await release([A])]
@@ -306,8 +303,7 @@ describe('the hashes in a URL', () => {
   const getPath = ({ validating }: Release) =>
     stringAt(objectsAt(validating, 'webhooks')[0]!, 'clientConfig', 'url').replace(/.*\/ivpol/, '')
 
-  test('follow the names under evaluate, and are absent under deny', async () => {
-    expect(getPath(await release([A, B], { staleWebhooks: 'deny' }))).toBe('/validate/a/b')
+  test('follow the names', async () => {
     expect(getPath(await release([A, B]))).toMatch(
       /^\/validate\/a\/b\/([0-9a-f]{12}-){2}[0-9a-f]{12}\.hash\.countersign\.dev$/,
     )
@@ -319,7 +315,6 @@ describe('the hashes in a URL', () => {
     const generated = await generateWebhooks(policies, {
       target,
       policySet: '0'.repeat(12),
-      ...ANY_ATTESTATION,
     })
     expect(generated.errors).toEqual([])
     expect(generated.validating.webhooks[0]?.clientConfig.service?.path).toContain('.hash.')

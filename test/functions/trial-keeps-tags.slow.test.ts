@@ -3,7 +3,15 @@ import type { JsonObject } from '#shared/json.ts'
 import { listImages } from '#shared/tools/pod-images.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
 import { podWith } from '#test/fakes/world.ts'
-import { AUDIT, connect, type Deployed, deploy, exception, start } from './default-deny/setup.ts'
+import {
+  AUDIT,
+  connect,
+  type Deployed,
+  deploy,
+  exception,
+  type Settings,
+  start,
+} from './default-deny/setup.ts'
 import { createShop } from './digest-effects/setup.ts'
 
 const { world, signed, unsigned, open, signer, defaultDeny } = await createShop()
@@ -14,7 +22,7 @@ useHeldTimers((ms) => ms > 1000)
 beforeEach(() => world.reset())
 afterAll(() => world.close())
 
-describe('a trial under defaults: "0.10"', () => {
+describe('a trial', () => {
   const trial = signer('shop', 'release', AUDIT)
 
   test.each([
@@ -27,7 +35,7 @@ describe('a trial under defaults: "0.10"', () => {
       {},
     ],
   ])('writes no digest %s, and warns only of an unsigned image', async (_, documents, config) => {
-    const { admit } = await start(world, documents, { config: { defaults: '0.10', ...config } })
+    const { admit } = await start(world, documents, { config })
     for (const image of [signed, unsigned]) {
       const { object, warnings } = await admit(podWith([image.tagged]))
       expect([listImages(object!), warnings.length > 0]).toEqual([
@@ -35,11 +43,6 @@ describe('a trial under defaults: "0.10"', () => {
         image === unsigned,
       ])
     }
-  })
-
-  test('pins a Pod under older defaults', async () => {
-    const send = await open([trial], { config: { defaults: '0.9' } })
-    expect(await send(podWith([signed.tagged]))).toBe(signed.pinned)
   })
 
   test('keeps the digest that a Pod has', async () => {
@@ -53,10 +56,9 @@ describe('a trial under defaults: "0.10"', () => {
   })
 
   test('pins nothing through the stale webhook of a denying policy', async () => {
-    const settings = { config: { defaults: '0.10' } }
     const vendor = signer('vendor', 'other')
-    const functions = await deploy(world, [vendor, trial], settings)
-    const admit = await connect(world, functions, await deploy(world, [vendor], settings))
+    const functions = await deploy(world, [vendor, trial])
+    const admit = await connect(world, functions, await deploy(world, [vendor]))
     expect(listImages((await admit(podWith([signed.tagged]))).object!)).toEqual([signed.tagged])
   })
 })
@@ -87,7 +89,7 @@ describe('going to Deny, or back', () => {
   }
 
   // The last column lists the states, as mutate, validate and the webhooks, in which 503 is all that can be had.
-  test.each<[string, (action: object) => object[], object, string[]]>([
+  test.each<[string, (action: object) => object[], Settings, string[]]>([
     ['one policy', (action) => [signer('shop', 'release', action)], {}, []],
     [
       'a signer and default deny',
@@ -110,17 +112,16 @@ describe('going to Deny, or back', () => {
     [
       'URLs without hashes',
       (action) => [signer('shop', 'release', action)],
-      { staleWebhooks: 'deny' },
+      { withoutHashes: true },
       ['Audit Deny Audit', 'Audit Deny Deny'],
     ],
     [
       'onMissing: deny',
       (action) => [signer('shop', 'release', action), defaultDeny(action)],
-      SEAL_ONLY,
+      { config: SEAL_ONLY },
       ['Audit Deny Audit', 'Audit Deny Deny'],
     ],
-  ])('denies no signed Pod for good, with %s', async (_, write, config, unavailable) => {
-    const settings = { config: { defaults: '0.10', ...config } }
+  ])('denies no signed Pod for good, with %s', async (_, write, settings, unavailable) => {
     const versions = {
       Audit: await deploy(world, write(AUDIT), settings),
       Deny: await deploy(world, write(DENY), settings),
@@ -156,10 +157,9 @@ describe('going to Deny, or back', () => {
   ])(
     'with a validating webhook of %s, a signed debug container that mutate has left is %s',
     async (validating, expected) => {
-      const settings = { config: { defaults: '0.10' } }
       const versions = {
-        Audit: await deploy(world, [signer('shop', 'release', AUDIT)], settings),
-        Deny: await deploy(world, [signer('shop', 'release')], settings),
+        Audit: await deploy(world, [signer('shop', 'release', AUDIT)]),
+        Deny: await deploy(world, [signer('shop', 'release')]),
       }
       const admit = await mix(versions, ['Audit', 'Deny', 'Audit', validating])
       const oldObject = (await admit(podWith([signed.pinned]))).object!

@@ -31,8 +31,8 @@ let signed: { tag: string; pinned: string }
 let unsigned: typeof signed
 let releases: Record<'Audit' | 'Deny', Release>
 
-const release = (documents: object[], options: ReleaseOptions = {}) =>
-  createRelease(world, documents, { trialUntilDeny: true, ...options })
+const release = (documents: object[], { cluster }: ReleaseOptions = {}) =>
+  createRelease(world, documents, { cluster: { pin: 'workloads', ...cluster } })
 const policy = (spec: object = {}, name = 'signed') => signedBy(world, 'release', name, spec)
 const never = (spec: object = {}) =>
   validatingDocument({ validations: [{ expression: 'false', message: 'never' }], ...spec }, 'never')
@@ -71,37 +71,31 @@ describe('a policy on trial', () => {
     },
   )
 
-  test.each([
-    ['Pod', 'pinned'],
-    ['Deployment', 'tag'],
-  ] as const)('warns of an unsigned image in a %s, and records it', async (kind, stored) => {
-    const result = await (await start(releases.Audit))(create(kind, unsigned.tag))
-    expect(outcome(result)).toBe(unsigned[stored])
-    expect(result.warnings.join()).toMatch(
-      /Policy signed failed: not signed by release.*no signature found/,
-    )
-    expect(JSON.stringify(result.auditAnnotations)).toContain('not signed by release')
-  })
-
-  test.each([
-    { apiVersion: 'postgresql.cnpg.io/v1', kind: 'Cluster', stored: 'tag' },
-    { apiVersion: 'apps.kruise.io/v1beta1', kind: 'StatefulSet', stored: 'tag' },
-    { apiVersion: 'apps/v1', kind: 'StatefulSet', stored: 'pinned' },
-    { apiVersion: 'batch/v1', kind: 'Job', stored: 'pinned' },
-    { apiVersion: 'v1', kind: 'ReplicationController', stored: 'pinned' },
-  ] as const)(
-    'stores the $stored image in a Pod of a $apiVersion $kind, and verifies it',
-    async ({ stored, ...owner }) => {
-      const admit = await start(releases.Audit)
-      const good = await admit(create('Pod', signed.tag, ownedBy(owner)))
-      expect([outcome(good), good.warnings]).toEqual([signed[stored], []])
-      const bad = await admit(create('Pod', unsigned.tag, ownedBy(owner)))
-      expect([outcome(bad), bad.warnings.join()]).toEqual([
-        unsigned[stored],
-        expect.stringContaining('no signature found'),
-      ])
+  test.each(['Pod', 'Deployment'] as const)(
+    'warns of an unsigned image in a %s, and records it',
+    async (kind) => {
+      const result = await (await start(releases.Audit))(create(kind, unsigned.tag))
+      expect(outcome(result)).toBe(unsigned.tag)
+      expect(result.warnings.join()).toMatch(
+        /Policy signed failed: not signed by release.*no signature found/,
+      )
+      expect(JSON.stringify(result.auditAnnotations)).toContain('not signed by release')
     },
   )
+
+  test.each([
+    { apiVersion: 'postgresql.cnpg.io/v1', kind: 'Cluster' },
+    { apiVersion: 'apps/v1', kind: 'StatefulSet' },
+  ])('leaves the tag in a Pod of a $apiVersion $kind, and verifies it', async (owner) => {
+    const admit = await start(releases.Audit)
+    const good = await admit(create('Pod', signed.tag, ownedBy(owner)))
+    expect([outcome(good), good.warnings]).toEqual([signed.tag, []])
+    const bad = await admit(create('Pod', unsigned.tag, ownedBy(owner)))
+    expect([outcome(bad), bad.warnings.join()]).toEqual([
+      unsigned.tag,
+      expect.stringContaining('no signature found'),
+    ])
+  })
 
   test("does not keep a denying policy from pinning an operator's Pod", async () => {
     const admit = await start(await release([policy(AUDIT, 'tried'), policy()]))
@@ -145,15 +139,6 @@ describe('a policy on trial', () => {
     ])
   })
 
-  test('does not exist without the key: the policy pins, is silent and fails closed', async () => {
-    const old = await createRelease(world, [policy(AUDIT)])
-    const result = await (await start(old))(create('Deployment', unsigned.tag))
-    expect([outcome(result), result.warnings]).toEqual([unsigned.pinned, []])
-    expect(outcome(await (await start(old, 'down'))(create('Pod', signed.tag)))).toContain(
-      'failed calling webhook',
-    )
-  })
-
   test('shares no webhook with a policy that denies or mutates', async () => {
     const mutation = applying('labels', "Object{metadata: Object.metadata{labels: {'a': 'b'}}}")
     const mixed = await release([
@@ -175,12 +160,6 @@ describe('a policy on trial', () => {
     ])
     expect(outcome(await (await start(mixed))(create('Deployment', signed.tag)))).toBe(
       signed.pinned,
-    )
-  })
-
-  test('changes no webhook of a project in which all policies deny', async () => {
-    expect(listWebhooks(releases.Deny)).toEqual(
-      listWebhooks(await createRelease(world, [policy()])),
     )
   })
 
@@ -267,16 +246,6 @@ describe('functions that cannot judge', () => {
       expect((await admit(create('Pod', unsigned.tag, LARGE))).verdict).toBe('refused')
     },
   )
-
-  test('deny a name that they do not know under staleWebhooks: deny, since it may be of a denying policy', async () => {
-    const options = { staleWebhooks: 'deny' } as const
-    const [functions, webhooks] = [
-      await release([policy(AUDIT)], options),
-      await release([policy({}, 'new')], options),
-    ]
-    const admit = await startApiServer(world, pair(functions, webhooks))
-    expect(outcome(await admit(create('Pod', signed.tag)))).toContain('not evaluated')
-  })
 })
 
 describe('going to Deny, or back', () => {
@@ -319,7 +288,7 @@ describe('going to Deny, or back', () => {
     ])
   })
 
-  test('a tag that mutate has not seen is denied in a template, as without the key', async () => {
+  test('a tag that mutate has not seen is denied in a template', async () => {
     const { Deny } = releases
     const none = { ...Deny, mutating: { ...Deny.mutating, webhooks: [] } }
     const admit = await startApiServer(world, { ...pair(Deny, Deny), mutating: none })

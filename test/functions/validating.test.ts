@@ -5,6 +5,7 @@ import { loadTrust } from '#cli/config/trust/store.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { acceptPayload } from '#functions/policy-bundle/accept.ts'
 import { getClusterPolicies } from '#shared/deployment/deployment.ts'
+import { formatUrlHashes } from '#shared/policy/url-hashes.ts'
 import { deploymentOf, TOKEN } from '#test/contract/deploy.ts'
 import { ask } from '#test/fakes/ask.ts'
 import { withoutSummaries } from '#test/fakes/denial.ts'
@@ -71,11 +72,12 @@ describe('an image policy and a ValidatingPolicy of the same name', () => {
   const documents = () => [signedBy(world, 'release', 'rule'), validatingDocument(ONE)]
 
   test('answer on their own routes, and mutate has none for the latter', async () => {
-    const release = await createRelease(world, documents(), { staleWebhooks: 'deny' })
-    expect(await post(release, 'vpol/validate/rule', unsigned, unsigned)).toBe(NOT_ONE)
+    const release = await createRelease(world, documents())
+    const { policySet } = getClusterPolicies(release.deployment, {}, nodeHash)
+    const rule = `rule/${formatUrlHashes({ policySet, selector: '', labelWebhooks: '' })}`
+    expect(await post(release, `vpol/validate/${rule}`, unsigned, unsigned)).toBe(NOT_ONE)
     expect(await post(release, 'vpol/validate', unsigned)).toBe('admitted')
-    expect(await post(release, 'ivpol/validate/rule', unsigned, unsigned)).toBe(NOT_SIGNED)
-    expect(await post(release, 'nvpol/validate/rule', signed)).toContain('no such policy loaded')
+    expect(await post(release, `ivpol/validate/${rule}`, unsigned, unsigned)).toBe(NOT_SIGNED)
     expect(await post(release, 'vpol/mutate', signed)).toBe(404)
   })
 
@@ -136,18 +138,12 @@ test('image reviews need an image policy, and pass over the others', async () =>
   await expect(reviewing([reading, signedBy(world, 'release', 'rule')])).resolves.toBeDefined()
 })
 
-test.each<[object, boolean]>([
-  [{}, true],
-  [{ ignoreOtherKinds: true }, false],
-  [{ ignoreOtherKinds: true, validatingPolicies: true }, true],
-])('with %j in the config, ValidatingPolicies are enforced: %s', async (members, isEnforced) => {
-  const { config } = await deploymentOf([policyDocument()], members)
+test('ValidatingPolicies are enforced under ignoreOtherKinds', async () => {
+  const { config } = await deploymentOf([policyDocument()], { ignoreOtherKinds: true })
   const options = getPolicyOptions(config, await loadTrust([], '.', NOW), NOW)
   const { policies, warnings } = await load(
     [validatingDocument(), validatingDocument({}, 'shop/rule')],
     options,
   )
-  const advice = expect.stringContaining('to enforce it, set validatingPolicies: true')
-  expect(policies.length > 0).toBe(isEnforced)
-  expect(listed(warnings)).toEqual(isEnforced ? [] : [advice, advice])
+  expect([policies.length > 0, listed(warnings)]).toEqual([true, []])
 })

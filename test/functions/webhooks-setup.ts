@@ -5,7 +5,7 @@ import { admitted } from '#shared/admission/response.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { Engine, EngineCall } from '#shared/engine/types.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
-import { type AppOptions, appWithEngine } from '#test/fakes/app.ts'
+import { type AppOptions, appWithEngine, DENYING_POLICY } from '#test/fakes/app.ts'
 import type { Told } from '#test/fakes/ask.ts'
 import { hashOf, review } from '#test/fakes/review.ts'
 
@@ -29,12 +29,11 @@ const config = parseConfig({
   outcomes: { key: { secrets: [{ id: 'a', env: 'SEAL' }] } },
   clusters: CLUSTERS,
 })
-// The app reads nothing but the kinds and names of policies.
 export const policies = [
   { kind: 'ImageValidatingPolicy', name: 'signed', hash: 'a' },
   { kind: 'ImageValidatingPolicy', name: 'other', hash: 'b' },
   { kind: 'NamespacedImageValidatingPolicy', name: 'own', namespace: 'shop', hash: 'c' },
-] as CompiledPolicy[]
+].map((each) => ({ ...DENYING_POLICY, ...each })) as CompiledPolicy[]
 
 /** The audit annotation on every response to a cluster with all three policies. */
 export const SET = { 'image-policy-set': '9ae51642d124' }

@@ -135,28 +135,25 @@ describe('routes', () => {
     ['few', 'nivpol/validate/own', ['"own"']],
     ['prod', `ivpol/validate/${'x/'.repeat(9)}`, ['"x"', 'and 4 more']],
   ])(
-    'of %s, %s names a policy that is not loaded: nothing gets past validate, and the answer says why',
+    'of %s, %s names a policy that is not loaded: all policies are evaluated, and the answer says why',
     async (cluster, rest, words) => {
       const { post, calls, lines } = setUp()
       const { status, review } = await post(at(cluster, rest))
       expect(status).toBe(200)
-      const [warning = ''] = review().warnings ?? []
-      const allowed = rest.includes('mutate')
+      const warning = review().auditAnnotations['image-policy-not-loaded']
       expect(review()).toMatchObject({
         uid: UID,
-        allowed,
-        ...(allowed ? {} : { status: { code: 403, reason: 'Forbidden', message: warning } }),
-        auditAnnotations: { 'image-policy-not-loaded': warning },
+        warnings: [expect.stringContaining('run `countersign sync`')],
       })
       for (const word of words) expect(warning).toContain(word)
-      expect(calls).toMatchObject([{ policies: rest.split('/').slice(2).filter(Boolean) }])
+      expect(calls).toMatchObject([{ stale: { hasOtherSelectors: false } }])
       expect(lines).toMatchObject([{ notLoaded: expect.stringContaining(words[0] ?? '') }])
     },
   )
 
   test.each([
     ['prod', 'ivpol/validate', ['signed', 'other', 'shop/own']],
-    ['prod', 'nivpol/mutate/own', ['signed', 'other', 'shop/own']],
+    ['prod', 'nivpol/mutate', ['signed', 'other', 'shop/own']],
     ['few', 'ivpol/validate', ['signed']],
     ['few', 'nivpol/validate', ['signed']],
   ])('of %s, %s may reach the policies %j', async (cluster, rest, keys) => {

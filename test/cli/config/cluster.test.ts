@@ -376,16 +376,6 @@ describe('policies that need what the config does not give', () => {
 })
 
 describe('pin', () => {
-  test.each([
-    { top: undefined, own: undefined, expected: undefined },
-    { top: 'pods', own: undefined, expected: 'pods' },
-    { top: undefined, own: 'pods', expected: 'pods' },
-    { top: 'pods', own: 'workloads', expected: 'workloads' },
-  ])('is $expected with $top at the top and $own in the cluster', ({ top, own, expected }) => {
-    const config = parseConfig(configOf(top ? { pin: top } : {}, own ? { pin: own } : {}))
-    expect(config.clusters[0]!.pin).toBe(expected)
-  })
-
   test('refuses another value, and names those that it takes', () => {
     expect(parseErrors(configOf({ pin: 'pod' })).join()).toMatch(/^pin: .*workloads.*pods/)
   })

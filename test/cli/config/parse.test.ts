@@ -29,7 +29,7 @@ describe('parseConfig', () => {
       kms: { endpoints: [], verifyRemotely: false },
       registries: { plainHttp: [], credentials: [] },
       events: { log: true, batch: 100, sinks: [] },
-      clusters: [{ name: 'prod', tokens: [hash('a')], timeouts: {} }],
+      clusters: [{ name: 'prod', tokens: [hash('a')], pin: 'pods', timeouts: {} }],
     })
   })
 
@@ -298,6 +298,7 @@ describe('parseConfig', () => {
     expect(parseConfig(having('clusters', [cluster])).clusters[0]).toEqual({
       name: 'a',
       tokens: [hash('a')],
+      pin: 'pods',
       timeouts: {},
       ...(expected && { imageReview: expected }),
     })
@@ -388,7 +389,7 @@ describe('parseConfig', () => {
       {
         path: 'constructor',
         message:
-          'unknown key; known keys: defaults, policies, ignoreOtherKinds, validatingPolicies, mutatingPolicies, exceptions, pin, staleWebhooks, trialUntilDeny, deployCheck, contact, endpoint, outcomes, kms, registries, secrets, trust, revocation, events, metrics, http, policyBundle, clusters',
+          'unknown key; known keys: policies, ignoreOtherKinds, exceptions, pin, deployCheck, contact, endpoint, outcomes, kms, registries, secrets, trust, revocation, events, metrics, http, policyBundle, clusters',
       },
       { path: 'endpoint', message: 'expected a string or an object, found 7' },
       { path: 'clusters[0].token', message: 'unknown key; did you mean "tokens"?' },

@@ -444,10 +444,9 @@ test.each(ROWS)('status reports %s', async (_, scene, state, said, text) => {
 })
 
 test.each([
-  ['no image', '0.9', {}, 0],
-  ['its images if it names the signer', '0.9', { 'countersign.dev/signer': 'scan' }, 1],
-  ['its images under earlier defaults', '0.8', {}, 1],
-])('a required attestation covers %s', async (_, defaults, annotations, count) => {
+  ['no image', {}, 0],
+  ['its images if it names the signer', { 'countersign.dev/signer': 'scan' }, 1],
+])('a required attestation covers %s', async (_, annotations, count) => {
   const expression =
     'images.containers.all(i, verifyAttestationSignatures(i, attestations.scan, [attestors.release]) > 0)'
   const attestations = [{ name: 'scan', intoto: { type: 'https://example.com/scan' } }]
@@ -455,7 +454,6 @@ test.each([
   const { coverage } = await examineScene({
     policies: [{ ...scanned, metadata: { name: 'scanned', annotations } }],
     objects: pods('signed'),
-    config: { defaults },
   })
   expect(coverage).toMatchObject({ images: 1, denying: count })
 })

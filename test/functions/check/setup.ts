@@ -11,6 +11,7 @@ import { stringAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
+import { ANY_REACH } from '#shared/policy/types.ts'
 import { type AskOptions, askForChecks } from '#shared/tools/fleet/inspect/check/ask.ts'
 import { listFindings } from '#shared/tools/fleet/inspect/check/findings.ts'
 import { describeFindings } from '#shared/tools/fleet/inspect/check/problems.ts'
@@ -67,10 +68,10 @@ export async function startFunctions(world: World, setup: Setup) {
     typeof each === 'string' ? each : JSON.stringify(each),
   )
   const files = texts.map((text, at) => ({ name: `policy-${at}.yaml`, text }))
-  const { policies, errors } = await loadPolicies(
-    files,
-    config.kms.vault && { kmsVault: config.kms.vault },
-  )
+  const { policies, errors } = await loadPolicies(files, {
+    exceptions: ANY_REACH,
+    ...(config.kms.vault && { kmsVault: config.kms.vault }),
+  })
   expect(errors).toEqual([])
   const deployment = await createDeployment(config, policies)
   const logs: Record<string, unknown>[] = []

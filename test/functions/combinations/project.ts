@@ -15,9 +15,6 @@ export interface Project {
   exceptions: object[]
   pin: 'workloads' | 'pods'
   onMissing: 'verify' | 'deny'
-  trialUntilDeny: boolean
-  /** The config has `defaults: "0.7"`. */
-  hasNewDefaults: boolean
   /** The rewrite, if there is one, leads to a name that a denying policy verifies. */
   isSound: boolean
   description: string
@@ -50,9 +47,7 @@ export function drawProject(random: Random, { keys, registry: { host } }: World)
     ),
     pin: random.pick(['workloads', 'pods'] as const),
     onMissing: random.pick(['verify', 'deny'] as const),
-    trialUntilDeny: random.chance(0.5),
     tries: random.chance(0.4),
-    hasNewDefaults: random.chance(0.7),
   }
   const { cache, rewrites, hasAutogen, relies, defaults, injects, conditions, pin, onMissing } =
     settings
@@ -129,8 +124,6 @@ export function drawProject(random: Random, { keys, registry: { host } }: World)
     exceptions,
     pin,
     onMissing,
-    trialUntilDeny: settings.trialUntilDeny,
-    hasNewDefaults: settings.hasNewDefaults,
     isSound: !rewrites || cache === 'glob' || cache === 'policy',
     description: JSON.stringify({ ...settings, images: exceptions.map(({ spec }) => spec.images) }),
   }

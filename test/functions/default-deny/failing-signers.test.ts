@@ -19,32 +19,32 @@ const [approved, built, unsigned] = await Promise.all([
 const BOTH = `${by('release', 'other')} == 2`
 const TIMEOUT = { webhookConfiguration: { timeoutSeconds: 20 } }
 const NOT_COUNTED = `policy shop fails, so its verification of image ${built.tagged} does not count`
-const settings = (config = {}) => ({ config: { defaults: '0.10', ...config } })
 
 useHeldTimers((ms) => ms > 1000)
 beforeEach(() => world.reset())
 afterAll(() => world.close())
 
-/** The signer's policy is deployed and has no webhook yet, so only default deny is called. */
-async function beforeTheSync() {
-  const named = settings({ staleWebhooks: 'deny' })
-  const synced = await deploy(world, [defaultDeny()], named)
-  return connect(world, await deploy(world, [shopWith([BOTH]), defaultDeny()], named), synced)
+/** Calls only default deny, as when the webhook of the signer's policy has not answered yet. */
+async function withoutOwnWebhook(tests: string[]) {
+  const functions = await deploy(world, [shopWith(tests, TIMEOUT), defaultDeny()])
+  const { validating } = functions.generated
+  const webhooks = validating.webhooks.filter(({ clientConfig }) =>
+    clientConfig.url?.includes('/default-deny'),
+  )
+  const generated = { ...functions.generated, configurations: [{ ...validating, webhooks }] }
+  return connect(world, functions, { ...functions, generated })
 }
 
 test.each([
   ['admits an image with both signatures', approved, undefined],
   ['denies an image with one of two signatures', built, expect.stringContaining(NOT_COUNTED)],
-])('before the sync, default deny %s', async (_, image, denial) => {
-  expect((await (await beforeTheSync())(podWith([image.pinned]))).denial).toEqual(denial)
+])('by itself, default deny %s', async (_, image, denial) => {
+  expect((await (await withoutOwnWebhook([BOTH]))(podWith([image.pinned]))).denial).toEqual(denial)
 })
 
 test("default deny cannot tell while the signer's policy ends in an error", async () => {
   const unreadable = `${by('release')} > 0 && object.metadata.labels.absent == ''`
-  const named = settings({ staleWebhooks: 'deny' })
-  const signer = shopWith([`${by('release')} > 0`, unreadable])
-  const functions = await deploy(world, [signer, defaultDeny()], named)
-  const admit = await connect(world, functions, await deploy(world, [defaultDeny()], named))
+  const admit = await withoutOwnWebhook([`${by('release')} > 0`, unreadable])
   expect((await admit(podWith([built.pinned]))).denial).toMatch(/^Policy default-deny error: /)
 })
 
@@ -52,7 +52,7 @@ test.each([
   ["counts a signer's policy that denies", {}, true],
   ['does not count one that only audits', AUDIT, false],
 ])('default deny %s', async (_, spec, counts) => {
-  const { admit } = await start(world, [shopWith([BOTH], spec), defaultDeny()], settings())
+  const { admit } = await start(world, [shopWith([BOTH], spec), defaultDeny()])
   const { denial } = await admit(podWith([approved.pinned]))
   expect(denial).toEqual(
     counts ? undefined : expect.stringMatching(/^Policy default-deny failed: /),
@@ -60,7 +60,7 @@ test.each([
 })
 
 test("a sealed signature does not stand for its policy's verdict", async () => {
-  const { admit } = await start(world, [shopWith([BOTH], TIMEOUT), defaultDeny(AUDIT)], settings())
+  const { admit } = await start(world, [shopWith([BOTH], TIMEOUT), defaultDeny(AUDIT)])
   const { warnings } = await admit(podWith([built.tagged]))
   expect(warnings).toEqual([expect.stringContaining(NOT_COUNTED)])
 })
@@ -71,7 +71,7 @@ test.each([
 ])(
   'a denial gives the reason once, and blames no good image, if the signer %s',
   async (_, spec) => {
-    const { admit } = await start(world, [shopWith([BOTH], spec), defaultDeny()], settings())
+    const { admit } = await start(world, [shopWith([BOTH], spec), defaultDeny()])
     for (const bad of [built, unsigned]) {
       const { denial = '' } = await admit(podWith([approved.tagged, bad.tagged]))
       expect(denial).not.toContain(approved.reference)
@@ -83,7 +83,6 @@ test.each([
 test('an ImageReview names default deny too', async () => {
   const plain = { matchConditions: [], images: [] }
   const { post } = await start(world, [shopWith([BOTH], plain), defaultDeny(plain)], {
-    ...settings(),
     cluster: { imageReview: true },
   })
   const spec = { namespace: 'shop', containers: [{ image: built.pinned }] }
@@ -97,7 +96,7 @@ test.each([
   ['its images', { images: [`${host}/shop/*`] }],
 ])('under an exception for %s, one required signature is enough', async (_, spec) => {
   const documents = [shopWith([BOTH], TIMEOUT), exception(['shop'], spec), defaultDeny()]
-  const { admit } = await start(world, documents, settings())
+  const { admit } = await start(world, documents)
   expect((await admit(podWith([built.tagged]))).denial).toBeUndefined()
   expect((await admit(podWith([unsigned.tagged]))).isAdmitted).toBe(false)
 })
@@ -109,8 +108,8 @@ test('an update without a new image stays excused', async () => {
     ],
   }
   const documents = [shopWith([BOTH], { ...reading, ...TIMEOUT }), defaultDeny(reading)]
-  const { admit } = await start(world, documents, settings())
-  const earlier = await start(world, [shopWith([`${by('release')} > 0`])], settings())
+  const { admit } = await start(world, documents)
+  const earlier = await start(world, [shopWith([`${by('release')} > 0`])])
   const oldObject = (await earlier.admit(podWith([built.pinned]))).object!
   const object = withMetadata(oldObject, { labels: { b: '2' } })
   const { denial, warnings } = await admit(object, { operation: 'UPDATE', oldObject })

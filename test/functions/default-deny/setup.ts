@@ -91,22 +91,22 @@ export function exception(policies: readonly string[], spec: object = {}, name =
 }
 
 export interface Settings {
-  /** The config has no `defaults`. */
-  isOld?: true
+  /** The URLs have only names, as some that clusters have stored. */
+  withoutHashes?: true
   config?: object
   cluster?: object
   load?: LoadOptions
 }
 
-/** Deploys the documents with the config of a new project, and generates their webhooks. */
+/** Deploys the documents with a config that has only the required keys, and generates their webhooks. */
 export async function deploy(
   world: World,
   documents: readonly object[],
-  { isOld, config, cluster, load }: Settings = {},
+  { withoutHashes, config, cluster, load }: Settings = {},
 ) {
   const registries = { plainHttp: [world.registry.host] }
-  const members = { ...(!isOld && { defaults: '0.7' }), registries, ...config }
-  const deployment = await deploymentOf(documents, members, { pin: 'pods', ...cluster }, load)
+  const members = { registries, ...config }
+  const deployment = await deploymentOf(documents, members, cluster, load)
   const lines: Record<string, unknown>[] = []
   const platform = {
     env: ENV,
@@ -128,7 +128,10 @@ export async function deploy(
   const options = toWebhookOptions(deployment, deployment.config.clusters[0]!, nodeHash, {
     target: { kind: 'url', base: `https://admission.example.com/v1/prod/${TOKEN}` },
   })
-  const generated = await generateWebhooks(deployment.policies, options)
+  const generated = await generateWebhooks(deployment.policies, {
+    ...options,
+    ...(withoutHashes && { policySet: undefined }),
+  })
   if (generated.errors.length > 0) throw new Error(JSON.stringify(generated.errors))
   return { deployment, platform, post, lines, generated }
 }

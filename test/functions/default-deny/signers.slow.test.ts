@@ -7,7 +7,7 @@ import { workload } from '#test/cluster/parts/objects.ts'
 import { TOKEN } from '#test/contract/deploy.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
 import { createWorld, type KeyName, podWith } from '#test/fakes/world.ts'
-import { AUDIT, by, createDocuments, exception, forEvery, type Settings, start } from './setup.ts'
+import { AUDIT, by, createDocuments, exception, forEvery, start } from './setup.ts'
 
 // Which policies count as signers for default deny, and that their webhook plays no part in it.
 
@@ -59,8 +59,6 @@ const OUTSIDE_LABS = selecting({
   namespaceSelector: { matchExpressions: [{ key: 'lab', operator: 'DoesNotExist' }] },
 })
 
-const NEW: Settings = { config: { defaults: '0.9' } }
-const OLDER: Settings = { config: { defaults: '0.8' } }
 const SEAL_ONLY = { onMissing: 'deny', key: { secrets: [{ id: 'a', env: 'SEAL' }] } }
 const NO_SIGNER = 'no policy names a signer for image'
 const NAME_BOTH = 'name both policies in its policyRefs'
@@ -78,22 +76,19 @@ describe('only a signer adds trust', () => {
   const OWN_VALIDATION = 'give the signature a validation of its own'
   const scanOnly = { attestations: attestations.slice(0, 1) }
 
-  // The columns are the denial under the newest defaults, and under older ones.
-  test.each<[string, object[], string, string | undefined, string | undefined]>([
-    ['a scan', [requiring([has('scan')], scanOnly)], scanned.tagged, NO_SIGNER, undefined],
+  test.each<[string, object[], string, string | undefined]>([
+    ['a scan', [requiring([has('scan')], scanOnly)], scanned.tagged, NO_SIGNER],
     [
       'a scan in another webhook',
       [requiring([has('scan')], { ...scanOnly, ...TIMEOUT })],
       scanned.tagged,
       NO_SIGNER,
-      NO_SIGNER,
     ],
-    ['provenance', [requiring([has('provenance')])], built.tagged, ANNOTATE, undefined],
+    ['provenance', [requiring([has('provenance')])], built.tagged, ANNOTATE],
     [
       'provenance in another webhook',
       [requiring([has('provenance')], TIMEOUT)],
       built.tagged,
-      ANNOTATE,
       ANNOTATE,
     ],
     [
@@ -101,13 +96,11 @@ describe('only a signer adds trust', () => {
       [requiring([has('provenance')], TIMEOUT, 'provenance')],
       built.tagged,
       undefined,
-      undefined,
     ],
     [
       'annotated provenance in place of a signature',
       [requiring([`${SIGNED} || ${has('provenance')}`], {}, 'provenance')],
       built.tagged,
-      undefined,
       undefined,
     ],
     [
@@ -115,13 +108,11 @@ describe('only a signer adds trust', () => {
       [requiring([`${has('provenance')} || ${has('scan')}`], {}, 'provenance')],
       scanned.tagged,
       'policy shop does not require a signature',
-      undefined,
     ],
     [
       'a signature and a scan',
       [requiring([`${SIGNED} && ${has('scan')}`])],
       signedAndScanned.tagged,
-      undefined,
       undefined,
     ],
     [
@@ -129,13 +120,11 @@ describe('only a signer adds trust', () => {
       [requiring([`${has('scan')} || ${SIGNED}`])],
       signedAndScanned.tagged,
       undefined,
-      undefined,
     ],
     [
       'a signature in one validation with a check that fails, under an exception',
       [requiring([`${SIGNED} && !i.contains('signed')`]), exempt],
       signed.tagged,
-      OWN_VALIDATION,
       OWN_VALIDATION,
     ],
     [
@@ -143,13 +132,11 @@ describe('only a signer adds trust', () => {
       [requiring(["!i.contains('signed')", SIGNED]), exempt],
       signed.tagged,
       undefined,
-      undefined,
     ],
     [
       'the signature without the scan, under an exception',
       [requiring([has('scan'), SIGNED]), exempt],
       signed.tagged,
-      undefined,
       undefined,
     ],
     [
@@ -157,36 +144,28 @@ describe('only a signer adds trust', () => {
       [requiring([has('scan'), SIGNED]), exempt],
       scanned.tagged,
       NAME_BOTH,
-      NAME_BOTH,
     ],
     [
       'annotated provenance without the signature, under an exception',
       [requiring([`${has('provenance')} && ${SIGNED}`], {}, 'provenance'), exempt],
       built.tagged,
       NAME_BOTH,
-      NAME_BOTH,
     ],
-  ])('decides about %s', async (_, documents, image, ...denials) => {
-    for (const [at, settings] of [NEW, OLDER].entries()) {
-      const { admit } = await start(world, [...documents, defaultDeny()], settings)
-      for (const object of [podWith([image]), deployment(image)])
-        expect((await admit(object)).denial).toEqual(containing(denials[at]))
-    }
+  ])('decides about %s', async (_, documents, image, denial) => {
+    const { admit } = await start(world, [...documents, defaultDeny()])
+    for (const object of [podWith([image]), deployment(image)])
+      expect((await admit(object)).denial).toEqual(containing(denial))
   })
 
-  test.each([
-    ['the newest defaults', NEW, false],
-    ['older defaults', OLDER, true],
-  ])('an ImageReview counts a scan as the webhooks do under %s', async (_, settings, allowed) => {
+  test('an ImageReview counts a scan as no signer either', async () => {
     const plain = { matchConditions: [], images: [] }
     const { post } = await start(world, [requiring([has('scan')], plain), defaultDeny(plain)], {
-      ...settings,
       cluster: { imageReview: true },
     })
     const spec = { namespace: 'shop', containers: [{ image: scanned.pinned }] }
     const review = { apiVersion: 'imagepolicy.k8s.io/v1alpha1', kind: 'ImageReview', spec }
     const response = await post(`/v1/prod/${TOKEN}/image-review`, review)
-    expect(JSON.parse(await response.text()).status.allowed).toBe(allowed)
+    expect(JSON.parse(await response.text()).status.allowed).toBe(false)
   })
 })
 
@@ -214,7 +193,7 @@ describe('webhooks only save calls', () => {
     ],
   ])('decides about a signed image if %s', async (_, ofSigner, ofDefaultDeny, denial) => {
     const documents = [requiring([SIGNED], ofSigner), defaultDeny(ofDefaultDeny)]
-    const { admit } = await start(world, documents, NEW)
+    const { admit } = await start(world, documents)
     for (const create of [(image: string) => podWith([image]), deployment]) {
       expect((await admit(create(signed.tagged))).denial).toEqual(containing(denial))
       expect((await admit(create(unsigned.tagged))).isAdmitted).toBe(false)
@@ -227,11 +206,7 @@ describe('webhooks only save calls', () => {
   ])(
     'cannot tell by %s while the registry of a signer in another webhook is down',
     async (_, image) => {
-      const { admit, lines } = await start(
-        world,
-        [requiring([SIGNED], TIMEOUT), defaultDeny()],
-        NEW,
-      )
+      const { admit, lines } = await start(world, [requiring([SIGNED], TIMEOUT), defaultDeny()])
       world.registry.failures.add({ kind: 'status', status: 503, headers: { 'retry-after': '0' } })
       expect((await admit(podWith([image]))).status.code).toBe(503)
       const own = lines.findLast((line) => JSON.stringify(line.policies).includes('default-deny'))
@@ -240,7 +215,7 @@ describe('webhooks only save calls', () => {
   )
 
   test("gives the signer's reason, since the API server may show no other denial", async () => {
-    const { admit } = await start(world, [requiring([SIGNED], TIMEOUT), defaultDeny(AUDIT)], NEW)
+    const { admit } = await start(world, [requiring([SIGNED], TIMEOUT), defaultDeny(AUDIT)])
     const { warnings } = await admit(podWith([unsigned.tagged]))
     expect(warnings).toEqual([
       expect.stringMatching(/policy shop has not verified image \S+ \(.*attestor release: /),
@@ -255,7 +230,7 @@ describe('webhooks only save calls', () => {
       attestors: [{ ...requiring([]).spec.attestors[0], name: 'key' }],
       matchImageReferences: [{ glob: `${host}/shop/*` }],
     })
-    const { admit } = await start(world, [requiring([SIGNED]), lazy, defaultDeny(spec)], NEW)
+    const { admit } = await start(world, [requiring([SIGNED]), lazy, defaultDeny(spec)])
     expect((await admit(podWith([signed.tagged]))).denial).toMatch(
       /^Policy lazy failed: [^;]*; the image is in container c0$/,
     )
@@ -275,7 +250,7 @@ describe('webhooks only save calls', () => {
       { outcomes: SEAL_ONLY },
     ],
   ])('default deny takes the evidence of %s from the seal', async (_, documents, config) => {
-    const settings = { config: { ...NEW.config, ...config } }
+    const settings = { config: { ...config } }
     const all = [...documents, defaultDeny()]
     const { object, denial } = await (await start(world, all, settings)).admit(
       podWith([signed.tagged]),
@@ -312,7 +287,7 @@ test('a restart pins the old tags of a workload with a signed image that is exem
     defaultDeny(),
   ]
   const cluster = { pin: 'workloads', replacements: {} }
-  const { admit } = await start(world, documents, { ...NEW, cluster })
+  const { admit } = await start(world, documents, { cluster })
   const oldObject = JSON.parse(JSON.stringify(deployment(signed.tagged)))
   oldObject.spec.template.spec.containers.push({ name: 'sidecar', image: signedAndScanned.tagged })
   const restarted = structuredClone(oldObject)

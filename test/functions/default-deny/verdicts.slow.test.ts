@@ -315,7 +315,7 @@ describe.each([
     ['a signer that denies', [shop], api, true],
     ['a signer that denies and has an exception', [shop, exempt('shop')], api, true],
   ])(
-    'counts %s alike for a stale webhook, an ImageReview and an old config',
+    'counts %s alike for a stale webhook and an ImageReview',
     async (_, documents, { pinned }, isAdmitted) => {
       const functions = await deploy(world, [...documents, deny])
       const stale = await connect(world, functions, await deploy(world, [signer('old', 'release')]))
@@ -326,14 +326,13 @@ describe.each([
           ? each
           : { ...each, spec: { ...each.spec, matchConditions: [], images: [] } },
       )
-      const old = await start(world, plain, {
-        isOld: true,
+      const reviewing = await start(world, plain, {
         cluster: { imageReview: true },
       })
-      expect((await old.admit(podWith([pinned]))).isAdmitted).toBe(isAdmitted)
+      expect((await reviewing.admit(podWith([pinned]))).isAdmitted).toBe(isAdmitted)
       const spec = { namespace: 'shop', containers: [{ image: pinned }] }
       const review = { apiVersion: 'imagepolicy.k8s.io/v1alpha1', kind: 'ImageReview', spec }
-      const response = await old.post(`/v1/prod/${TOKEN}/image-review`, review)
+      const response = await reviewing.post(`/v1/prod/${TOKEN}/image-review`, review)
       expect(JSON.parse(await response.text()).status.allowed).toBe(isAdmitted)
     },
   )

@@ -27,7 +27,7 @@ beforeEach(() => world.reset())
 afterAll(() => world.close())
 
 const open = async (documents: object[], config: object = {}) =>
-  (await start(world, documents, { config: { defaults: '0.10', ...config } })).admit
+  (await start(world, documents, { config })).admit
 
 const withSpec = (spec: JsonObject): JsonObject => ({
   ...podWith([]),

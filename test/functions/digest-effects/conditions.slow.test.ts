@@ -33,12 +33,10 @@ describe('a digest that would take an image out of a denying policy', () => {
 
   test.each<[string, object[], Settings?]>([
     ['the policy pins', [releases()]],
-    ['the config has older defaults', [releases()], { config: { defaults: '0.7' } }],
     ['workloads are pinned too', [releases()], { cluster: { pin: 'workloads' } }],
     ['only the seal is trusted', [releases()], { config: SEAL_ONLY }],
     ['an earlier webhook pins', [releases(OWN_WEBHOOK), pinsAll()]],
     ['only another webhook pins', [releases(NO_PINS), pinsAll()]],
-    ['an older trial pins', [releases(NO_PINS), pinsAll(AUDIT)], { config: { defaults: '0.9' } }],
     ['the policy is namespaced', [namespaced, pinsAll()]],
     ['default deny needs the policy', [releases(), defaultDeny()]],
     ['default deny needs its sealed facts', [releases(), defaultDeny()], { config: SEAL_ONLY }],
@@ -171,11 +169,6 @@ describe('a digest that would end an exception', () => {
     ['the exception skips the policy', [base, exempt(['shop'], {})]],
     ['default deny exempts it too', [base, defaultDeny(), exempt(['shop', 'default-deny'])]],
     ['only the seal is trusted', [base, exempt(['shop'])], { config: SEAL_ONLY }],
-    [
-      'an older trial would pin it',
-      [base, pinsAll(AUDIT), exempt(['shop'])],
-      { config: { defaults: '0.9' } },
-    ],
     ['default deny is on trial', [base, defaultDeny(AUDIT), exempt(['shop'], {})]],
     ['another digest is blocked', [base, ofDigest(signed.digest), exempt(['shop'])]],
   ])('is not added if %s', async (_, documents, settings) => {
@@ -245,7 +238,7 @@ describe('default deny', () => {
         signer('own', 'release', { matchImageReferences: [{ glob: `${signed.reference}*` }] }),
         ...more,
       ]
-      const { admit } = await start(world, documents, { config: { defaults: '0.10' } })
+      const { admit } = await start(world, documents)
       const { object: oldObject, denial } = await admit(deployment(' '))
       expect(denial).toBeUndefined()
       const fill = (image: string) => {

@@ -24,11 +24,8 @@ export async function createShop() {
     world.push('shop/foreign', ['other']),
   ])
   /** Gives the function that answers with the images that were stored, or with the code and the denial. */
-  async function open(documents: readonly object[], { config, cluster }: Settings = {}) {
-    const { admit } = await start(world, documents, {
-      config: { defaults: '0.10', ...config },
-      ...(cluster && { cluster }),
-    })
+  async function open(documents: readonly object[], settings?: Settings) {
+    const { admit } = await start(world, documents, settings)
     return async (object: JsonObject, more?: Parameters<typeof admit>[1]) => {
       const { isAdmitted, denial, status, object: stored } = await admit(object, more)
       if (!isAdmitted) return `${status.code} ${denial}`

@@ -9,8 +9,7 @@ import { toLambdaHandler } from '#functions/runtimes/lambda/handler.ts'
 import { handleRequest } from '#functions/runtimes/web.ts'
 import { admitted, denied } from '#shared/admission/response.ts'
 import type { AppliedPolicy, EngineDecision } from '#shared/engine/types.ts'
-import type { CompiledPolicy } from '#shared/policy/types.ts'
-import { appWithEngine } from '#test/fakes/app.ts'
+import { appWithEngine, DENYING_POLICY } from '#test/fakes/app.ts'
 import { hashOf, review } from '#test/fakes/review.ts'
 import { startSink } from '#test/fakes/sink.ts'
 import { holdTimers } from '#test/fakes/timers.ts'
@@ -70,12 +69,7 @@ function setUp(
     now: () => NOW,
   }
   const app = appWithEngine({
-    // The app reads nothing but kinds and names of policies.
-    deployment: {
-      config,
-      policies: [{ kind: 'ImageValidatingPolicy', name: 'signed' }] as CompiledPolicy[],
-      hash: 'f'.repeat(64),
-    },
+    deployment: { config, policies: [DENYING_POLICY], hash: 'f'.repeat(64) },
     engine: { mutate: async () => decision, validate: async () => decision },
     maxBodyBytes: 100_000,
     now: () => NOW,

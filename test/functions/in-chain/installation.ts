@@ -2,10 +2,9 @@ import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { createApp } from '#functions/app.ts'
 import { createMutateApp } from '#functions/mutate.ts'
 import { createValidateApp } from '#functions/validate.ts'
+import { getClusterPolicies } from '#shared/deployment/deployment.ts'
 import { type JsonObject, stringifyJson } from '#shared/json.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
-import { ANY_ATTESTATION } from '#shared/policy/default-deny.ts'
-import type { TrialSetting } from '#shared/policy/trial.ts'
 import { scriptedReply } from '#shared/tools/apiserver/answers/scripted.ts'
 import type { WebhookClient } from '#shared/tools/apiserver/webhook-client.ts'
 import { generateWebhooks } from '#shared/tools/webhook/generate.ts'
@@ -75,7 +74,11 @@ async function install(
     policyAbout(world, 'pods/ephemeralcontainers', 'debug'),
     ...(isSplit ? [second] : []),
   ]
-  return { onMissing, isSplit, ...(await installDocuments(world, documents, onMissing)) }
+  return {
+    onMissing,
+    isSplit,
+    ...(await installDocuments(world, documents, onMissing, { pin: 'workloads' })),
+  }
 }
 
 /** `cluster` is merged into the config of the only cluster. */
@@ -84,14 +87,10 @@ export async function installDocuments(
   documents: readonly object[],
   onMissing: Installation['onMissing'],
   cluster: object = {},
-  trial: TrialSetting = {},
-  config: object = {},
 ): Promise<Pick<Installation, 'mutating' | 'validating' | 'answer'>> {
   const deployment = await deploymentOf(
     documents,
     {
-      ...config,
-      ...trial,
       outcomes: { key: { secrets: [{ id: 'a', env: 'SEAL' }] }, onMissing },
       registries: { plainHttp: [world.registry.host] },
     },
@@ -118,8 +117,7 @@ export async function installDocuments(
   const generated = await generateWebhooks(deployment.policies, {
     target,
     onMissing,
-    ...ANY_ATTESTATION,
-    ...trial,
+    policySet: getClusterPolicies(deployment, {}, nodeHash).policySet,
   })
   const { mutating, validating } = JSON.parse(JSON.stringify(generated))
   return { mutating, validating, answer }

@@ -5,7 +5,7 @@ import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { type HttpEvent, toLambdaHandler } from '#functions/runtimes/lambda/handler.ts'
 import { type NodeServer, startNodeServer } from '#functions/runtimes/node.ts'
 import { admitted } from '#shared/admission/response.ts'
-import { appWithEngine } from '#test/fakes/app.ts'
+import { appWithEngine, DENYING_POLICY } from '#test/fakes/app.ts'
 import { hashOf, review } from '#test/fakes/review.ts'
 
 const A = 'a'.repeat(32)
@@ -28,7 +28,7 @@ const config = parseConfig({
 /** The clusters that reviews were answered for. */
 let asked: string[] = []
 const app = appWithEngine({
-  deployment: { config, policies: [], hash: 'f'.repeat(64) },
+  deployment: { config, policies: [DENYING_POLICY], hash: 'f'.repeat(64) },
   engine: {
     validate: async (_, { cluster }) => {
       asked.push(cluster)

@@ -8,7 +8,7 @@ import { admitted } from '#shared/admission/response.ts'
 import { utf8 } from '#shared/bytes.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import { MIB } from '#shared/limits/units.ts'
-import { appWithEngine } from '#test/fakes/app.ts'
+import { appWithEngine, DENYING_POLICY } from '#test/fakes/app.ts'
 import { arrayOf, JSON_SHAPES } from '#test/fakes/json-shapes.ts'
 import { hashOf, review, UID } from '#test/fakes/review.ts'
 
@@ -46,7 +46,7 @@ function instance() {
     clusters: ['a', 'b', 'c'].map((name) => ({ name, tokens: [hashOf(TOKEN)] })),
   })
   const app = appWithEngine({
-    deployment: { config, policies: [], hash: 'f'.repeat(64) },
+    deployment: { config, policies: [DENYING_POLICY], hash: 'f'.repeat(64) },
     engine: { mutate: flow, validate: flow },
     hash: nodeHash,
     maxBodyBytes: MAX_BODY_BYTES,

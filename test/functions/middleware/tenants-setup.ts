@@ -7,7 +7,7 @@ import type { Decision } from '#shared/admission/types.ts'
 import type { Config } from '#shared/deployment/config.ts'
 import type { EngineCall } from '#shared/engine/types.ts'
 import type { Reviewed } from '#shared/events/from-review.ts'
-import { type AppOptions, appWithEngine } from '#test/fakes/app.ts'
+import { type AppOptions, appWithEngine, DENYING_POLICY } from '#test/fakes/app.ts'
 import { hashOf, review } from '#test/fakes/review.ts'
 
 export const TOKEN = 'tokentokentokentokentokentoken22'
@@ -41,7 +41,7 @@ export function setUp(
     return decide()
   }
   const app = appWithEngine({
-    deployment: { config: configOf(...clusters), policies: [], hash: 'f'.repeat(64) },
+    deployment: { config: configOf(...clusters), policies: [DENYING_POLICY], hash: 'f'.repeat(64) },
     engine: { mutate: flow, validate: flow },
     hash: nodeHash,
     maxBodyBytes: 1_000_000,

@@ -46,7 +46,6 @@ describe('the attestations that name a signer', () => {
   })
   const annotations = { 'countersign.dev/signer': 'built' }
   const annotated = { ...attesting, metadata: { ...attesting.metadata, annotations } }
-  const newest = configWith(URL_SOURCE, KEY, {}, { defaults: '0.9' })
 
   test.each([
     ['reach the functions', annotated, ['built']],
@@ -54,14 +53,14 @@ describe('the attestations that name a signer', () => {
   ])('%s', async (_, document, names) => {
     const bytes = await payload([document], plain)
     expect(fromUtf8(bytes).includes('signerAttestations')).toBe(names !== undefined)
-    const accepted = await acceptPayload(bytes, newest, undefined, NOW)
+    const accepted = await acceptPayload(bytes, plain, undefined, NOW)
     expect(accepted?.deployment.policies.map((each) => each.signerAttestations)).toEqual([names])
   })
 
   test('are refused unless they are a list of names', async () => {
     const text = fromUtf8(await payload([annotated], plain))
     const changed = text.replace('"signerAttestations":["built"]', '"signerAttestations":"built"')
-    expect(await refusal(acceptPayload(utf8(changed), newest, undefined, NOW))).toMatch(/polic/)
+    expect(await refusal(acceptPayload(utf8(changed), plain, undefined, NOW))).toMatch(/polic/)
   })
 })
 

@@ -6,7 +6,7 @@ import { loadPolicies } from '#shared/policy/compile/load.ts'
 
 /** SHA-256 of what these documents are compiled to, by format. */
 const COMPILED: Readonly<Record<number, string>> = {
-  1: '8123ae28ecc674bcd2026e8fd240f985d39fa06e127afe8519db0629d2620157',
+  1: '7e382d85127aa9d13c91b80bf1a50d44a7f0c91c30330df3930357ce3bc40e40',
 }
 
 const DOCUMENTS = `

@@ -44,7 +44,6 @@ describe('a function that has just started', () => {
       phase: expect.stringContaining('validate'),
       policyBundleAge: 0,
       policyBundleFaults: 0,
-      policyBundleErrors: 0,
     })
   })
 
@@ -274,7 +273,6 @@ describe('a function that has a bundle', () => {
       sequence: 1,
       policyBundleAge: 60,
       policyBundleFaults: 1,
-      policyBundleErrors: 1,
       error: { code: 'POLICY_BUNDLE_UNAVAILABLE' },
       _aws: {
         Timestamp: clock.now,
@@ -313,7 +311,6 @@ describe('a function that has a bundle', () => {
       outcome: 'current',
       policyBundleAge: 0,
       policyBundleFaults: 0,
-      policyBundleErrors: 0,
     })
   })
 

@@ -37,7 +37,9 @@ describe('the warm-up', () => {
         kms: { getPublicKey: reach, verify: reach, generateMac: reach },
       }
       const { body } = await reviewEmptyPod(deployment, platform, phases, phase)
-      expect([JSON.parse(body).response.allowed, reached]).toEqual([allowed, []])
+      const { response } = JSON.parse(body)
+      const isSealed = /countersign\.dev(\/|~1)seal/.test(atob(response.patch ?? ''))
+      expect([response.allowed, isSealed, reached]).toEqual([allowed, phase === 'mutate', []])
     },
   )
 })

@@ -3,6 +3,7 @@ import { createDeployment } from '#shared/deployment/create.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { formatDeployment, parseDeployment } from '#shared/deployment/embedded.ts'
 import { JsonDouble } from '#shared/json.ts'
+import { ANY_REACH } from '#shared/policy/types.ts'
 import { SigstoreWorld } from '#test/fakes/sigstore.ts'
 import {
   compiledPolicy,
@@ -47,26 +48,29 @@ describe('a deployment in a bundle', () => {
       resources: ['pods'],
     }
     const message = 'a message that is long enough to be found'
-    const { policies, errors } = await load([
-      policyDocument(
+    const { policies, errors } = await load(
+      [
+        policyDocument(
+          {
+            matchConstraints: { resourceRules: [pods] },
+            attestors: [witnessed('a', ROOT)],
+            validations: [{ expression: 'true', message }],
+          },
+          'one',
+        ),
+        policyDocument({}, 'two'),
         {
-          matchConstraints: { resourceRules: [pods] },
-          attestors: [witnessed('a', ROOT)],
-          validations: [{ expression: 'true', message }],
+          apiVersion: 'policies.kyverno.io/v1',
+          kind: 'PolicyException',
+          metadata: { name: 'e', namespace: 'shop' },
+          spec: {
+            policyRefs: ['one', 'two'].map((name) => ({ kind: 'ImageValidatingPolicy', name })),
+            matchConditions: [{ name: 'c', expression: 'true' }],
+          },
         },
-        'one',
-      ),
-      policyDocument({}, 'two'),
-      {
-        apiVersion: 'policies.kyverno.io/v1',
-        kind: 'PolicyException',
-        metadata: { name: 'e', namespace: 'shop' },
-        spec: {
-          policyRefs: ['one', 'two'].map((name) => ({ kind: 'ImageValidatingPolicy', name })),
-          matchConditions: [{ name: 'c', expression: 'true' }],
-        },
-      },
-    ])
+      ],
+      { exceptions: ANY_REACH },
+    )
     expect(errors).toEqual([])
     expect(policies.map(({ name, autogen }) => [name, autogen])).toEqual([
       ['one', undefined],

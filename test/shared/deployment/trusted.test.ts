@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { parseConfig } from '#cli/config/parse.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { findRevoked, listTrusted } from '#shared/deployment/trusted.ts'
+import { ANY_REACH } from '#shared/policy/types.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { SigstoreWorld } from '#test/fakes/sigstore.ts'
 import { configWith, newKey } from '#test/functions/policy-bundle/setup.ts'
@@ -41,7 +42,7 @@ async function list({ attestors = [RELEASE, keyless('a')], exception, cluster, s
         },
       },
     ],
-    { trustedRoot: () => ROOT },
+    { trustedRoot: () => ROOT, exceptions: ANY_REACH },
   )
   expect(errors).toEqual([])
   const config = parseConfig({

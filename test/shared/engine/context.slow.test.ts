@@ -333,7 +333,7 @@ describe('namespaceObject', () => {
       },
     }
     const documents = [validatingDocument(checks('false')), exception]
-    const { policies } = await load(documents, { confinesExceptions: true })
+    const { policies } = await load(documents)
     const it = await engine([], { policies })
     const { allowed } = await it.validate(requestFor(POD), callFor({ scope: 'vpol' }))
     expect([allowed, api.requests.length]).toEqual(expected)

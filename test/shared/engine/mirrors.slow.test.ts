@@ -543,7 +543,7 @@ test('a mirror resolves the tag that a policy on trial leaves in a template, as 
     metadata: { name: 'web', namespace: 'shop' },
     spec,
   })
-  const call = callFor({ trialUntilDeny: true })
+  const call = callFor({ pin: 'workloads' })
   for (const decision of [
     await engine.mutate(request, call),
     await engine.validate(request, call),

@@ -75,8 +75,7 @@ export async function startServices() {
       ...(project.hasApiLogin && { api: { ...login, caFile: 'ca.pem' } }),
     }
     const outcomes = { onMissing, key: { secrets: [{ id: 'a', env: 'SEAL' }] } }
-    const more = { defaults: project.defaults, outcomes }
-    return writeAuditProject(folder, world.registry.host, texts, [cluster], {}, more)
+    return writeAuditProject(folder, world.registry.host, texts, [cluster], {}, { outcomes })
   }
 
   /** Loads the project as the commands do, and gives the model of the API server its webhooks. */

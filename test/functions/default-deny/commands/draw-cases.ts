@@ -2,7 +2,7 @@ import type { JsonObject } from '#shared/json.ts'
 import { toSpec } from '#test/fakes/workloads.ts'
 import { Random } from '#test/generator/random.ts'
 import { listSeeds, SEED } from '#test/runner/random.ts'
-import { drawDefaults, drawProject, drawScope, listOthers } from './draw-project.ts'
+import { drawProject, drawScope, listOthers } from './draw-project.ts'
 import type { Image, Supply } from './images.ts'
 import type { Project } from './project.ts'
 import { type Place, type Row, SITUATIONS, type Situation } from './situations.ts'
@@ -59,7 +59,6 @@ function drawManifests(random: Random, supply: Supply, count: number): Manifest[
 function fromSituation(random: Random, supply: Supply, situation: Situation) {
   const { rows, isComplete, ...given } = situation
   const base: Project = {
-    defaults: '0.9',
     hasApiLogin: false,
     hasConditions: true,
     defaultDeny: { scope: 'all', pins: random.chance(0.25) },
@@ -89,7 +88,7 @@ export function drawCases(supply: Supply, cases: number, few: number): Case[] {
   })
   const drawn = listSeeds(cases, few).map((seed) => {
     const random = new Random(seed)
-    const project = drawProject(random, supply, drawDefaults(random))
+    const project = drawProject(random, supply)
     const manifests = drawManifests(random, supply, 8)
     return { name: `the project of seed ${seed}`, random, project, manifests }
   })

@@ -61,7 +61,7 @@ function drawSigners(random: Random): Draft[] {
     .map((each) => ({ ...each, isOnTrial: random.chance(0.1) }))
 }
 
-/** The image policies that a team may add, and that are no signer's under `defaults: "0.9"`. */
+/** The image policies that a team may add, and that are no signer's. */
 export function listOthers(random: Random, { named }: Supply): Draft[] {
   const folder = () => random.pick([undefined, undefined, 'shop', 'stranger'] as const)
   return [
@@ -112,24 +112,15 @@ function drawExceptions(random: Random, policies: readonly Policy[]): Exception[
     .filter(({ policies }) => policies.length > 0)
 }
 
-export function drawDefaults(random: Random): Project['defaults'] {
-  return random.chance(0.6) ? '0.9' : random.pick(['0.8', '0.8', undefined] as const)
-}
-
-export function drawProject(
-  random: Random,
-  supply: Supply,
-  defaults: Project['defaults'],
-): Project {
+export function drawProject(random: Random, supply: Supply): Project {
   const scope = random.chance(0.3) ? random.pick(['zone', 'shop by name'] as const) : 'all'
   const policies = [
     ...drawSigners(random),
     ...listOthers(random, supply).filter(() => random.chance(0.25)),
   ].map((each) => drawScope(random, each, scope))
   const project: Project = {
-    defaults,
     hasApiLogin: random.chance(0.4),
-    hasConditions: random.chance(defaults === undefined ? 0.3 : 0.7),
+    hasConditions: random.chance(0.7),
     defaultDeny: { scope, pins: random.chance(0.25) },
     policies,
     exceptions: drawExceptions(random, policies),

@@ -50,7 +50,6 @@ export interface Exception {
 }
 
 export interface Project {
-  defaults: '0.9' | '0.8' | undefined
   /** The functions can read the labels of a namespace. */
   hasApiLogin: boolean
   /** The policies have the match condition that `init` writes. */

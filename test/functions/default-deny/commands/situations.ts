@@ -3,7 +3,6 @@ import {
   blocksKey,
   CLEAN_SCAN,
   looksAt,
-  RECENT_SCAN,
   signed,
   signedByNow,
   signedOneDay,
@@ -101,22 +100,6 @@ export const SITUATIONS: Record<string, Situation> = {
       ['shop/attested', 'fails'],
       ['built/scanned', 'fails'],
       ['stranger/miner', 'fails'],
-    ],
-  },
-  'attestations in an older config': {
-    isComplete: true,
-    defaults: '0.8',
-    policies: [
-      shop({ checks: [BUILT, signed('release')], isAnnotated: true }),
-      policy('scanned', { folder: 'built', checks: [CLEAN_SCAN] }),
-      policy('recent', { folder: 'stranger', checks: [RECENT_SCAN], quirk: 'timeout' }),
-    ],
-    exceptions: skip('shop'),
-    rows: [
-      ['shop/api', 'passes'],
-      ['shop/attested', 'fails'],
-      ['built/scanned', 'passes'],
-      ['stranger/tool', 'fails'],
     ],
   },
   'another policy with `required` in the webhook of default deny': {

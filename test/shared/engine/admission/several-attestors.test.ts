@@ -119,9 +119,7 @@ describe('a known signature that passes the policy', () => {
     })
     await attest(one.target, one, world.signers.release, { ...PROVENANCE, predicateType: VULN })
     const engine = await world.engine([either, defaultDeny()])
-    const validate = { needsSignerAnnotation: true }
-    const isAllowed = async () =>
-      (await admit(engine, podWith([one.pinned]), { validate })).validated.allowed
+    const isAllowed = async () => (await admit(engine, podWith([one.pinned]))).validated.allowed
     expect(await isAllowed()).toBe(false)
     await sign(one, 'other')
     world.clock.now += LATER_MS

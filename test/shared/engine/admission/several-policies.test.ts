@@ -123,7 +123,7 @@ describe('several policies', () => {
     const { validated } = await admit(engine, podWith([signed.tagged]))
     expect(validated).toMatchObject({
       allowed: true,
-      warnings: ['Policy warns failed: warns says no'],
+      warnings: ['Policy audits failed: audits says no', 'Policy warns failed: warns says no'],
       auditAnnotations: {
         'image-policy-findings':
           'Policy audits failed: audits says no; Policy warns failed: warns says no',

@@ -78,7 +78,7 @@ describe('signed and unsigned images', () => {
 
 describe('actions, required evidence and digests', () => {
   test.each([
-    { action: 'Audit', allowed: true, warnings: 0, audited: true },
+    { action: 'Audit', allowed: true, warnings: 1, audited: true },
     { action: 'Warn', allowed: true, warnings: 1, audited: true },
     { action: 'Deny, Warn', allowed: false, warnings: 1, audited: false },
   ])(

@@ -146,14 +146,13 @@ export function drawSubmission(pushed: readonly PushedImage[]): fc.Arbitrary<Sub
 
 export const CALLS: fc.Arbitrary<Partial<EngineCall>> = fc.record(
   {
-    reportsOwnImages: fc.boolean(),
-    pin: fc.constantFrom('pods', 'nothing'),
+    forCommand: mostly(undefined, { listsUnmatched: true }),
+    pin: fc.constantFrom('pods', 'workloads', 'nothing'),
     pinsOldTags: fc.boolean(),
-    trialUntilDeny: fc.boolean(),
     webhookSelects: fc.boolean(),
     policies: mostly([], ['p0', 'p1', 'p3', 'default-deny'], ['default-deny'], ['p1', 'p2']),
     stale: mostly(undefined, { selector: undefined, hasOtherSelectors: true }),
     granted: mostly(undefined, new Set(['p1', 'p2', 'p3', 'default-deny', 'rewrite'])),
   },
-  { requiredKeys: ['reportsOwnImages'] },
+  { requiredKeys: [] },
 ) as fc.Arbitrary<Partial<EngineCall>>

@@ -4,7 +4,7 @@ import type { EngineOptions } from '#shared/engine/instance.ts'
 import type { Engine } from '#shared/engine/types.ts'
 import { SEAL_TTL_MS } from '#shared/limits/seal.ts'
 import { STAND_IN_SETTINGS } from '#shared/policy/document/stand-in.ts'
-import type { CompiledPolicy } from '#shared/policy/types.ts'
+import { ANY_REACH, type CompiledPolicy } from '#shared/policy/types.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
 import { secretKeyRing } from '#shared/seal/keyring.ts'
 import { createKmsKeys } from '#shared/signature/keys/kms.ts'
@@ -13,7 +13,10 @@ import { NO_KMS, type World } from '#test/fakes/world.ts'
 import { load } from '#test/shared/policy/documents.ts'
 
 export async function compile(documents: readonly object[]): Promise<readonly CompiledPolicy[]> {
-  const { policies, errors } = await load(documents, STAND_IN_SETTINGS)
+  const { policies, errors } = await load(documents, {
+    ...STAND_IN_SETTINGS,
+    exceptions: ANY_REACH,
+  })
   if (errors.length > 0) throw new Error(JSON.stringify(errors))
   return policies
 }

@@ -19,7 +19,6 @@ import { createDocuments } from '#test/functions/default-deny/setup.ts'
 import { compile, startEngine } from './setup.ts'
 
 const VENDORS = renderVendorPolicies(6).map(({ text }) => parse(text))
-const NEW = { reportsOwnImages: true }
 
 let world: World
 let own: PushedImage
@@ -113,7 +112,7 @@ describe("a Pod with the team's own image", () => {
     const all = [documents.signer('shop', 'release'), documents.defaultDeny(), ...more]
     return startEngine(world, await compile(all), onMissing)
   }
-  const run = async (more: object[], call: object = NEW) => {
+  const run = async (more: object[], call: object = {}) => {
     const result = await admit(await start(more), podWith([own.tagged]), {
       mutate: call,
       validate: call,
@@ -135,11 +134,9 @@ describe("a Pod with the team's own image", () => {
     expect(beside.validated.record).toEqual(alone.validated.record)
   })
 
-  test('names every policy under an older config', async () => {
-    const { outcomes, events, final } = await run(VENDORS, {})
-    expect(outcomes).toHaveLength(VENDORS.length + 2)
-    expect(events).toEqual(outcomes)
-    for (const name of outcomes) expect(readSeal(final)).toContain(name)
+  test('is told to a command with every policy that it passes, if that asks', async () => {
+    const { events } = await run(VENDORS, { forCommand: { listsUnmatched: true } })
+    expect(events).toHaveLength(VENDORS.length + 2)
   })
 
   test.each<[string, object, boolean]>([
@@ -172,31 +169,24 @@ describe("a Pod with the team's own image", () => {
       })),
     }))
     const engine = startEngine(world, { ...index, groups })
-    const { validated } = await admit(engine, podWith([own.tagged]), { mutate: NEW, validate: NEW })
+    const { validated } = await admit(engine, podWith([own.tagged]))
     expect([validated.allowed, [...loaded].sort()]).toEqual([
       true,
       ['shop', VENDORS[0].metadata.name],
     ])
   })
 
-  test.each([
-    ['a new config', NEW],
-    ['an older config', {}],
-  ])('needs no seal for a vendor that was added after mutate, under %s', async (_, call) => {
+  test('needs no seal for a vendor that was added after mutate', async () => {
     const pod = podWith([own.tagged])
-    const sealed = patched(
-      pod,
-      await (await start([], 'deny')).mutate(requestFor(pod), callFor(call)),
-    )
+    const sealed = patched(pod, await (await start([], 'deny')).mutate(requestFor(pod), callFor()))
     const { validate } = await start(VENDORS, 'deny')
-    expect((await validate(requestFor(sealed), callFor(call))).allowed).toBe(true)
-    expect((await validate(requestFor(podWith([own.pinned])), callFor(call))).allowed).toBe(false)
+    expect((await validate(requestFor(sealed), callFor())).allowed).toBe(true)
+    expect((await validate(requestFor(podWith([own.pinned])), callFor())).allowed).toBe(false)
   })
 
   test("loses the records and facts of a vendor's image that a later webhook has replaced", async () => {
     const { mutate } = await start([...VENDORS, documents.signer('acme', 'other')])
-    const seal = async (pod: JsonObject) =>
-      patched(pod, await mutate(requestFor(pod), callFor(NEW)))
+    const seal = async (pod: JsonObject) => patched(pod, await mutate(requestFor(pod), callFor()))
     const first = await seal(podWith([acme.tagged]))
     const second = await seal({ ...first, spec: podWith([own.tagged]).spec! })
     expect([first, second].map(listOutcomes)).toEqual([
@@ -209,10 +199,7 @@ describe("a Pod with the team's own image", () => {
 
 test('a Pod whose images no policy matches gets no annotation, and no seal is missed', async () => {
   const engine = startEngine(world, await compile(VENDORS), 'deny')
-  const { mutated, validated } = await admit(engine, podWith([own.tagged]), {
-    mutate: NEW,
-    validate: NEW,
-  })
+  const { mutated, validated } = await admit(engine, podWith([own.tagged]))
   expect([mutated.patch, validated.allowed, validated.record.seal]).toEqual([[], true, 'unused'])
 })
 
@@ -225,14 +212,14 @@ test.each([
   // The first skipped policy of a group is evaluated anyway, so this name sorts after the vendors'.
   const nginx = documents.signer('web-server', 'release', matching('docker.io/library/nginx:*'))
   const engine = startEngine(world, await compile([...VENDORS, nginx]))
-  expect((await engine.validate(requestFor(podWith([image])), callFor(NEW))).allowed).toBe(allowed)
+  expect((await engine.validate(requestFor(podWith([image])), callFor())).allowed).toBe(allowed)
 })
 
 test("a stranger is told of a skipped vendor's glob that nearly matches", async () => {
   const engine = startEngine(world, await compile([...VENDORS, documents.defaultDeny()]))
   const { status } = await engine.validate(
     requestFor(podWith(['registry.test/vendor-4/operater:1'])),
-    callFor(NEW),
+    callFor(),
   )
   expect(status?.message).toContain('registry.test/vendor-4/operator:* of policy signed-vendor-4')
 })
@@ -244,7 +231,7 @@ test("an update that replaces a vendor's image reports that its policy passes, w
   )
   const oldObject = podWith(['registry.test/vendor-4/operator:1'])
   const request = requestFor(podWith([own.pinned]), { operation: 'UPDATE', oldObject })
-  const { applied } = await engine.validate(request, callFor(NEW))
+  const { applied } = await engine.validate(request, callFor())
   expect(applied?.().map(({ policy, status }) => `${policy} ${status}`)).toEqual([
     'shop pass',
     'signed-vendor-4-operator pass',

@@ -19,13 +19,13 @@ const choosing = (value: string, object: JsonObject) =>
 
 describe('the annotation countersign.dev/pin', () => {
   test.each([
-    { value: 'pods', pin: undefined, kind: 'Deployment', stored: 'tagged' },
-    { value: 'pods', pin: undefined, kind: 'Job', stored: 'tagged' },
+    { value: 'pods', pin: 'workloads', kind: 'Deployment', stored: 'tagged' },
+    { value: 'pods', pin: 'workloads', kind: 'Job', stored: 'tagged' },
     { value: 'pods', pin: 'pods', kind: 'Deployment', stored: 'tagged' },
     { value: 'workloads', pin: 'pods', kind: 'Deployment', stored: 'pinned' },
-    { value: 'workloads', pin: undefined, kind: 'Deployment', stored: 'pinned' },
+    { value: 'workloads', pin: 'workloads', kind: 'Deployment', stored: 'pinned' },
     { value: 'workloads', pin: 'nothing', kind: 'Deployment', stored: 'tagged' },
-    { value: 'pods', pin: undefined, kind: 'Pod', stored: 'pinned' },
+    { value: 'pods', pin: 'workloads', kind: 'Pod', stored: 'pinned' },
     { value: 'pods', pin: 'pods', kind: 'Pod', stored: 'pinned' },
   ] as const)(
     'with the value $value leaves a $kind $stored where the cluster has pin: $pin, and admits no unsigned image',
@@ -69,7 +69,7 @@ describe('the annotation countersign.dev/pin', () => {
   })
 
   test.each([
-    { pin: undefined, stored: 'pinned' },
+    { pin: 'workloads', stored: 'pinned' },
     { pin: 'pods', stored: 'tagged' },
   ] as const)(
     'with an unknown value gives a warning, and pin: $pin of the cluster applies',
@@ -98,12 +98,12 @@ describe('the annotation countersign.dev/pin', () => {
   test('pins no template during a trial', async () => {
     const text = policy({ spec: '  validationActions: [Audit]' })
     const sent = choosing('workloads', workload('Deployment', signed.tagged))
-    const call = { pin: 'pods', trialUntilDeny: true } as const
+    const call = { pin: 'pods' } as const
     expect((await write(await world.engine([text]), sent, null, call)).spec).toEqual(sent.spec)
   })
 
   test.each([
-    { value: 'pods', pin: undefined, stored: 'pinned' },
+    { value: 'pods', pin: 'workloads', stored: 'pinned' },
     { value: 'workloads', pin: 'pods', stored: 'tagged' },
   ] as const)(
     'restarts nothing when it is added with the value $value',

@@ -51,7 +51,7 @@ describe.each([
   { name: 'replacements that reach mutate three times', calls: 3, isPatch: false },
 ])('with $name', (how) => {
   test.each([
-    { pin: undefined, stored: 'pinned' },
+    { pin: 'workloads', stored: 'pinned' },
     { pin: 'pods', stored: 'tagged' },
     { pin: 'nothing', stored: 'tagged' },
   ] as const)(

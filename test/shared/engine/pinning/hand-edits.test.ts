@@ -34,7 +34,7 @@ async function editByHand({ kind = 'Deployment', editor = 'kubectl-set', ...scen
   const old = await world.push(`shop/api-${nextNumber()}`, ['release'])
   await releaseAgain(old)
   const engine = await world.engine([policy({ spec: scene.spec ?? '' })])
-  const call = { pin: 'pods', dropsSuppliedDigests: true, ...scene.call } as const
+  const call = { pin: 'pods', ...scene.call } as const
   /** Sends the manifest as a patch does, with the stored annotations, to two webhooks. */
   const send = (by: string, image: string, stored: JsonObject | null, more = {}) => {
     const annotations = { ...(stored && annotationsOf(stored)), ...scene.annotations }
@@ -51,11 +51,11 @@ describe('a digest that was set by hand', () => {
     { name: 'under pin: pods' },
     { name: 'of a client that names no field manager', by: '' },
     { name: 'in a ReplicaSet', kind: 'ReplicaSet' },
-    { name: 'in audit mode', call: { pin: 'nothing', hasPinPods: true } },
-    { name: 'on trial', call: { trialUntilDeny: true }, spec: '  validationActions: [Audit]' },
+    { name: 'in audit mode', call: { pin: 'nothing' } },
+    { name: 'on trial', spec: '  validationActions: [Audit]' },
     {
       name: 'with the annotation pods',
-      call: { pin: undefined },
+      call: { pin: 'workloads' },
       annotations: { [PIN_ANNOTATION]: 'pods' },
     },
   ])('goes with the next apply $name, and a second apply changes nothing', async (row) => {
@@ -72,9 +72,8 @@ describe('a digest that was set by hand', () => {
   })
 
   test.each<Scene & { name: string }>([
-    { name: 'under pin: workloads', call: { pin: undefined } },
+    { name: 'under pin: workloads', call: { pin: 'workloads' } },
     { name: 'with the annotation workloads', annotations: { [PIN_ANNOTATION]: 'workloads' } },
-    { name: 'without defaults', call: { dropsSuppliedDigests: undefined } },
     { name: 'in a Pod', kind: 'Pod' },
     { name: 'in a Job', kind: 'Job' },
     { name: 'if the edit has named the field manager countersign', editor: 'countersign' },
@@ -115,7 +114,7 @@ test('a digest of Countersign outlasts the switch to pin: pods, and the advice n
   const manifest = workload('Deployment', image.tagged)
   const { stored } = await write(engine, manifest, null, { by: 'flux' })
   const next = await releaseAgain(image)
-  const call = { by: 'flux', pin: 'pods', dropsSuppliedDigests: true } as const
+  const call = { by: 'flux', pin: 'pods' } as const
   const { spec, warnings } = await write(engine, manifest, stored, call)
   expect(spec).toEqual(stored.spec)
   expect(warnings).toEqual([

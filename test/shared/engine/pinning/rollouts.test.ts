@@ -65,7 +65,7 @@ test.each([
   {
     name: 'restarts an old tag under pin: workloads',
     image: 'tagged',
-    pin: undefined,
+    pin: 'workloads',
     isRestart: true,
   },
 ] as const)('an update that $name is not denied for an old failure', async (row) => {

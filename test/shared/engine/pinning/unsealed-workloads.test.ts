@@ -27,9 +27,9 @@ describe('a workload under pin: pods', () => {
     {
       name: 'on trial',
       spec: '  validationActions: [Audit]',
-      call: { ...PODS, trialUntilDeny: true },
+      call: PODS,
     },
-    { name: 'in audit mode', spec: '', call: { pin: 'nothing', hasPinPods: true } },
+    { name: 'in audit mode', spec: '', call: { pin: 'nothing' } },
   ] as const)('is stored exactly as it was sent $name', async ({ spec, call }) => {
     const engine = await world.engine([policy({ spec })])
     const [first, second] = [deployment(signed.tagged), deployment(model.tagged)]
@@ -134,7 +134,7 @@ describe.each([
 
   test.each([
     { name: 'in a Job', kind: 'Job', pin: 'pods' },
-    { name: 'where workloads are pinned', kind: 'Deployment', pin: undefined },
+    { name: 'where workloads are pinned', kind: 'Deployment', pin: 'workloads' },
   ] as const)('gets its stored digest back $name', async ({ kind, pin }) => {
     const [old, sent] = [manifest(kind, signed.pinned), manifest(kind, signed.tagged)]
     const { spec } = await write(await world.engine([policy()]), sent, old, { pin, by })

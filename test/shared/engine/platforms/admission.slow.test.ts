@@ -221,7 +221,7 @@ describe.each([
   ])('%s', async (_, text, entries, code) => {
     const { tagged, digests } = await pushIndex(entries)
     if (code === 503) failOn(digests[1])
-    const call = { policies, needsSignerAnnotation: true }
+    const call = { policies }
     const engine = await world.engine([text(), defaultDeny()])
     const { validated } = await admit(engine, podWith([tagged]), { mutate: call, validate: call })
     expect([validated.allowed, validated.status?.code], said(validated)).toEqual([!code, code])

@@ -2,6 +2,7 @@ import { expect } from 'vitest'
 import type { AdmissionRequest } from '#shared/admission/types.ts'
 import { createEngine } from '#shared/engine/engine.ts'
 import type { EngineCall } from '#shared/engine/types.ts'
+import { ANY_REACH } from '#shared/policy/types.ts'
 import { sampleRequest } from '#test/fakes/review.ts'
 import { callFor } from '#test/fakes/world.ts'
 import { listed, load, POD_RULE } from '#test/shared/policy/documents.ts'
@@ -10,7 +11,7 @@ export async function engineOf(
   documents: readonly object[],
   onMissing: 'deny' | 'verify' = 'deny',
 ) {
-  const { policies, errors } = await load(documents)
+  const { policies, errors } = await load(documents, { exceptions: ANY_REACH })
   expect(listed(errors)).toEqual([])
   const live = () => Promise.reject(new Error('no registry is asked'))
   // `onMissing: deny` would refuse every object here, if it concerned these policies.

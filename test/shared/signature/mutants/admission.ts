@@ -2,7 +2,6 @@ import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { createApp } from '#functions/app.ts'
 import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
 import { applyPatch } from '#shared/admission/patch.ts'
-import { NEWEST_DEFAULTS } from '#shared/deployment/defaults.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import type { FetchPort } from '#shared/ports.ts'
@@ -22,7 +21,7 @@ const INTERNAL = /\bINTERNAL\b|failed internally|\b(Type|Range|Reference|Syntax|
 
 /** Deploys the documents with the config of a new project. */
 export function deploy(documents: readonly object[], cluster: object = {}): Promise<Deployment> {
-  return deploymentOf(documents, { defaults: NEWEST_DEFAULTS }, cluster)
+  return deploymentOf(documents, {}, cluster)
 }
 
 /** Starts the functions without anything in their caches. A call throws if it meets an internal error. */

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { reviewNeeds } from '#shared/policy/analysis/review-needs.ts'
+import { ANY_REACH } from '#shared/policy/types.ts'
 import { keyAttestor, load, policyDocument } from '../../documents.ts'
 import { CREATED, LISTS, needsOf, SIGNED } from './setup.ts'
 
@@ -134,12 +135,15 @@ describe('every expression of a policy', () => {
         matchConditions: [{ name: 'a', expression }],
       },
     })
-    const { policies, errors } = await load([
-      policyDocument(CREATED),
-      exception('labels', reading),
-      exception('lists', 'object.spec.containers.exists(c, c.image == "a")'),
-      exception('ticket', 'object.metadata.?annotations[?"a.image-policy.k8s.io/b"].hasValue()'),
-    ])
+    const { policies, errors } = await load(
+      [
+        policyDocument(CREATED),
+        exception('labels', reading),
+        exception('lists', 'object.spec.containers.exists(c, c.image == "a")'),
+        exception('ticket', 'object.metadata.?annotations[?"a.image-policy.k8s.io/b"].hasValue()'),
+      ],
+      { exceptions: ANY_REACH },
+    )
     expect(errors).toEqual([])
     const needs = (counting?: string[]) =>
       reviewNeeds(policies[0]!, counting && new Set(counting)).needs
@@ -165,10 +169,10 @@ test('what exceptions tell expressions depends on what their conditions do', asy
     },
   }
   const expression = `!('x' in exceptions.allowedValues)`
-  const { policies, errors } = await load([
-    policyDocument({ ...CREATED, validations: [{ expression }] }),
-    exception,
-  ])
+  const { policies, errors } = await load(
+    [policyDocument({ ...CREATED, validations: [{ expression }] }), exception],
+    { exceptions: ANY_REACH },
+  )
   expect(errors).toEqual([])
   const path = 'spec.validations[0].expression'
   expect(reviewNeeds(policies[0]!).needs).toEqual([{ path, what: LISTS }])

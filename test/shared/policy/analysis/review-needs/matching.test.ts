@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { reviewNeeds } from '#shared/policy/analysis/review-needs.ts'
+import { ANY_REACH } from '#shared/policy/types.ts'
 import { compiledPolicy, keyAttestor, load, POD_RULE, policyDocument } from '../../documents.ts'
 
 describe('what a policy is about', () => {
@@ -101,11 +102,14 @@ describe('what a policy is about', () => {
   })
 
   test('variants for controllers are not asked', async () => {
-    const { policies } = await load([
-      policyDocument({
-        matchConstraints: { resourceRules: [{ ...POD_RULE, resources: ['pods'] }] },
-      }),
-    ])
+    const { policies } = await load(
+      [
+        policyDocument({
+          matchConstraints: { resourceRules: [{ ...POD_RULE, resources: ['pods'] }] },
+        }),
+      ],
+      { exceptions: ANY_REACH },
+    )
     expect(policies.map((policy) => [policy.autogen, reviewNeeds(policy).isAsked])).toEqual([
       [undefined, true],
       ['defaults', false],
