@@ -18,7 +18,7 @@ async function writeConfig() {
   }))
   const outcomes = { key: { secrets: [{ id: 'a', env: 'SEAL' }] } }
   const members = { policies: 'policies', endpoint: 'https://127.0.0.1:1', outcomes, clusters }
-  await writeFile(config, JSON.stringify({ ...members, staleWebhooks: 'evaluate' }))
+  await writeFile(config, JSON.stringify(members))
 }
 
 async function refresh(...flags: string[]): Promise<string[]> {

@@ -21,7 +21,7 @@ const endpoint = `https://127.0.0.1:${await closedPort()}`
 function toFiles(vendors: number, action: 'Deny' | 'Audit'): Files {
   const policies = renderVendorPolicies(vendors, action).map(({ text }) => parse(text))
   return {
-    config: { defaults: '0.9', endpoint },
+    config: { endpoint },
     spec: '  matchImageReferences: [{ glob: "*/both:*" }]',
     more: [policyDocument({ attestors: [] }, 'default-deny'), ...policies],
   }

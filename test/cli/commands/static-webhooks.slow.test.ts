@@ -82,15 +82,14 @@ describe('in a cluster whose config names static webhooks', () => {
     ])
   })
 
-  const STRICT = { config: { staleWebhooks: 'deny' } }
   const LABELLED = { more: [labelling('team', 'team', "'shop'")] }
 
   test.each<[string, Files, Files, number, RegExp]>([
     ['says what follows', {}, east(), 0, INSTALL],
     [
       'cannot tell whether they name a removed policy',
-      { ...STRICT, ...LABELLED },
-      { ...STRICT, ...east() },
+      LABELLED,
+      east(),
       2,
       /may still name team.*they are static\. First install the files .*--force/,
     ],

@@ -1,7 +1,7 @@
 import { cp, readFile, writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { formatProblem, type Problem } from '#shared/tools/fleet/inspect/problems.ts'
-import { project, RELEASED, rule } from '#test/cli/common/policy-folder/folders.ts'
+import { project, rule } from '#test/cli/common/policy-folder/folders.ts'
 import { ROOT } from '#test/docs/pages.ts'
 import { setDateAroundPackagedRoot } from '#test/fakes/packaged-root.ts'
 import { keyAttestor, policyDocument } from '#test/shared/policy/documents.ts'
@@ -74,18 +74,7 @@ test.each([
   expect(/^note .*TUF\s+metadata\s+expired.*countersign\s+trust/ms.test(out)).toBe(isNoted)
 })
 
-test.each([
-  [
-    'ignoreOtherKinds alone',
-    'ignoreOtherKinds: true\n',
-    [
-      /: ValidatingPolicy a, NamespacedValidatingPolicy shop\/b; set validatingPolicies: true/,
-      /: MutatingPolicy add; set mutatingPolicies: true/,
-      /: ClusterPolicy old; keep the engine/,
-    ],
-  ],
-  ['all three keys', RELEASED, [/: ClusterPolicy old; keep the engine/]],
-])('status names the policies that are skipped with %s', async (_, keys, notes) => {
+test('status names the policies that ignoreOtherKinds skips, and no others', async () => {
   const old = { apiVersion: 'kyverno.io/v1', kind: 'ClusterPolicy', metadata: { name: 'old' } }
   const other = { apiVersion: 'networking.k8s.io/v1', kind: 'NetworkPolicy' }
   const all = [
@@ -96,11 +85,13 @@ test.each([
     old,
     other,
   ]
-  const { at } = project({ 'all.yaml': all }, keys)
+  const { at } = project({ 'all.yaml': all }, 'ignoreOtherKinds: true\n')
   const { out } = await status('--config', at('countersign.yaml'), '-o', 'json')
   const problems: Problem[] = JSON.parse(out).clusters[0].problems
   const skipped = problems.filter(
     ({ type, level }) => type === 'skipped-policy' && level === 'note',
   )
-  expect(skipped.map(formatProblem)).toEqual(notes.map((each) => expect.stringMatching(each)))
+  expect(skipped.map(formatProblem)).toEqual([
+    expect.stringMatching(/: ClusterPolicy old; keep the engine/),
+  ])
 })

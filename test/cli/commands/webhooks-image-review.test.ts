@@ -424,6 +424,9 @@ test('an API server that is started with these files gets answers from the funct
   }
 }, 30_000)
 
+/** The last segment of a webhook's URL. */
+const HASHES = /\/[^/]+$/
+
 describe('an endpoint with a host for each function', () => {
   beforeEach(() =>
     writeFile(path.join(folder, 'countersign.yaml'), CONFIG.replace(/endpoint: .*/, EACH)),
@@ -432,8 +435,8 @@ describe('an endpoint with a host for each function', () => {
   test('gives each phase its own, and the API server credentials for both', async () => {
     expect((await webhooks('shown', ['--out', out])).code).toBe(0)
     const text = await textOf('webhooks.yaml')
-    const urls = parseAllDocuments(text).map(
-      (document) => document.toJS().webhooks[0].clientConfig.url,
+    const urls = parseAllDocuments(text).map((document) =>
+      document.toJS().webhooks[0].clientConfig.url.replace(HASHES, ''),
     )
     expect(urls).toEqual([
       `https://m.example/v1/shown/${TOKEN}/ivpol/mutate/signed`,
@@ -459,8 +462,8 @@ describe('an endpoint with a host for each function', () => {
       'endpoint: { mutate: https://a.example/m, validate: https://a.example/v, imageReview: https://a.example/i }'
     await writeFile(path.join(folder, 'countersign.yaml'), CONFIG.replace(/endpoint: .*/, paths))
     const { out: text } = await webhooks('shown', ['--service', 'edge/door'])
-    const called = parseAllDocuments(text).map(
-      (document) => document.toJS().webhooks[0].clientConfig.service.path,
+    const called = parseAllDocuments(text).map((document) =>
+      document.toJS().webhooks[0].clientConfig.service.path.replace(HASHES, ''),
     )
     expect(called).toEqual([
       `/m/v1/shown/${TOKEN}/ivpol/mutate/signed`,

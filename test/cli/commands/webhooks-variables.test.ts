@@ -1,6 +1,7 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: these texts hold variables for Flux
 import { expect, test } from 'vitest'
 import { parse, parseAllDocuments } from 'yaml'
+import { withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { listChanges } from '#shared/tools/fleet/inspect/cluster/applied.ts'
 import { findGaps } from '#shared/tools/webhook/gaps.ts'
@@ -13,7 +14,11 @@ const WRITTEN = "metadata.name in ['${a}', '$$', '$b']"
 const ESCAPED = String.raw`metadata.name in ['\x24{a}', '\x24$', '\x24b']`
 const MATCHING = { matchConditions: [{ name: 'c', expression: `object.${WRITTEN}` }] }
 
-async function generate(policy: object, config = CONFIG, flags = '') {
+const OPT_OUT = { 'kustomize.toolkit.fluxcd.io/substitute': 'disabled' }
+
+/** The policy loads only because Flux is told to leave it as it is. */
+async function generate(document: object, config = CONFIG, flags = '') {
+  const policy = withMetadata(JSON.parse(JSON.stringify(document)), { annotations: OPT_OUT })
   const files = { 'countersign.yaml': config, 'policies/a.json': JSON.stringify(policy) }
   return (await saved(files)).run(`${WEBHOOKS}${flags}`)
 }
@@ -45,19 +50,17 @@ test.each([
   expect(JSON.stringify(objects)).toContain(JSON.stringify(ESCAPED).slice(1, -1))
 })
 
-test.each([
-  ['as 0.6 wrote them', WRITTEN, true],
-  ['after Flux has changed what 0.6 wrote', "metadata.name in ['', '$', '$b']", false],
-])('compares stored conditions by their meaning, %s', async (_, stored, isCurrent) => {
+test('stored conditions that Flux has changed are drift', async () => {
+  const stored = "metadata.name in ['', '$', '$b']"
   const policy = policyDocument({ spec: { ...MATCHING, failurePolicy: 'Ignore' } })
   const wanted = readObjects((await generate(policy, CONFIG, ' --companion')).out)
   const applied: JsonObject[] = JSON.parse(JSON.stringify(wanted), (key, value) =>
     key === 'expression' ? value.replace(ESCAPED, () => stored) : value,
   )
   expect(applied).not.toEqual(wanted)
-  expect(listChanges(applied, wanted).length === 0).toBe(isCurrent)
+  expect(listChanges(applied, wanted)).not.toEqual([])
   const [needed, found] = [wanted, applied].map(([first]) => first.webhooks[0])
-  expect(findGaps(needed, [readReach(found)]).unsent.length === 0).toBe(isCurrent)
+  expect(findGaps(needed, [readReach(found)]).unsent).not.toEqual([])
 })
 
 const RULES = { resourceRules: [POD_RULE, { ...POD_RULE, apiGroups: ['${GROUP}'] }] }

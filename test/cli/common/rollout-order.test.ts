@@ -3,7 +3,6 @@ import { describeRolloutOrder } from '#cli/common/rollout-order.ts'
 import { deploymentOf } from '#test/contract/deploy.ts'
 import { POD_RULE, policyDocument } from '#test/shared/policy/documents.ts'
 
-const EVALUATE = { staleWebhooks: 'evaluate' }
 const SEALED = { outcomes: { key: { secrets: [{ id: 'a', env: 'SEAL' }] }, onMissing: 'deny' } }
 const BY_LABEL = {
   matchConstraints: { resourceRules: [POD_RULE], namespaceSelector: { matchLabels: { a: 'b' } } },
@@ -13,11 +12,10 @@ const ANY_ORDER =
   /^Deploy this, then run `countersign sync`\. If only policies changed, you can also sync first \S+\n$/
 
 test.each([
-  ['gives the order under deny', {}, {}, {}, /policy removed +run `countersign sync`, then deploy/],
-  ['gives none under evaluate', {}, EVALUATE, {}, ANY_ORDER],
-  ['warns of onMissing: deny', {}, { ...EVALUATE, ...SEALED }, {}, /signed images can be denied/],
-  ['warns of label selectors', BY_LABEL, EVALUATE, {}, /without `api` in the config: prod\./],
-  ['does not where the cluster can be asked', BY_LABEL, EVALUATE, API, ANY_ORDER],
+  ['allows either order', {}, {}, {}, ANY_ORDER],
+  ['warns of onMissing: deny', {}, SEALED, {}, /signed images can be denied/],
+  ['warns of label selectors', BY_LABEL, {}, {}, /without `api` in the config: prod\./],
+  ['does not where the cluster can be asked', BY_LABEL, {}, API, ANY_ORDER],
 ])('the advice after a build %s', async (_, spec, members, cluster, expected) => {
   const deployment = await deploymentOf([policyDocument(spec)], members, cluster)
   expect(describeRolloutOrder(deployment)).toMatch(expected)

@@ -111,11 +111,7 @@ test.each<[string, Scene, string[]]>([
     [],
   ],
   ['a policy that fails open stops nothing', { spec: { failurePolicy: 'Ignore' } }, []],
-  [
-    'a trial stops nothing',
-    { spec: { validationActions: ['Audit'] }, cluster: { trialUntilDeny: true } },
-    [],
-  ],
+  ['a trial stops nothing', { spec: { validationActions: ['Audit'] } }, []],
   ['a policy about other kinds stops nothing', { resource: 'services' }, []],
 ])('%s', async (_, scene, expected) => {
   expect((await examine(scene)).map(({ message }) => message)).toEqual(expected)

@@ -39,9 +39,9 @@ describe('a policy that shows when the mutate webhook failed open', () => {
   })
 
   test.each([
-    { kind: 'Deployment', chosen: '', options: { pin: 'pods' }, allowed: true },
-    { kind: 'Deployment', chosen: 'pods', options: {}, allowed: true },
-    { kind: 'Deployment', chosen: '', options: {}, allowed: false },
+    { kind: 'Deployment', chosen: '', options: {}, allowed: true },
+    { kind: 'Deployment', chosen: 'pods', options: { pin: 'workloads' }, allowed: true },
+    { kind: 'Deployment', chosen: '', options: { pin: 'workloads' }, allowed: false },
     { kind: 'Deployment', chosen: 'workloads', options: { pin: 'pods' }, allowed: false },
     { kind: 'Deployment', chosen: '', options: { pin: 'pods', onMissing: 'deny' }, allowed: false },
     { kind: 'Pod', chosen: 'pods', options: { pin: 'pods' }, allowed: false },

@@ -1,5 +1,4 @@
 import { expect } from 'vitest'
-import { ANY_ATTESTATION } from '#shared/policy/default-deny.ts'
 import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '#shared/seal/annotation.ts'
 import { generateCompanionPolicies } from '#shared/tools/webhook/companion/generate.ts'
 import type { CompanionPolicy } from '#shared/tools/webhook/companion/objects.ts'
@@ -9,7 +8,6 @@ import { type Asked, policyStep } from './api-server.ts'
 import { compiled, type PolicyText } from './policies.ts'
 
 export const OPTIONS: WebhookOptions = {
-  ...ANY_ATTESTATION,
   target: { kind: 'url', base: 'https://admission.example.com/v1/prod/token' },
   namespaceSelector: {
     matchExpressions: [

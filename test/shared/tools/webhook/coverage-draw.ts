@@ -13,7 +13,6 @@ export const options: fc.Arbitrary<WebhookOptions> = fc.record({
   namespaceSelector: fc.constant(NOT_SYSTEM),
   baseName: fc.constantFrom('countersign.dev', 'kyverno.svc'),
   excludeBootstrap: fc.boolean(),
-  needsSignerAnnotation: fc.constant(false),
 })
 
 const THINGS = [

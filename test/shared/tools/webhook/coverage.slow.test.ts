@@ -2,7 +2,6 @@ import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { NEWEST_MINOR } from '#shared/cel/compile/profiles.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
-import { ANY_ATTESTATION } from '#shared/policy/default-deny.ts'
 import { matchesConstraints } from '#shared/policy/match.ts'
 import { type ConditionsResult, matchConditions } from '#shared/policy/match-conditions.ts'
 import { loadRuntime, type PreparedPolicy, preparePolicy } from '#shared/policy/prepare.ts'
@@ -271,7 +270,6 @@ describe('applied webhooks, compared with what policies need', () => {
       })
       const found = await compared(texts, texts, {
         target: { kind: 'url', base: BASE },
-        ...ANY_ATTESTATION,
       })
       expect(found.map(({ unsent }) => unsent)).toEqual([[], [], [], []])
     },

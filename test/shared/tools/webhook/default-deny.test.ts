@@ -7,7 +7,6 @@ import { selectPolicies, toWebhookOptions } from '#shared/tools/webhook/cluster-
 import { generateWebhooks } from '#shared/tools/webhook/generate.ts'
 import type { Webhook } from '#shared/tools/webhook/types.ts'
 import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.ts'
-import { haveSamePolicies } from '#shared/tools/webhook/verified-list/list-hash.ts'
 import { PEM } from '#test/shared/policy/documents.ts'
 import { OPTIONS } from './generate-setup.ts'
 import { exempting } from './verified-list/filter-setup.ts'
@@ -47,8 +46,8 @@ const selecting = (matchLabels: object) => ({
 })
 const inNamespace = (name: string) => selecting({ 'kubernetes.io/metadata.name': name })
 
-async function generate(documents: object[], cluster: object = {}, defaults = '0.9') {
-  const subject = await subjectOf(documents, { config: { defaults }, cluster })
+async function generate(documents: object[], cluster: object = {}) {
+  const subject = await subjectOf(documents, { cluster })
   const { deployment, hash } = subject
   const options = toWebhookOptions(deployment, subject.cluster, hash, OPTIONS)
   const generated = await generateWebhooks(
@@ -97,18 +96,12 @@ test.each([
   expect([findOwn(validating.webhooks)?.timeoutSeconds, twin?.timeoutSeconds]).toEqual([10, 11])
 })
 
-test.each<[string, object, string, string]>([
-  ['no signer', {}, '0.9', 'deny'],
-  [
-    'a signer whose selector only a webhook can apply',
-    selecting({ a: 'b' }),
-    '0.9',
-    'deny+signers~+a',
-  ],
-  ['every signer in an older config', {}, '0.8', 'deny+signers~+a'],
-])("a trial's URL names %s", async (_, spec, defaults, names) => {
+test.each<[string, object, string]>([
+  ['no signer', {}, 'deny'],
+  ['a signer whose selector only a webhook can apply', selecting({ a: 'b' }), 'deny+signers~+a'],
+])("a trial's URL names %s", async (_, spec, names) => {
   const documents = [defaultDeny({ ...AUDIT, ...spec }), signer('a', spec)]
-  const { validating } = await generate(documents, NO_LIST, defaults)
+  const { validating } = await generate(documents, NO_LIST)
   expect(getNames(findOwn(validating.webhooks)!)).toBe(names.replace('~', URL_HASH_SUFFIX))
 })
 
@@ -116,15 +109,13 @@ const ALL = [signer('a'), blockList('b'), blockList('c'), scan('s')]
 const BARE = { matchConditions: [] }
 const OPEN = { failurePolicy: 'Ignore' }
 
-test.each<[string, object[], object, string, string]>([
-  ['block lists and scans leave it', [defaultDeny(), ...ALL], {}, '0.9', 'a+deny b+c s'],
-  ['without the verified list they stay', [defaultDeny(), ...ALL], NO_LIST, '0.9', 'a+b+c+deny+s'],
-  ['an attestation stays in an older config', [defaultDeny(), ...ALL], {}, '0.8', 'a+deny+s b+c'],
+test.each<[string, object[], object, string]>([
+  ['block lists and scans leave it', [defaultDeny(), ...ALL], {}, 'a+deny b+c s'],
+  ['without the verified list they stay', [defaultDeny(), ...ALL], NO_LIST, 'a+b+c+deny+s'],
   [
     'a block list without match conditions leaves too',
     [defaultDeny(BARE), signer('a', BARE), blockList('b', BARE)],
     {},
-    '0.9',
     'a+deny b',
   ],
   [
@@ -135,31 +126,23 @@ test.each<[string, object[], object, string, string]>([
       blockList('b', { ...BARE, validationConfigurations: {} }),
     ],
     {},
-    '0.9',
     'a+b+deny',
   ],
   [
     'policies that fail open stay',
     [defaultDeny(OPEN), signer('a', OPEN), blockList('b', OPEN)],
     {},
-    '0.9',
     'a+b+deny',
   ],
-])('the webhook of default deny: %s', async (_, documents, cluster, defaults, groups) => {
-  const { validating } = await generate(documents, cluster, defaults)
+])('the webhook of default deny: %s', async (_, documents, cluster, groups) => {
+  const { validating } = await generate(documents, cluster)
   expect(validating.webhooks.map(getNames).sort().join(' ')).toBe(groups)
 })
 
-async function findHash(documents: object[], defaults?: string) {
-  const { lists } = await findVerifiedLists((await generate(documents, {}, defaults)).subject)
+async function findHash(documents: object[]) {
+  const { lists } = await findVerifiedLists((await generate(documents, {})).subject)
   return lists.find(({ policies }) => policies.some(({ name }) => name === 'deny'))!.hash
 }
-
-test("the rule for attestations is part of a list's hash", async () => {
-  const documents = [defaultDeny(), signer('a')]
-  const [older, newer] = [await findHash(documents, '0.8'), await findHash(documents, '0.9')]
-  expect(haveSamePolicies(older, newer)).toBe(false)
-})
 
 test('the signers of other webhooks change that hash, and it does not grow with them', async () => {
   const apart = (names: string) => [

@@ -1,11 +1,9 @@
 import { expect } from 'vitest'
-import { ANY_ATTESTATION } from '#shared/policy/default-deny.ts'
 import { generateWebhooks } from '#shared/tools/webhook/generate.ts'
 import type { GeneratedWebhooks, Webhook, WebhookOptions } from '#shared/tools/webhook/types.ts'
 import { compiled, POD_RULE, type PolicyText, withoutOurs } from './policies.ts'
 
 export const OPTIONS: WebhookOptions = {
-  ...ANY_ATTESTATION,
   target: { kind: 'url', base: 'https://admission.example.com/v1/prod/token' },
 }
 export const CONDITION = { name: 'yes', expression: 'true' }

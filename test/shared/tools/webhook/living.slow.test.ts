@@ -1,6 +1,5 @@
 import { describe, expect, test } from 'vitest'
 import type { JsonObject } from '#shared/json.ts'
-import { ANY_ATTESTATION } from '#shared/policy/default-deny.ts'
 import { generateWebhooks } from '#shared/tools/webhook/generate.ts'
 import { type Asked, callOf } from './api-server.ts'
 import { compiled, POD_RULE } from './policies.ts'
@@ -19,7 +18,6 @@ async function called(specs: Record<string, unknown>[], what: Partial<Asked>): P
   const target = { kind: 'url' as const, base: 'https://admission.example.com/v1/prod/token' }
   const { mutating, validating, errors } = await generateWebhooks(policies, {
     target,
-    ...ANY_ATTESTATION,
   })
   expect(errors).toEqual([])
   const spec = { template: { metadata: { labels: { app: 'web' } }, spec: {} } }

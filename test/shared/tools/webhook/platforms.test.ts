@@ -1,5 +1,4 @@
 import { describe, expect, test } from 'vitest'
-import { ANY_ATTESTATION } from '#shared/policy/default-deny.ts'
 import { generateWebhooks } from '#shared/tools/webhook/generate.ts'
 import {
   explainForbiddenNamespace,
@@ -45,7 +44,6 @@ describe('rules that a platform rejects', () => {
       target,
       platform,
       ...version,
-      ...ANY_ATTESTATION,
     })
     expect(errors.map(({ message }) => message)).toEqual(
       error ? [expect.stringMatching(error)] : [],

@@ -4,7 +4,7 @@ import { generateWebhooks, planVerifiedLists } from '#shared/tools/webhook/gener
 import { MAX_PLANS } from '#shared/tools/webhook/shared-plans.ts'
 import type { WebhookOptions } from '#shared/tools/webhook/types.ts'
 import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.ts'
-import { hashFormerList, hashList } from '#shared/tools/webhook/verified-list/list-hash.ts'
+import { hashList } from '#shared/tools/webhook/verified-list/list-hash.ts'
 import { OPTIONS } from './generate-setup.ts'
 import { compiled, type PolicyText, policyDocument } from './policies.ts'
 import { subjectOf } from './verified-list/setup.ts'
@@ -15,7 +15,7 @@ type Replacements = NonNullable<WebhookOptions['replacements']>
 type Changes<Options> = { [Name in keyof Options]-?: [NonNullable<Options[Name]>, Sharing] }
 type Sharing = 'shares' | 'plans anew'
 
-const REPLACEMENTS: Replacements = { settings: 'a', formerSettings: 'b' }
+const REPLACEMENTS: Replacements = { settings: 'a' }
 const BASE: WebhookOptions = { ...OPTIONS, replacements: REPLACEMENTS }
 const SELECTOR = { matchLabels: { team: 'shop' } }
 
@@ -25,8 +25,6 @@ const OF_OPTIONS: Changes<Omit<WebhookOptions, 'replacements'>> = {
   labels: [{ team: 'shop' }, 'shares'],
   annotations: [{ team: 'shop' }, 'shares'],
   policySet: ['0123456789ab', 'plans anew'],
-  sharedWebhooks: [true, 'plans anew'],
-  shortUrls: [true, 'plans anew'],
   baseName: ['other.example.com', 'plans anew'],
   namespaceSelector: [SELECTOR, 'plans anew'],
   objectSelector: [SELECTOR, 'plans anew'],
@@ -38,18 +36,14 @@ const OF_OPTIONS: Changes<Omit<WebhookOptions, 'replacements'>> = {
   minor: [34, 'plans anew'],
   platform: ['gke', 'plans anew'],
   isStatic: [true, 'plans anew'],
-  trialUntilDeny: [true, 'plans anew'],
-  needsSignerAnnotation: [true, 'plans anew'],
   lacksApiLogin: [true, 'plans anew'],
 }
 
 const OF_REPLACEMENTS: Changes<Replacements> = {
   settings: ['c', 'shares'],
-  formerSettings: ['d', 'shares'],
   exceptions: [new Set(), 'plans anew'],
   isAuditMode: [true, 'plans anew'],
   hasDigestMap: [true, 'plans anew'],
-  comparesTime: [true, 'plans anew'],
   skipsNoPod: [true, 'plans anew'],
 }
 
@@ -109,8 +103,7 @@ describe('plans that clusters share', () => {
     const forms = passing[0]!.members.flatMap((member) => member.forms)
     expect(passing[0]!.hash).toBe(await hashList(forms, 'a', []))
     const hash = await hashList(lists[0]!.policies, 'a', [])
-    const formerHash = await hashFormerList(lists[0]!.policies, 'b c')
-    expect(lists).toMatchObject([{ hash, widestHash: hash, formerHash }])
+    expect(lists).toMatchObject([{ hash, widestHash: hash }])
   })
 
   it('sets of exceptions are compared by their members', async () => {

@@ -1,7 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { renderPolicy } from '#cli/common/sample-policies/init.ts'
-import { hashVerdictSettings } from '#shared/deployment/settings-hash.ts'
 import { planAudit } from '#shared/tools/fleet/audit/policies.ts'
 import { getWebhooks } from '#shared/tools/scan/kyverno/webhooks.ts'
 import { selectPolicies, toWebhookOptions } from '#shared/tools/webhook/cluster-options.ts'
@@ -17,10 +16,8 @@ import { OPTIONS } from './generate-setup.ts'
 import { POD_RULE, policyDocument } from './policies.ts'
 import { type Settings, subjectOf, withCondition } from './verified-list/setup.ts'
 
-const RAISED = { defaults: '0.7' }
-const KEYS = { staleWebhooks: 'evaluate', trialUntilDeny: true, deployCheck: 'stop' }
-const WITHOUT_LIST = { config: RAISED, cluster: { replacements: undefined } }
-const WITH_LIST = { config: RAISED }
+const WITHOUT_LIST = { cluster: { replacements: undefined } }
+const WITH_LIST = {}
 const OUTSIDE_LAB = withCondition("request.namespace != 'lab'")
 
 function starter(name: string, spec: object = {}): object {
@@ -53,36 +50,22 @@ describe.each([
   ['without', WITHOUT_LIST],
   ['with', WITH_LIST],
 ])('%s the verified list', (_, settings) => {
-  const TEN = [...'abcdefghij']
+  const NAMES = [...'abcde']
 
-  test("ten copies of init's policy have one webhook in each phase, which sends each all it needs", async () => {
+  test("five copies of init's policy have one webhook in each phase, which sends each all it needs", async () => {
     const { configurations, policies, options } = await generate(
-      TEN.map((name) => starter(name)),
+      NAMES.map((name) => starter(name)),
       settings,
     )
-    expect(configurations.map(listGroups).filter(Boolean)).toEqual([TEN.join('+'), TEN.join('+')])
+    expect(configurations.map(listGroups).filter(Boolean)).toEqual([
+      NAMES.join('+'),
+      NAMES.join('+'),
+    ])
     const applied = configurations.flatMap(({ webhooks }) => webhooks)
     for (const { phase, webhook } of await listNeededWebhooks(policies, options)) {
       const own = applied.filter((each) => getRoute(toJson(each))[1] === phase)
       expect(findGaps(webhook, own.map(toJson).map(readReach))).toEqual({ unsent: [], weaker: [] })
     }
-  })
-
-  test('one policy keeps its webhooks and the hash of its verified list', async () => {
-    const describeUnder = async (config: object) => {
-      const { configurations, subject } = await generate([starter('a')], { ...settings, config })
-      const hash = hashVerdictSettings(subject.deployment.config, subject.cluster, subject.hash)
-      return { configurations, hash }
-    }
-    expect(await describeUnder(RAISED)).toEqual(await describeUnder(KEYS))
-  })
-
-  test('a config without defaults gives each copy its own webhooks', async () => {
-    const { validating } = await generate([starter('a'), starter('b')], {
-      ...settings,
-      config: KEYS,
-    })
-    expect(listGroups(validating)).toBe('a b')
   })
 })
 
@@ -130,8 +113,7 @@ test('a policy on trial does not share with one that denies and fails open', asy
 
 test('MutatingPolicies keep their webhooks, between which the API server fills in defaults', async () => {
   const policies = ['a', 'b'].map((name) => labelling(name, name, '1', OUTSIDE_LAB))
-  const config = { ...RAISED, mutatingPolicies: true }
-  expect(listGroups((await generate(policies, { ...WITHOUT_LIST, config })).mutating)).toBe('a b')
+  expect(listGroups((await generate(policies)).mutating)).toBe('a b')
 })
 
 describe("no other policy's signer can satisfy `required`", () => {
@@ -247,8 +229,7 @@ describe('with the verified list', () => {
     ],
     ['only audits', audits, ['a+b', 'c']],
   ])('a policy that %s leaves the others their own list', async (_, spec, expected) => {
-    const config = { ...RAISED, trialUntilDeny: false }
-    const subject = await subjectOf([starter('a'), starter('b'), starter('c', spec)], { config })
+    const subject = await subjectOf([starter('a'), starter('b'), starter('c', spec)])
     const { lists } = await findVerifiedLists(subject)
     const names = lists.map(({ policies }) => policies.map(({ name }) => name).join('+'))
     expect(names.sort()).toEqual(expected)

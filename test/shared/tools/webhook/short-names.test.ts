@@ -13,8 +13,7 @@ import { renderVendorPolicies } from '#test/fakes/vendor-policies.ts'
 import { OPTIONS } from './generate-setup.ts'
 import { compiled, type PolicyText, policyDocument } from './policies.ts'
 
-const EVALUATE = { policySet: '0123456789ab' }
-const SHORT = { ...EVALUATE, shortUrls: true, trialUntilDeny: true, sharedWebhooks: true }
+const SHORT = { policySet: '0123456789ab' }
 const AUDIT = { validationActions: ['Audit'] }
 
 const many = (count: number, more: (at: number) => PolicyText = () => ({})): PolicyText[] =>
@@ -23,7 +22,7 @@ const long = (more: PolicyText = {}) =>
   many(40, (at) => ({ name: `${'x'.repeat(200)}-${at}`, ...more }))
 
 async function listUrls(policies: readonly CompiledPolicy[], options: Partial<WebhookOptions>) {
-  const { configurations, errors, risks } = await generateWebhooks(policies, {
+  const { configurations, errors } = await generateWebhooks(policies, {
     ...OPTIONS,
     ...options,
   })
@@ -31,7 +30,7 @@ async function listUrls(policies: readonly CompiledPolicy[], options: Partial<We
   const paths = configurations
     .flatMap(({ webhooks }) => webhooks)
     .map(({ clientConfig: { url, service } }) => service?.path ?? new URL(url ?? '').pathname)
-  return { paths, urls: paths.map(parseWebhookPath), risks }
+  return { paths, urls: paths.map(parseWebhookPath) }
 }
 
 describe('a URL has a short name', () => {
@@ -44,19 +43,14 @@ describe('a URL has a short name', () => {
       SHORT,
       false,
     ],
-    ['not under deny while the names fit', many(6), { shortUrls: true }, false],
-    ['not in an older config while the names fit', many(6), EVALUATE, false],
-    ['in an older config once they do not', long(), EVALUATE, true],
-    ['under deny once they do not', long(), {}, true],
-    ['for ValidatingPolicies once they do not', long({ isValidating: true }), EVALUATE, true],
+    ['not without a deployment, while the names fit', many(6), {}, false],
+    ['for ValidatingPolicies once they do not', long({ isValidating: true }), SHORT, true],
     ['for namespaced policies', many(6, () => ({ namespace: 'shop' })), SHORT, true],
   ])('%s', async (_, documents, options, isShort) => {
-    const { urls, risks } = await listUrls(await compiled(...documents), options)
+    const { urls } = await listUrls(await compiled(...documents), options)
     expect(new Set(urls.map((each) => findShortName(each) !== undefined))).toEqual(
       new Set([isShort]),
     )
-    const warned = risks.some(({ message }) => message.includes('Set `staleWebhooks: evaluate`'))
-    expect(warned).toBe(isShort && options.policySet === undefined)
   })
 })
 
@@ -82,14 +76,13 @@ describe('the same policies know the short names', async () => {
   test.each<[string, Partial<WebhookOptions>]>([
     ['of the config alone', {}],
     ['of --force-ignore', { forceIgnore: true }],
-    ['of policies that are not on trial', { trialUntilDeny: false }],
     ['of another Kubernetes', { minor: 36 }],
     ['of static webhooks', { isStatic: true }],
     ['of a Service', { target: service }],
     ['under onMissing: deny', { onMissing: 'deny' }],
   ])('%s', async (_, more) => {
     const short = await listUrls(policies, { ...SHORT, ...more })
-    const whole = await listUrls(policies, { ...SHORT, ...more, shortUrls: false })
+    const whole = await listUrls(policies, more)
     const sort = ({ policies, signers }: ReturnType<typeof expand>) => [
       policies.toSorted(),
       signers?.toSorted(),
@@ -98,8 +91,13 @@ describe('the same policies know the short names', async () => {
     expect(short.urls.map((each) => sort(expand('ivpol', each)))).toEqual(whole.urls.map(sort))
   })
 
-  test('and one of them has signers', async () => {
-    const { urls } = await listUrls(policies, SHORT)
+  test('and one has the signers that only its webhook can select', async () => {
+    const namespaceSelector = { matchLabels: { a: 'b' } }
+    const selecting = policies.map((each) => ({
+      ...each,
+      matchConstraints: { ...each.matchConstraints, namespaceSelector },
+    }))
+    const { urls } = await listUrls(selecting, { ...SHORT, lacksApiLogin: true })
     expect(urls.filter(findShortName).some((each) => expand('ivpol', each).signers?.length)).toBe(
       true,
     )
@@ -161,7 +159,7 @@ describe('a short name stays unknown', async () => {
   })
 })
 
-// Under `staleWebhooks: deny`, functions that sorted or hashed otherwise would deny everything.
+// Functions that sorted or hashed otherwise would take every stored webhook for a stale one.
 test('a short name is the one that applied webhooks already have', async () => {
   const documents = many(12, (at) => ({ spec: at % 2 ? AUDIT : {} }))
   const { urls } = await listUrls(await compiled(...documents), SHORT)

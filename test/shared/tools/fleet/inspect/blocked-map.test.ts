@@ -32,9 +32,9 @@ test.each<[string, object[], RegExp | undefined, object?]>([
   ['is of no use if such a policy denies all the same images', [p, policy('q', { ...READS_POD, ...APART }, 'p')], /for policy q, because policy q reads /],
   ['works if that policy has other images', [p, policy('q', { ...READS_POD, ...APART })], undefined],
   ['names the outages in which a policy that fails open denies', [policy('p', { ...LENIENT, failurePolicy: 'Ignore' })], /an outage of a registry or a key service/],
-  ['is blocked by such a policy in the same webhook', [p, policy('q', { ...READS_POD, validationActions: ['Audit'], validationConfigurations: { mutateDigest: false } })], /for policy p, because another policy of the same webhook/],
+  ['is blocked by such a policy in the same webhook', [p, policy('q', { ...READS_POD, validationConfigurations: { mutateDigest: false } })], /for policy p, because another policy of the same webhook/],
   ['is blocked by a policy that admits the same bare tags', [p, policy('q', LENIENT, 'p')], /for policy p, because policy q pins .*verifyDigest: true in policy q/],
-  ['is blocked by one that audits the same images and fails closed', [p, policy('q', { ...AUDIT, ...APART }, 'p')], /for policy p, because policy q pins .* failurePolicy: Ignore/],
+  ['works beside a trial of the same images that would fail closed', [p, policy('q', { ...AUDIT, ...APART, failurePolicy: 'Fail' }, 'p')], undefined],
 ])('the digest map %s', async (_, documents, said, members) => {
   const cluster = { replacements: { tags: true }, ...members }
   const warnings = await warnOfBlockedMap(await subjectOf(documents, { cluster }))

@@ -15,7 +15,6 @@ function answer(version: string, caller: string, fields: object = {}, problem = 
     .join(', ')
 }
 
-const OLD = { baseName: undefined }
 const CHANGED = { policySet: 'next', config: 'next' }
 const SECOND = { baseName: 'audit.example.com', policySet: 'theirs', config: 'theirs' }
 const own = (fields = {}) => answer('own', 'aa', fields)
@@ -24,8 +23,6 @@ const second = (fields = {}, caller = 'bb') => answer('second', caller, { ...SEC
 test.each([
   ['a second deployment is left out', [second(), own()], ['own']],
   ['so is one with the same token', [second({ config: 'tokens' }, 'aa'), own()], ['own']],
-  ['so is one of an earlier release', [second(OLD), own()], ['own']],
-  ['so is one of an earlier release, beside another such', [second(OLD), own(OLD)], ['own']],
   [
     'so is one whose base name came from a flag',
     [second({ baseName: FILES.baseName }), own()],
@@ -34,14 +31,8 @@ test.each([
   ['a second deployment alone is nobody', [second()], []],
   ['nor is it with the same token', [second({ config: 'tokens' }, 'aa')], []],
   ['functions that run other files still count', [second(), own(CHANGED)], ['own']],
-  ['so do those of an earlier release', [second(), own({ ...OLD, ...CHANGED })], ['own']],
   ['so do those whose base name is outdated', [second(), own({ baseName: 'old.dev' })], ['own']],
   ['instances that differ all count', [own(), answer('next', 'aa', CHANGED)], ['own', 'next']],
-  [
-    'earlier releases that cannot be told apart all count',
-    [second(OLD), own({ ...OLD, ...CHANGED })],
-    ['second', 'own'],
-  ],
 ])('%s', (_, answers, expected) => {
   const { warnings } = dropOtherDeployments(answers.join(', '), FILES, () => true)
   expect(listFunctionReports(warnings, () => true).map(({ version }) => version)).toEqual(expected)

@@ -8,7 +8,6 @@ import { examineDigestMap, findMissingTwins } from '#shared/tools/fleet/status/d
 import { formatMapRules } from '#shared/tools/webhook/digest-map/format.ts'
 import { readReach } from '#shared/tools/webhook/reach.ts'
 import { isTwin } from '#shared/tools/webhook/verified-list/twin.ts'
-import { readFormerMapPolicy } from '#test/fakes/digest-map.ts'
 import { TOKEN } from '#test/functions/policy-bundle/setup.ts'
 import { connect, createSubject, type Scene } from '../sync/messages-setup.ts'
 
@@ -20,7 +19,6 @@ const digest = `sha256:${'a'.repeat(64)}`
 const toRules = (...owners: string[]) =>
   formatMapRules(owners.map((owner) => ({ namespace: 'shop', owner, tag: 'web:1', digest })))
 const rules = toRules('a')
-const former = readFormerMapPolicy()
 const having = (...objects: object[]) => ({ objects: objects as JsonObject[] })
 const withRole = (more: object) => having({ ...role, ...more }, policy, binding)
 const ALL = withRole({ rules })
@@ -46,8 +44,6 @@ test.each<[string, Scene, string[], number?]>([
   ['has a name that the policy cannot use', withRole({ rules: [{ ...rules[0], resourceNames: ['a'] }] }), CHANGED, 0],
   ['has a fallback, which is not counted', withRole({ rules: toRules('a', '~') }), [], 1],
   ['has names out of order', withRole({ rules: [{ ...rules[0], resourceNames: ['ab', 'aa'].map((owner) => `shop ${owner} web:1@${digest}`) }] }), CHANGED, 2],
-  ['has the policy of 0.7.0', having(role, former, binding), ['note digest-map-outdated'], 0],
-  ['has a changed policy of 0.7.0', having(role, { ...former, spec: { ...(former.spec as object), failurePolicy: 'Fail' } }, binding), CHANGED, 0],
   ['is aggregated', withRole({ aggregationRule: {} }), CHANGED, 0],
   ['is full', withRole({ rules, metadata: { ...role.metadata, annotations: { [LEFT_OUT_ANNOTATION]: '2' } } }), ['note digest-map-full'], 1],
   ['has a policy that may not be read', { ...ALL, forbidden: /^GET .*mutatingadmission/ }, ['unknown replacements-unread'], 1],

@@ -38,12 +38,7 @@ test.each([
     { dev: 'on', settings: 'd' },
     ['note other-config', 'fail other-config'],
   ],
-  ['an earlier build of the same version', { settings: undefined }, ['note other-config']],
-  [
-    'an earlier build and other tokens',
-    { settings: undefined, config: 'd' },
-    ['fail other-config'],
-  ],
+  ['too old a version no further', { version: '0.9.0', settings: 'd' }, []],
   [
     'another version, whose settings cannot be compared',
     { version: '1.1.0', config: 'd', settings: 'd' },

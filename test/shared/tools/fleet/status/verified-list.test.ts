@@ -17,7 +17,6 @@ const now = Date.parse('2027-01-01T09:30:00Z')
 const replacements = { validHours: 24 }
 const config = {
   ...parseConfig(having('clusters.0', { ...minimal.clusters[0], replacements })),
-  validatingPolicies: true,
 }
 const commands = { kubectl: 'kubectl', sync: 'sync', update: 'run `sync`', doctor: 'doctor' }
 

@@ -47,7 +47,6 @@ const appliedOnClient = (inGit: (object: JsonObject) => JsonObject): Scene => ({
     }),
 })
 
-const NEW = { config: { defaults: '0.7' } }
 const CHANGED = { cluster: { timeouts: { validateSeconds: 7 } } }
 const ROTATED = 'n'.repeat(32)
 const CHECK = { options: { mode: 'check' } } as const
@@ -57,27 +56,26 @@ const CONTROLLER = { server: 'https://cluster.test', tokenEnv: 'KUBE', sync: tru
 
 // biome-ignore format: one row per line
 test.each<[string, Scene, string, RegExp]>([
-  ['leaves outdated webhooks to the tool', { ...ownedBy(FLUX), ...CHANGED, ...NEW }, 'drift', /Flux manages the webhooks.*commit them.*--take-back/],
-  ['leaves them as the controller too', { ...ownedBy(FLUX), ...CHANGED, ...NEW, options: { isController: true } }, 'drift', /Flux manages the webhooks/],
-  ['names what a commit removes only by pruning', { ...ownedBy(FLUX), applied: { webhooks: { companion: true, forceIgnore: true } }, cluster: { webhooks: { companion: false, forceIgnore: false } }, ...NEW }, 'drift', /If Flux does not prune, .* delete ValidatingAdmissionPolicy /],
-  ['says so in a preview', { ...ownedBy(FLUX), ...CHANGED, ...NEW, ...CHECK }, 'drift', /Flux manages the webhooks/],
-  ['leaves a new token to the tool', { ...ownedBy(FLUX), ...NEW, cluster: { tokens: [TOKEN, ROTATED].map(hashOf) }, options: { token: ROTATED, mode: 'check' } }, 'drift', /newest token into the Secret/],
-  ['takes them over without the default', { ...ownedBy(FLUX), ...CHANGED }, 'failed', /takes the webhooks over from Flux.*--hand-over/],
-  ['writes webhooks that it shares', { ...ownedBy(OURS, FLUX), ...CHANGED, ...NEW }, 'failed', /both sync and Flux.*--hand-over/],
-  ['writes them beside an empty configuration too', { ...sharedWithEmpty, ...NEW }, 'failed', /both sync and Flux.*--hand-over/],
-  ['would take back what is up to date', { ...ownedBy(ARGO), ...NEW, options: { mode: 'dry-run', takesBack: true } }, 'drift', /Argo CD must stop applying.*pruning/],
+  ['leaves outdated webhooks to the tool', { ...ownedBy(FLUX), ...CHANGED }, 'drift', /Flux manages the webhooks.*commit them.*--take-back/],
+  ['leaves them as the controller too', { ...ownedBy(FLUX), ...CHANGED, options: { isController: true } }, 'drift', /Flux manages the webhooks/],
+  ['names what a commit removes only by pruning', { ...ownedBy(FLUX), applied: { webhooks: { companion: true, forceIgnore: true } }, cluster: { webhooks: { companion: false, forceIgnore: false } } }, 'drift', /If Flux does not prune, .* delete ValidatingAdmissionPolicy /],
+  ['says so in a preview', { ...ownedBy(FLUX), ...CHANGED, ...CHECK }, 'drift', /Flux manages the webhooks/],
+  ['leaves a new token to the tool', { ...ownedBy(FLUX), cluster: { tokens: [TOKEN, ROTATED].map(hashOf) }, options: { token: ROTATED, mode: 'check' } }, 'drift', /newest token into the Secret/],
+  ['writes webhooks that it shares', { ...ownedBy(OURS, FLUX), ...CHANGED }, 'failed', /both sync and Flux.*--hand-over/],
+  ['writes them beside an empty configuration too', sharedWithEmpty, 'failed', /both sync and Flux.*--hand-over/],
+  ['would take back what is up to date', { ...ownedBy(ARGO), options: { mode: 'dry-run', takesBack: true } }, 'drift', /Argo CD must stop applying.*pruning/],
 ])('a sync %s', async (_, scene, status, warning) => {
   const result = await sync({ ...scene, ...NO_WRITES })
   expect([result.status, result.warnings.join('\n')]).toEqual([status, expect.stringMatching(warning)])
 })
 
 test('a sync says nothing of a tool that has applied what the files need', async () => {
-  const { status, warnings } = await sync({ ...ownedBy(FLUX), ...NEW, ...CHECK })
+  const { status, warnings } = await sync({ ...ownedBy(FLUX), ...CHECK })
   expect([status, warnings.join()]).toEqual(['unchanged', expect.not.stringContaining('Flux')])
 })
 
 test("an unknown CA is mended by a commit of this cluster's files", async () => {
-  const { error } = await sync({ ...ownedBy(FLUX), ...NEW, failure: 'signed by unknown authority' })
+  const { error } = await sync({ ...ownedBy(FLUX), failure: 'signed by unknown authority' })
   expect(error).toMatch(/webhooks\.caFile, and generate .*--cluster prod`.*commit them for Flux/)
 })
 

@@ -162,8 +162,7 @@ describe('status right after a deployment and a sync', () => {
     ['does not wait for current functions', 'policy', '', [], 0],
     ['waits for the new policies', 'policy', 'ooo', [], 3],
     ['waits for the new token', 'leak', 'ooo', [], 3],
-    // The webhooks name a policy that the old version lacks, so it also cannot evaluate them.
-    ['reports what stays outdated', 'policy', FOR_EVER, ['functions-down', 'other-policies'], 10],
+    ['reports what stays outdated', 'policy', FOR_EVER, ['other-policies'], 10],
     ['does not wait for functions that are down', 'policy', 'x', ['functions-down'], 0],
   ] as const)('%s', async (_, change, there, ...expected) => {
     const { sync, setLag, listFailures, countPauses } = await start(change)

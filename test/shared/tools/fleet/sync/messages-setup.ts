@@ -26,6 +26,8 @@ export interface Scene {
   applied?: object
   /** Changes each of those stored objects. */
   edit?: (object: JsonObject) => JsonObject
+  /** Changes the text of each answer of the functions. */
+  editAnswer?: (text: string) => string
   /** What the functions and the stored webhooks have in place of `policies` and `config`. */
   earlier?: Pick<Scene, 'policies' | 'config'>
   /** Members of the config. */
@@ -54,7 +56,6 @@ export async function createSubject(
   const config = parseConfig({
     policies: 'policies',
     endpoint: 'https://admission.test',
-    validatingPolicies: true,
     outcomes: { key: { secrets: [{ id: 'a', env: 'SEAL' }] } },
     clusters: [{ name: 'prod', tokens: [hashOf(TOKEN)], ...members }],
     ...rest,
@@ -113,8 +114,11 @@ export async function sync(scene: Scene, step = syncCluster) {
     platform,
     ALL_PHASES,
   )
-  const fetch: FetchPort = (url, { method = 'POST', headers = {}, body = '' }) =>
-    ask(app, url, { method, headers, body })
+  const { editAnswer = (text) => text } = scene
+  const fetch: FetchPort = async (url, { method = 'POST', headers = {}, body = '' }) => {
+    const response = await ask(app, url, { method, headers, body })
+    return new Response(editAnswer(await response.text()), { status: response.status })
+  }
   const printed =
     applied &&
     (await generateObjects(

@@ -45,14 +45,19 @@ export interface Setup {
   running?: string
   /** Only the API server can call the functions. */
   isPrivate?: boolean
-  /** The functions are from before the second warning. */
-  isOld?: boolean
+  /** The functions' report does not arrive. */
+  isSilent?: boolean
   /** The functions are replaced by ones that find no policy bundle. */
   fallsBack?: boolean
 }
 
 /** Functions that follow a policy bundle, and an API server that holds their webhooks. */
-export async function start({ running = 'pods secrets', isPrivate, isOld, fallsBack }: Setup = {}) {
+export async function start({
+  running = 'pods secrets',
+  isPrivate,
+  isSilent,
+  fallsBack,
+}: Setup = {}) {
   const controller = { server: SERVER, tokenEnv: 'KUBE', webhookTokenEnv: 'HOOK' }
   const cluster = {
     name: 'prod',
@@ -68,12 +73,14 @@ export async function start({ running = 'pods secrets', isPrivate, isOld, fallsB
   const listWebhooks = () => [...stored.values()].flatMap(({ webhooks }) => webhooks)
 
   let version: string | undefined
+  let hasOtherSettings = false
 
   async function review(path: string, body: string) {
     const init = { method: 'POST', headers: { 'content-type': 'application/json' }, body }
-    const text = await (await ask(app, path, init)).text()
+    const own = await (await ask(app, path, init)).text()
+    const text = hasOtherSettings ? own.replace(/ settings=\w+/, ' settings=0') : own
     const answer = JSON.parse(version ? withVersion(text, version) : text)
-    if (isOld) answer.response.warnings?.splice(1, 1)
+    if (isSilent) answer.response.warnings?.splice(1, 1)
     return answer
   }
 
@@ -112,10 +119,10 @@ export async function start({ running = 'pods secrets', isPrivate, isOld, fallsB
   const embedded = await deploy('pods')
   let app = createApp(embedded, platform, ALL_PHASES)
 
-  async function syncFiles(resources: string) {
+  async function syncFiles(resources: string, mode: 'apply' | 'check' = 'apply') {
     const client = await connectLogin(openLogin(config.clusters[0]!.controller!, platform), signal)
     const code = { version: packageVersion() }
-    const options = { ...platform, code, token: TOKEN, signal, settleMs: 0 }
+    const options = { ...platform, code, mode, token: TOKEN, signal, settleMs: 0 }
     return syncCluster(await deploy(resources), config.clusters[0]!, client, options)
   }
 
@@ -133,6 +140,9 @@ export async function start({ running = 'pods secrets', isPrivate, isOld, fallsB
     /** From now on, the functions report this version. */
     reportVersion(name: string) {
       version = name
+    },
+    reportOtherSettings() {
+      hasOtherSettings = true
     },
     /** Changes the webhooks in a way that a sync repairs. */
     tamper() {

@@ -20,7 +20,7 @@ test.each<[string, Setup, number, string, string]>([
   ['current', { isPrivate: true }, 5, 'pods secrets', 'through the API server'],
   ['other-policies', {}, 6, 'pods', 'directly'],
   ['other-policies', { isPrivate: true }, 6, 'pods', 'through the API server'],
-  ['unknown', { isOld: true, isPrivate: true }, 5, 'pods secrets', 'as they are too old'],
+  ['unknown', { isSilent: true, isPrivate: true }, 5, 'pods secrets', 'as they send no report'],
 ])(
   'the controller finds the functions %s (%j, bundle %i of %s, %s)',
   async (state, setup, sequence, resources) => {

@@ -25,8 +25,7 @@ test.each<[string, Setup, string]>([
 })
 
 test.each<[string, Setup, number, string, RegExp]>([
-  ['are too old to report', { isOld: true }, 6, 'pods', /run policy set \w+, which may be newer/],
-  ['are too old, and private', { isOld: true, isPrivate: true }, 6, 'pods', /did not say/],
+  ['send no report', { isSilent: true, isPrivate: true }, 6, 'pods', /did not say/],
   ['use the same embedded policies', { fallsBack: true }, 4, 'pods', /has not loaded its policy/],
   ['run another bundle of that sequence', {}, 5, 'pods', /of bundle 5, which may be newer/],
   [

@@ -32,8 +32,8 @@ describe.each<[string, Setup]>([
   ['directly', {}],
   ['through the API server', { isPrivate: true }],
 ])('a controller that asks the functions %s', (_, setup) => {
-  async function prepare(version: string, resources: string, more: Setup = {}) {
-    const world = await start({ ...setup, ...more })
+  async function prepare(version: string, resources: string) {
+    const world = await start(setup)
     world.reportVersion(version)
     await world.publish(6, resources)
     return world
@@ -52,17 +52,37 @@ describe.each<[string, Setup]>([
     expect(functions).toBe(wanted === BEFORE ? 'current' : 'other-policies')
   })
 
-  test.each<[string, string, Setup]>([
-    ['its own version', packageVersion(), {}],
-    ['an earlier version', '0.9.0', {}],
-    ['no version', NEWER, { isOld: true }],
-  ])('repairs the webhooks if they report %s', async (_, version, more) => {
-    const world = await prepare(version, BEFORE, more)
+  test.each([
+    ['its own version', packageVersion()],
+    ['0.10.0 and the same settings', '0.10.0'],
+  ])('repairs the webhooks if they report %s', async (_, version) => {
+    const world = await prepare(version, BEFORE)
     world.tamper()
     expect(await world.runNewController()).toMatchObject({
       sync: { outcome: 'synced' },
       errors: [],
     })
+  })
+
+  test.each([
+    ['a version before 0.10.0', '0.9.0', /too old for this command.*deploy/],
+    ['0.10.0 and other settings', '0.10.0', /may answer the new webhooks wrongly: deploy first/],
+  ])('writes no webhooks if they report %s, and nor does an operator', async (_, version, why) => {
+    const world = await prepare(version, AFTER)
+    world.reportOtherSettings()
+    expect((await world.runNewController()).errors).toEqual([expect.stringMatching(why)])
+    expect(await world.syncFiles(AFTER)).toMatchObject({ error: expect.stringMatching(why) })
+    expect(await world.syncFiles(AFTER, 'check')).toMatchObject({
+      status: 'drift',
+      warnings: expect.arrayContaining([expect.stringMatching(why)]),
+    })
+    expect(world.listSent()).toBe(BEFORE)
+  })
+
+  test('accepts 0.10.0 with other settings while no webhook has to change', async () => {
+    const world = await prepare('0.10.0', BEFORE)
+    world.reportOtherSettings()
+    expect(await world.syncFiles(BEFORE)).toMatchObject({ status: 'unchanged' })
   })
 
   test('only warns of a newer version while it is paused', async () => {

@@ -7,19 +7,15 @@ import { useProject } from './default-deny-setup.ts'
 // not signed the image covers it, so a refresh cannot reject the entry while the registry is down.
 
 const project = await useProject()
-const { defaultDeny, exempting, exemptingAllOf, matching, scan, signer, timeout } = project
-const { host, pod, stranger, unsigned, web, world } = project
+const { defaultDeny, exempting, exemptingAllOf, matching, signer, timeout } = project
+const { host, pod, unsigned, web, world } = project
 
 const SIGNED = `${by('project')} > 0`
 const READS_SPEC = forEvery(`${SIGNED} && object.spec.containers.exists(c, c.image == i)`)
 
 /** Deploys the first version, and the later ones while the registry is down. */
-async function deployInOutage(
-  running: JsonObject,
-  [first = [], ...later]: object[][],
-  defaults?: string,
-) {
-  const cluster = project.openCluster([running], defaults)
+async function deployInOutage(running: JsonObject, [first = [], ...later]: object[][]) {
+  const cluster = project.openCluster([running])
   let deployed = await cluster.deploy(first)
   expect([await deployed.run(), await deployed.comeBack()]).toEqual([[true], [true]])
   project.stopRegistry()
@@ -30,19 +26,6 @@ async function deployInOutage(
 }
 
 const ENDED = { isAdmitted: false, comesBack: false }
-
-test("an entry ends if new vendors draw default deny out of its scanner's webhook", async () => {
-  const before = [
-    defaultDeny(),
-    scan([`${host}/stranger/*`]),
-    signer('stranger', 'release', timeout(5)),
-    exemptingAllOf([stranger.reference], ['stranger']),
-  ]
-  // Default deny joins the webhook with the most signers. Under 0.8, a scan is one only in its own.
-  const vendors = ['first', 'second'].map((name) => signer(name, 'audit', READS_SPEC))
-  const versions = [before, [...before, ...vendors]]
-  expect(await deployInOutage(pod(stranger.pinned), versions, '0.8')).toEqual(ENDED)
-})
 
 test("an entry does not outlive a signer that a new vendor has taken out of the list's hash", async () => {
   const others = [

@@ -35,13 +35,12 @@ const MANY = Array.from({ length: 8 }, (_, block) => {
   return printedBlock(digests, [`${host}/older/${block}`], `older-${block}`)
 })
 
-test.each<[string, object[], string]>([
-  ['under default deny', CLOSED, '0.9'],
-  ['without default deny', OPEN, '0.9'],
-  ['under older defaults', CLOSED, '0.7'],
-  ['beside more blocks than a match condition holds', [...CLOSED, ...MANY], '0.9'],
-])('%s, a block stops only its digests, also in an outage', async (_, documents, defaults) => {
-  const cluster = openCluster([...GOOD, ...BAD], defaults)
+test.each<[string, object[]]>([
+  ['under default deny', CLOSED],
+  ['without default deny', OPEN],
+  ['beside more blocks than a match condition holds', [...CLOSED, ...MANY]],
+])('%s, a block stops only its digests, also in an outage', async (_, documents) => {
+  const cluster = openCluster([...GOOD, ...BAD])
   const listStored = () =>
     DIGESTS.filter((each) => JSON.stringify([cluster.list, cluster.map]).includes(each))
   const before = await cluster.deploy(documents)
@@ -59,7 +58,7 @@ test.each<[string, object[], string]>([
 })
 
 describe('at admission', () => {
-  const open = () => start(world, [...CLOSED, BLOCK], { config: { defaults: '0.9' } })
+  const open = () => start(world, [...CLOSED, BLOCK])
 
   test('a denial names the image, and advises no exception', async () => {
     const { denial } = await (await open()).admit(pod(blocked.tagged))

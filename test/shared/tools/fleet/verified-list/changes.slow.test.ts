@@ -1,11 +1,8 @@
 import { describe, expect, test } from 'vitest'
-import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { objectsAt, stringsAt } from '#shared/json/fields.ts'
-import { getEntryKey, parseRole } from '#shared/tools/fleet/verified-list/role.ts'
-import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.ts'
 import { rewriting } from '#test/fakes/pod-mutations.ts'
 import { validatingDocument } from '#test/shared/policy/documents.ts'
-import { type Files, load, passHours, ROLE, start, useWorld, world } from './refresh-setup.ts'
+import { type Files, passHours, start, useWorld, world } from './refresh-setup.ts'
 
 // What a change of the files does to the entries, before and after the webhooks are synced.
 
@@ -180,40 +177,11 @@ test.each<[string, () => Files]>([
   expect(cluster.findHours()).toBe('none')
 })
 
-describe('the entries of an earlier release', () => {
-  async function startFormer(names: string[]) {
-    const cluster = await start({ web: (await world.push('web', ['release'])).pinned })
-    await cluster.refresh()
-    const deployment = await load()
-    const subject = { deployment, cluster: deployment.config.clusters[0]!, hash: nodeHash }
-    const { hash, formerHash } = (await findVerifiedLists(subject)).lists[0]!
-    const resourceNames = names.map((name) => name.replace('WEB', cluster.images.web!))
-    cluster.editRole({
-      rules: [{ ...cluster.getRules()[0], resources: [formerHash], resourceNames }],
-    })
-    passHours(2)
-    const listKeys = () =>
-      parseRole(cluster.objects.get(ROLE)!, { validHours: 24, now: world.clock.now })
-        .entries.map(getEntryKey)
-        .map((key) => key.replace(hash, 'new').replace(formerHash, 'old'))
-        .map((key) => key.replace(cluster.images.web!, 'WEB'))
-        .sort()
-    return Object.assign(cluster, { listKeys })
-  }
-
-  test('stay, and fill the new hash even while the registry is down', async () => {
-    const cluster = await startFormer(['shop 2=WEB,other.test/proxy:1 0= 0='])
-    takeRegistryDown()
-    await cluster.refresh()
-    expect(cluster.listKeys()).toEqual([
-      'new shop 1=WEB 0= 0=',
-      'old shop 2=WEB,other.test/proxy:1 0= 0=',
-    ])
-  })
-
-  test('are revoked like any other', async () => {
-    const cluster = await startFormer([`shop 1=${(await world.push('bad', [])).pinned} 0= 0=`])
-    await cluster.refresh()
-    expect(cluster.listKeys()).toEqual(['new shop 1=WEB 0= 0=', 'old shop 1=WEB 0= 0='])
-  })
+test('the entries under a hash that the files cannot explain are neither renewed nor copied', async () => {
+  const cluster = await start({ web: (await world.push('web', ['release'])).pinned })
+  await cluster.refresh()
+  cluster.editRole({ rules: [{ ...cluster.getRules()[0], resources: ['0'.repeat(20)] }] })
+  takeRegistryDown()
+  await cluster.refresh()
+  expect(cluster.getRules()).toEqual([])
 })

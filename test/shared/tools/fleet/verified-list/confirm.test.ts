@@ -21,7 +21,13 @@ test.each<[string, Partial<Deployed>[], RegExp | undefined, number]>([
   ['other settings do not', [{ settings: 'x' }], /settings differ/, 1],
   ['settings that are not reported do not', [{ settings: undefined }], /settings differ/, 1],
   ['another mode does not', [{ mode: 'audit' }], /settings differ/, 1],
-  ['another version does not', [{ version: '0.0.1' }], /do not run version 1.0.0/, 1],
+  [
+    'a version before 0.10.0 does not',
+    [{ version: '0.9.0', policySet: 'x' }],
+    /too old.*deploy/,
+    1,
+  ],
+  ['another version does not', [{ version: '0.10.0' }], /do not run version 1.0.0/, 1],
   ['the same build does', [{ build: 'aa' }], undefined, 1],
   ['another build does not', [{ build: 'bb' }], /build 1.0.0\+bb .* runs 1.0.0\+aa: refresh/, 1],
   ['nor does one instance of another build', [{ build: 'aa' }, { build: 'bb' }], /\+bb/, 2],
@@ -43,14 +49,12 @@ test.each<[string, Partial<Deployed>[], RegExp | undefined, number]>([
   ])
 })
 
-const OLD_SECOND = { policySet: 'x', config: 'x', settings: 'x' }
-const SECOND = { ...OLD_SECOND, baseName: 'audit.countersign.dev' }
+const SECOND = { policySet: 'x', config: 'x', settings: 'x', baseName: 'audit.countersign.dev' }
 const failing = (baseName: string) => `failed calling webhook "a.validate.${baseName}": refused`
 
 // The number is that of the answers which may show that the policies of the list were replaced.
 test.each<[string, object[], string | undefined, string, number]>([
   ['is confirmed beside a second project', [SECOND, {}], undefined, 'current', 2],
-  ['is confirmed beside one of an earlier release', [OLD_SECOND, {}], undefined, 'current', 2],
   [
     'sees its own functions change beside one',
     [SECOND, { policySet: 'y' }],
@@ -59,13 +63,7 @@ test.each<[string, object[], string | undefined, string, number]>([
     2,
   ],
   ['learns nothing from a second project alone', [SECOND], undefined, 'unknown', 0],
-  [
-    'nor from an earlier one while its functions are down',
-    [OLD_SECOND],
-    failing('countersign.dev'),
-    'down',
-    0,
-  ],
+  ['nor while its functions are down', [SECOND], failing('countersign.dev'), 'down', 0],
   [
     "does not take a second project's outage for its own",
     [],
@@ -80,10 +78,14 @@ test.each<[string, object[], string | undefined, string, number]>([
   const own = { ...describeFiles(subject), source: 'build', version: '1.0.0' }
   const warnings = answers.flatMap((change, at) => {
     const path = `/v1/prod/token-${at}`
-    const baseName = change === OLD_SECOND ? undefined : 'countersign.dev'
     return ['mutate', 'validate'].flatMap((phase) => [
       formatDryRunAnswer(`${path}/ivpol/${phase}`, nodeHash),
-      formatFunctionReport(path, nodeHash, { ...own, phase, baseName, ...change }),
+      formatFunctionReport(path, nodeHash, {
+        ...own,
+        phase,
+        baseName: 'countersign.dev',
+        ...change,
+      }),
     ])
   })
   const headers = { warning: warnings.map((text) => `299 - "${text}"`).join(', ') }

@@ -1,18 +1,16 @@
 import { expect, test } from 'vitest'
 import type { JsonObject } from '#shared/json.ts'
 import { storedWorkload } from '#test/fakes/workloads.ts'
-import { AUDIT, forEvery } from '#test/functions/default-deny/setup.ts'
+import { forEvery } from '#test/functions/default-deny/setup.ts'
 import { useProject } from './default-deny-setup.ts'
 
 const {
   acme,
   blocked,
   blockedDigest,
-  byName,
   defaultDeny,
   exempting,
   exporter,
-  host,
   inNamespaces,
   matching,
   openCluster,
@@ -146,8 +144,6 @@ const without = (resource: string) =>
       resources: rule.resources.filter((each) => each !== resource),
     })),
   })
-const readsLabels = (spec: object) =>
-  byName('has(object.metadata.labels)', { ...OPEN, ...AUDIT, ...spec })
 
 test.each<[string, JsonObject, object[], string, object[]]>([
   [
@@ -164,18 +160,10 @@ test.each<[string, JsonObject, object[], string, object[]]>([
     '^set failurePolicy: Fail in policy default-deny and in the policies of its signers',
     [defaultDeny({ matchConditions: [], ...timeout(30) }), shop()],
   ],
-  [
-    'a policy that only audits, and takes the list from their webhook',
-    pod(web.pinned),
-    [defaultDeny(OPEN), shop(OPEN), readsLabels({})],
-    'timeoutSeconds in each policy of that webhook that only audits',
-    [defaultDeny(OPEN), shop(OPEN), readsLabels(timeout(5))],
-  ],
 ])(
   'the advice for %s keeps default deny and its signer together',
   async (_, workload, before, fix, after) => {
-    // A trial would get a webhook of its own.
-    const cluster = openCluster([workload], '0.9', { trialUntilDeny: false })
+    const cluster = openCluster([workload])
     const { blocked: found } = await (await cluster.deploy(before)).forecast()
     expect(found.map((each) => each.fix)).toContainEqual(expect.stringMatching(fix))
 
@@ -185,8 +173,8 @@ test.each<[string, JsonObject, object[], string, object[]]>([
   },
 )
 
-async function listFixes(documents: object[], of: JsonObject, defaults?: string) {
-  const deployed = await openCluster([of], defaults).deploy(documents)
+async function listFixes(documents: object[], of: JsonObject) {
+  const deployed = await openCluster([of]).deploy(documents)
   return (await deployed.forecast()).blocked.map(({ fix }) => fix)
 }
 
@@ -194,12 +182,5 @@ test('nothing advises to exempt a blocked image', async () => {
   const documents = [defaultDeny(), exempting([blocked.pinned]), blockedDigest()]
   expect(await listFixes(documents, pod(blocked.pinned))).toEqual([
     'use images that pass the policy',
-  ])
-})
-
-test('in an older config, nothing parts default deny from an attestation that counts only in its webhook', async () => {
-  const documents = [defaultDeny(), scan(['init*', `${host}/shop/*`]), exempting([tools.tagged])]
-  expect(await listFixes(documents, pod(tools.tagged), '0.8')).toEqual([
-    "if policy scan is to exempt the image too, add it to the exception's policyRefs",
   ])
 })

@@ -102,14 +102,10 @@ export async function useProject() {
   }
 
   /** A cluster that has these Pods, usually with the digest map. */
-  function openCluster(
-    pods: readonly JsonObject[],
-    defaults = '0.9',
-    { hasMap = true, hosts = [host], trialUntilDeny = true } = {},
-  ) {
+  function openCluster(pods: readonly JsonObject[], { hasMap = true, hosts = [host] } = {}) {
     const supply = { world, signed: [web], unsigned: [unsigned] }
     const registries = { allow: hosts, plainHttp: hosts }
-    const config = { defaults, trialUntilDeny, staleWebhooks: 'evaluate', registries }
+    const config = { registries }
     const cluster = drawCluster(new Random(1), supply, { hasMap, mayAudit: false, config })
     const { namespaces, list, map, platform, signal } = cluster
     cluster.pods.splice(0, Number.POSITIVE_INFINITY, ...pods)

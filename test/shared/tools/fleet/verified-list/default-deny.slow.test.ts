@@ -14,7 +14,6 @@ const {
   exempting,
   exemptingAllOf,
   exporter,
-  host,
   inNamespaces,
   matching,
   openCluster,
@@ -38,13 +37,8 @@ const FORBIDDEN = [pod(stranger.pinned), pod(unsigned.pinned)]
 const repeat = (value: boolean, pods: readonly JsonObject[]) => pods.map(() => value)
 
 /** Checks what runs, what comes back, and that the audit foretells it. */
-async function expectBack(
-  documents: object[],
-  back: JsonObject[],
-  denied: JsonObject[],
-  defaults?: string,
-) {
-  const deployed = await openCluster([...back, ...denied], defaults).deploy(documents)
+async function expectBack(documents: object[], back: JsonObject[], denied: JsonObject[]) {
+  const deployed = await openCluster([...back, ...denied]).deploy(documents)
   const expected = [...repeat(true, back), ...repeat(false, denied)]
   expect(await deployed.run()).toEqual(expected)
   expect(await deployed.comeBack()).toEqual(expected)
@@ -122,15 +116,6 @@ describe("a signer's policy counts for no entry", () => {
     const documents = [defaultDeny(byLabel), shop(byLabel), acme({ ...byLabel, ...timeout(5) })]
     await expectBack(documents, [pod(web.pinned)], [pod(exporter.pinned)])
   })
-})
-
-test.each<[string, object, boolean]>([
-  ['counts in the shared webhook', {}, true],
-  ['does not count from another webhook', timeout(5), false],
-])('in an older config, an attestation without the annotation %s', async (_, spec, counts) => {
-  const attested = [pod(stranger.pinned)]
-  const documents = [defaultDeny(), shop(), scan([`${host}/stranger/*`], spec)]
-  await expectBack(documents, counts ? attested : [], counts ? [] : attested, '0.8')
 })
 
 test('the webhooks from before a signer keep their entries, and get none that rests on it', async () => {

@@ -30,11 +30,7 @@ describe.each([
   ['without', false],
 ])('%s the digest map, under an exception to its signer', (_, hasMap) => {
   const open = (documents: object[]) =>
-    openCluster([...SIGNED, UNSIGNED], '0.9', { hasMap }).deploy([
-      defaultDeny(),
-      shop(),
-      ...documents,
-    ])
+    openCluster([...SIGNED, UNSIGNED], { hasMap }).deploy([defaultDeny(), shop(), ...documents])
 
   // biome-ignore format: one row per line
   test.each<[string, object[]]>([

@@ -54,7 +54,7 @@ describe.each([
 
   /** Deploys, and lists all workloads for default deny, as release 0.9.0 did for one signature. */
   async function listAll() {
-    const cluster = openCluster(PODS, '0.9', { hosts })
+    const cluster = openCluster(PODS, { hosts })
     const { files } = await cluster.refresh(documents)
     const { lists } = await findVerifiedLists(files)
     const { hash } = lists.find(({ policies }) =>
@@ -105,7 +105,7 @@ describe.each([
       ...spec,
       ...forEvery(`${by('release', 'audit')} == 2`, `${by('other')} == 0`),
     })
-    const cluster = openCluster(PODS, '0.9', { hosts })
+    const cluster = openCluster(PODS, { hosts })
     await cluster.deploy([defaultDeny(), blocking, mesh])
     stopRegistry()
     const deployed = await cluster.deploy([defaultDeny(), blocking, mesh])

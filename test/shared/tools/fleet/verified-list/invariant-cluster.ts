@@ -83,8 +83,6 @@ export function drawCluster(
     maxBodyBytes: MAX_BODY_BYTES,
   }
   const settings = {
-    trialUntilDeny: random.chance(0.5),
-    ...(random.chance(0.5) && { staleWebhooks: 'evaluate' }),
     registries: { allow: [registry.host], plainHttp: [registry.host] },
     ...config,
   }

@@ -75,7 +75,7 @@ export function load({
   const login = { server: SERVER, tokenEnv: 'KUBE', replacements: true, ...controller }
   return deploymentOf(
     [policy, ...documents],
-    { registries: { allow: [host], plainHttp: [host] }, staleWebhooks: 'evaluate', ...config },
+    { registries: { allow: [host], plainHttp: [host] }, ...config },
     isOff ? {} : { replacements: { validHours: 24 }, controller: login, ...cluster },
   )
 }

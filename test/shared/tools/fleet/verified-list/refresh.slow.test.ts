@@ -456,7 +456,7 @@ test.each<[string, boolean, string[]]>([
   const end = new Date(world.clock.now + 25 * 3_600_000).toISOString()
   const validations = [{ expression: `time.now() < timestamp('${end}')` }]
   const spec = { validations, validationConfigurations: { required: false } }
-  const files = { config: { defaults: '0.9' }, documents: [policyDocument(spec, 'ending')] }
+  const files = { documents: [policyDocument(spec, 'ending')] }
   const cluster = await start({ web: await push('web') })
   await cluster.deploy(files)
   await cluster.refresh(files)

@@ -38,7 +38,7 @@ test.each(COMPARED)(
   },
 )
 
-test.each<[string, string, string?]>([
+test.each<[string, string]>([
   ['the hour of the day', 'variables.now.getHours() < 24'],
   ['the hours of an age', `(${AGE}).getHours() < 48`],
   ['an inequality', `time.now() != ${DATE}`],
@@ -47,11 +47,8 @@ test.each<[string, string, string?]>([
   ['a filtered list of times', `[1].map(n, time.now()).filter(t, true)[0] > ${DATE}`],
   ['a sum that is about to overflow', `${AGE} + duration('2562040h') > duration('0s')`],
   ['a change that another term hides', `${AGE} < duration('5h') || ${IS_RECENT}`],
-  ['older defaults', IS_RECENT, '0.8'],
-])('with %s, a scan passes and is not listed', async (_, check, defaults) => {
-  const { run, comeBack } = await openCluster([await scannedPod(1)], defaults).deploy(
-    requiring(check),
-  )
+])('with %s, a scan passes and is not listed', async (_, check) => {
+  const { run, comeBack } = await openCluster([await scannedPod(1)]).deploy(requiring(check))
   expect([await run(), await comeBack()]).toEqual([[true], [false]])
 })
 

@@ -3,11 +3,8 @@ import { pushImage } from '#cli/emulators/publish/image.ts'
 import { signImage } from '#cli/emulators/publish/sign.ts'
 import { MARK, MARK_ANNOTATION } from '#shared/admission/digest-mark.ts'
 import { withMetadata } from '#shared/json/fields.ts'
-import { formatRules, getValidity, parseRole } from '#shared/tools/fleet/verified-list/role.ts'
-import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.ts'
 import { AUDIT, forEvery } from '#test/functions/default-deny/setup.ts'
 import { useProject } from './default-deny-setup.ts'
-import { TRIAL_BESIDE_OPEN } from './released-projects.ts'
 
 const {
   acme,
@@ -53,7 +50,7 @@ describe.each([
     ['cannot use the list', byName('true', { ...ON_TRIAL, ...READS_LABELS, ...UNPINNING })],
     ['is of default deny', defaultDeny(ON_TRIAL)],
   ])('the same Pods come back with a trial that %s', async (_, trial) => {
-    const deployed = await openCluster(PODS.slice(0, 3), '0.9', { hasMap }).deploy([denying, EXEMPT, trial])
+    const deployed = await openCluster(PODS.slice(0, 3), { hasMap }).deploy([denying, EXEMPT, trial])
     const back = [[web.pinned], [web.pinned, stranger.tagged], [unsigned.tagged]]
     expect(await deployed.send('registry', PODS)).toEqual([...back, []])
     expect(await deployed.send('functions')).toEqual(back)
@@ -77,22 +74,4 @@ test('a trial does not choose the digest of a tag in the map', async () => {
   expect(await deployed.send('functions', [setPod('moved', [running.tagged])])).toEqual([
     [running.pinned],
   ])
-})
-
-test("a refresh renews what 0.9.0's webhook of a trial and a denying policy asks for", async () => {
-  const { list, refresh } = openCluster([setPod('other', ['other.test/web:1'])], '0.9', {
-    hasMap: false,
-  })
-  const clock = { validHours: 24, now: world.clock.now }
-  const entry = { hash: 'ddd31e35c19b0d6eb8ef6fc7f8508843bc27a7d1de4d', name: 'shop 0= 0= 0=' }
-  list[0] = {
-    ...list[0],
-    rules: formatRules([{ ...entry, ...getValidity({ ...clock, validHours: 1 }) }]),
-  }
-
-  const { files } = await refresh(TRIAL_BESIDE_OPEN)
-
-  const { lists } = await findVerifiedLists(files)
-  expect(lists.map(({ hash }) => hash)).not.toContain(entry.hash)
-  expect(parseRole(list[0], clock).entries).toContainEqual({ ...entry, ...getValidity(clock) })
 })

@@ -50,8 +50,8 @@ async function startSynced(usual: Files = {}) {
 }
 
 const RENAMED = { name: 'next' }
-const DENY = { config: { staleWebhooks: 'deny' } }
-const EDITED = { spec: '  validationConfigurations: {required: false}\n' }
+/** A URL shows no change of the settings. */
+const EDITED = { config: { revocation: { mode: 'strict' } } }
 const NEEDS_SYNC = {
   status: 'partial',
   needsSync: true,
@@ -105,7 +105,7 @@ test('no sync is advised if the webhooks came before the refresh', async () => {
 })
 
 test("if the URLs cannot show that the webhooks have followed, an administrator's refresh does", async () => {
-  const { deploy, refresh, refreshAsAdministrator, apply } = await startSynced(DENY)
+  const { deploy, refresh, refreshAsAdministrator, apply } = await startSynced()
   await deploy(EDITED)
   await apply(EDITED)
   expect(await refresh(EDITED)).toMatchObject(NEEDS_SYNC)
@@ -114,7 +114,7 @@ test("if the URLs cannot show that the webhooks have followed, an administrator'
 })
 
 test('a sync ends the advice for a login that could not see that by itself', async () => {
-  const { deploy, refresh, sync } = await startSynced(DENY)
+  const { deploy, refresh, sync } = await startSynced()
   await deploy(EDITED)
   expect(await refresh(EDITED)).toMatchObject(NEEDS_SYNC)
   await sync(EDITED)

@@ -14,7 +14,6 @@ import {
   listOwnerKeys,
 } from '#shared/tools/webhook/digest-map/format.ts'
 import { createMapPolicy } from '#shared/tools/webhook/digest-map/policy.ts'
-import { readFormerMapPolicy } from '#test/fakes/digest-map.ts'
 import { toSpec } from '#test/fakes/workloads.ts'
 import { ownedPod } from '../verified-list/requests.ts'
 
@@ -35,13 +34,8 @@ const marking =
 const SILENT: OtherWebhook = (pod) => pod
 
 /** The images and annotations of the stored Pod. The webhook runs once, between the policy's two passes. */
-async function store(
-  pod: JsonObject,
-  webhook = SILENT,
-  rules: JsonValue = RULES,
-  policy?: JsonObject,
-) {
-  const made = { ...createMapPolicy({}, {}), ...(policy && { policy }) }
+async function store(pod: JsonObject, webhook = SILENT, rules: JsonValue = RULES) {
+  const made = createMapPolicy({}, {})
   const objects: JsonObject[] = [
     ...JSON.parse(JSON.stringify(Object.values(made))),
     {
@@ -183,11 +177,6 @@ describe('a fallback', () => {
   ])('%s', async (...[, pod, webhook, rules, images, mark]) => {
     const stored = await store(pod, webhook, rules)
     expect([stored.images.sort(), stored.annotations[MARK_ANNOTATION]]).toEqual([images.sort(), mark])
-  })
-
-  test("is ignored by 0.7.0's policy, which still reads the owners' digests", async () => {
-    const { images } = await store(podOf([WEB, PROXY]), SILENT, BOTH, readFormerMapPolicy())
-    expect(images).toEqual([`${WEB}@${A}`, PROXY])
   })
 })
 

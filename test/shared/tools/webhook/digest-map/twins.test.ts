@@ -64,7 +64,6 @@ test.each([
 
 describe('a marked Pod', () => {
   const when = withCondition("request.namespace == 'default'")
-  const shared = { config: { defaults: '0.7' } }
   const overlapping = covering(['p.test/*'], LENIENT, 'q')
   const unpinning = { validationConfigurations: { mutateDigest: false, verifyDigest: false } }
 
@@ -73,11 +72,11 @@ describe('a marked Pod', () => {
     ['meets one twin for policies that share a webhook', [policy('p'), policy('q')], {}, ['twin p+q Ignore']],
     ['meets the twin of a webhook that fails open', [policy('p', { failurePolicy: 'Ignore' })], {}, ['twin p Ignore']],
     ['meets none for a policy that admits bare tags', [policy('p', LENIENT)], {}, ['p Fail']],
-    ['meets none for one that only audits', [policy('p', { validationActions: ['Audit'] })], {}, ['p Fail']],
+    ['meets none for one that only audits', [policy('p', { validationActions: ['Audit'] })], {}, ['p Ignore']],
     ['meets none in audit mode', [policy('p')], { cluster: { mode: 'audit' } }, ['p Fail']],
     ['meets none without the key', [policy('p')], { cluster: { replacements: {} } }, ['p Fail']],
     ['meets policies that admit bare tags in a webhook of their own', [policy('p'), policy('q', LENIENT), policy('r', LENIENT)], {}, ['q+r Fail', 'twin p Ignore']],
-    ['does so if they have the same match conditions', [policy('p', when), policy('q', { ...when, ...LENIENT })], shared, ['q Fail', 'twin p Ignore']],
+    ['does so if they have the same match conditions', [policy('p', when), policy('q', { ...when, ...LENIENT })], {}, ['q Fail', 'twin p Ignore']],
     ['meets no twin where parting them would take a signer from a policy', [policy('p'), overlapping], {}, ['p+q Fail']],
     ['meets the twin beside a policy that pins nothing', [policy('p'), policy('q', unpinning)], {}, ['twin p Ignore']],
   ])('%s', async (_, documents, settings, called) => {
@@ -138,7 +137,7 @@ describe('beside the twins', () => {
     ['one that gets no Pod keeps its timeout', [rule(SERVICES)], [10, undefined, 30]],
     ['an image policy that denies and fails open is never shortened', [trial('t', { validationActions: ['Deny'] })], [undefined, 30, 30]],
     ['nor is such a ValidatingPolicy', [rule({ validationActions: ['Deny'] })], [undefined, undefined, 30]],
-    ['nor one that audits and fails closed', [trial('t', { failurePolicy: 'Fail' })], [10, 30, 30]],
+    ['a trial is shortened whatever its failurePolicy says', [trial('t', { failurePolicy: 'Fail' })], [6, 5, 10]],
     ['without the map, a trial leaves time for the twin of exempt tags', [trial('t'), EXEMPT], [6, 5, 10], NO_MAP],
     ['so does one with the usual timeout', [trial('t', lasting(10)), EXEMPT], [6, 5, 10], NO_MAP],
     ['so does a ValidatingPolicy on trial', [rule({}), EXEMPT], [10, undefined, 10], NO_MAP],

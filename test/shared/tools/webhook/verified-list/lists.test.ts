@@ -44,9 +44,8 @@ const READS_LABELS = validating('has(object.metadata.labels)')
 
 describe('a webhook has a list', () => {
   test.each(['Audit', 'Deny'] as const)("for init's policy under %s", async (action) => {
-    const config = { trialUntilDeny: true, staleWebhooks: 'evaluate' }
     const policy = renderPolicy({ action, kmsKey: KEY })
-    expect(await summarize([policy], { config })).toBe('signed-images')
+    expect(await summarize([policy])).toBe('signed-images')
   })
 
   test.each(['key', 'keyless', 'notary', 'github', 'attestation'])(
@@ -226,12 +225,7 @@ describe('a policy stands in the way', () => {
       { cluster: { webhooks: { forceIgnore: true } } },
       'p, q: field',
     ],
-    [
-      'on trial',
-      [imagePolicy({ ...READS_LABELS, validationActions: ['Audit'] }, 'q')],
-      { config: { trialUntilDeny: true } },
-      'p',
-    ],
+    ['on trial', [imagePolicy({ ...READS_LABELS, validationActions: ['Audit'] }, 'q')], {}, 'p'],
     [
       'about other objects',
       [imagePolicy({ ...READS_LABELS, ...rules({ resources: ['replicationcontrollers'] }) }, 'q')],
@@ -292,8 +286,7 @@ describe('the hash of a list', () => {
   })
 
   test('stays for a policy of another webhook, also where a stale webhook would evaluate that', async () => {
-    const settings = { config: { staleWebhooks: 'evaluate' } }
-    expect(await hashOf([policy, apart], settings)).toBe(await hashOf([policy], settings))
+    expect(await hashOf([policy, apart])).toBe(await hashOf([policy]))
   })
 })
 

@@ -2,6 +2,7 @@ import { parseConfig } from '#cli/config/parse.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { createDeployment } from '#shared/deployment/create.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
+import { ANY_REACH } from '#shared/policy/types.ts'
 import type { DeployedCluster } from '#shared/tools/fleet/inspect/wanted.ts'
 import { minimal } from '#test/cli/config/parse-setup.ts'
 import { renderVendorPolicies } from '#test/fakes/vendor-policies.ts'
@@ -12,7 +13,7 @@ export interface Settings {
   cluster?: object
 }
 
-/** A cluster with `replacements` and these documents. A string is the text of a file. */
+/** A cluster with `replacements` and these documents. A string is the text of a file. Exceptions may apply anywhere. */
 export async function subjectOf(
   documents: readonly (object | string)[],
   { config: members, cluster }: Settings = {},
@@ -23,7 +24,7 @@ export async function subjectOf(
     name: `${at}.yaml`,
     text: typeof each === 'string' ? each : JSON.stringify(each),
   }))
-  const { policies, errors } = await loadPolicies(files)
+  const { policies, errors } = await loadPolicies(files, { exceptions: ANY_REACH })
   if (errors.length > 0) throw new TypeError(JSON.stringify(errors))
   const deployment = await createDeployment(config, policies)
   return { deployment, cluster: config.clusters[0]!, hash: nodeHash }

@@ -14,7 +14,6 @@ import { renderKeyedVendors, subjectOf, withCondition } from './setup.ts'
 // The patterns of this many vendors do not fit into one match condition.
 
 const EMPTY = 'default 0= 0= 0='
-const SHARING = { config: { defaults: '0.9' } }
 const TOOLS = 'registry.test/hub/tools'
 const PROJECT = nameVendorRepository(6)
 
@@ -37,7 +36,7 @@ test.each<[string, object[], Record<string, boolean>]>([
   ['no image of Docker Hub that a glob matches without its host', [exempting([`docker.io/${PROJECT}*`])], { [`docker.io/${PROJECT}:1`]: false, [`docker.io/${PROJECT}-init:1`]: true }],
   ['the images of a narrow pattern beside one that overlaps every vendor', [exempting(['*', `${TOOLS}:*`])], { [`${TOOLS}:1`]: true, [`${PROJECT}:1`]: false }],
 ])('under default deny, an entry leaves out %s', async (_, exceptions, expected) => {
-  const { getName, findSkipped } = await openFilter([DEFAULT_DENY, ...VENDORS, ...exceptions], SHARING)
+  const { getName, findSkipped } = await openFilter([DEFAULT_DENY, ...VENDORS, ...exceptions])
   const images = Object.keys(expected)
   expect(images.map((image) => getName([image]) === EMPTY)).toEqual(Object.values(expected))
   const specs = images.map((image) => toSpec([image]))
@@ -45,7 +44,7 @@ test.each<[string, object[], Record<string, boolean>]>([
 })
 
 test("past the budget, a vendor's image is kept for its policy, and only another for the budget", async () => {
-  const { list } = await openFilter([DEFAULT_DENY, ...VENDORS, exempting(['*'])], SHARING)
+  const { list } = await openFilter([DEFAULT_DENY, ...VENDORS, exempting(['*'])])
   const explain = (image: string) => explainKept(list, 'default', image, 0)?.message
   expect(explain(`${PROJECT}:1`)).toMatch(/policy signed-vendor-6-project-6, which does not exempt/)
   expect(explain(`${TOOLS}:1`)).toMatch(/too long for a match condition/)
@@ -59,7 +58,7 @@ test('no object of a cluster grows with the vendors, apart from the URLs', async
       webhooks: { companion: true },
     }
     const documents = [DEFAULT_DENY, ...policies, exempting([`${TOOLS}:*`])]
-    const subject = await subjectOf(documents, { ...SHARING, cluster })
+    const subject = await subjectOf(documents, { cluster })
     const { wanted, warnings } = await generateObjects(subject, 'token', undefined)
     expect(warnings).toEqual([])
     return JSON.stringify(wanted, (key, value) => (key === 'url' ? '' : value)).length
@@ -84,13 +83,13 @@ describe('a sync names the budget and what is lost', () => {
     ['for a wide exception of a policy that verifies every image', [covering(['*']), ...plain, exempting(['*'])], [LOST]],
     ['for the images that no policy covers', [covering([`${TOOLS}:*`]), ...plain, exempting([`${TOOLS}:1`])], [UNCOVERED]],
   ])('%s', async (_, documents, expected) => {
-    const { warnings } = await generateObjects(await subjectOf(documents, SHARING), 'token', undefined)
+    const { warnings } = await generateObjects(await subjectOf(documents), 'token', undefined)
     expect(warnings).toEqual(expected.map((each) => expect.stringMatching(each)))
   })
 
   test('and without default deny, the exceptions of one policy still count', async () => {
     const documents = [covering([`${TOOLS}:*`]), ...plain, exempting([`${TOOLS}:1`])]
-    const { getName } = await openFilter(documents, SHARING)
+    const { getName } = await openFilter(documents)
     const images = [`${TOOLS}:1`, `${TOOLS}:2`, `${PROJECT}:1`]
     expect(images.map((image) => getName([image]) === EMPTY)).toEqual([true, false, false])
   })

@@ -59,8 +59,6 @@ describe('a policy that does not qualify is named, and the advice removes the ob
     ['an exception', [[WEB, exception("object.metadata.name.split('-')[0] == 'a'")]], /has the exception default\/p-e.*startsWith/, [[WEB, exception("object.metadata.name.startsWith('a-')")]]],
     ['an exception with an index on an optional list', [[WEB, exception('object.spec.?containers[0].hasValue()')]], /has the exception default\/p-e/, [[WEB, exception('size(object.spec.containers) > 0')]]],
     ["a namespaced policy's selector", [[rule('true', matching({}, { namespaceSelector: { matchLabels: { a: 'b' } } }), 'shop/p')]], /remove the namespaceSelector/, [[rule('true', {}, 'shop/p')]]],
-    ['only auditing', [[rule(IS_WEB, { validationActions: ['Audit'] })]], /denies nothing.*trialUntilDeny: true.*fail open in every cluster/, [[rule(IS_WEB, { validationActions: ['Audit'] })], {}, { trialUntilDeny: true }]],
-    ['the same against the defaults', [[rule(IS_WEB, { validationActions: ['Audit'] })], {}, { defaults: '0.7', trialUntilDeny: false }], /trialUntilDeny: true/, [[rule(IS_WEB, { validationActions: ['Audit'] })], {}, { defaults: '0.7' }]],
     ['audit mode', [[WEB], { mode: 'audit' }], /audit mode.*forceIgnore: true/, [[WEB], { mode: 'audit', webhooks: { forceIgnore: true } }]],
     ['an image policy for deletions', [[imagePolicy(ALWAYS)]], /^fails closed on the deletion of Pods.*: take DELETE out of the operations for pods.*CREATE, UPDATE and CONNECT/, [[imagePolicy(matching({ operations: ['CREATE', 'UPDATE', 'CONNECT'] }))]]],
     ['the same until a match condition leaves them out', [[imagePolicy(ALWAYS)]], /deletion of Pods/, [[imagePolicy({ ...ALWAYS, ...named('matchConditions', "request.operation != 'DELETE'") })]]],
