@@ -23,6 +23,8 @@ const KEYS_LEFT_OUT: Record<string, string> = {
     'kms.azure kms.vault kms.google kms.verifyRemotely trust revocation registries.noReferrersApi',
   'it is about real time or load':
     'outcomes.lifetimeSeconds registries.tagCacheSeconds clusters.limits',
+  'it is retired, and has no effect':
+    'defaults staleWebhooks trialUntilDeny validatingPolicies mutatingPolicies',
   'it only reports': 'contact events metrics clusters.events clusters.webhooks.companion',
   'it chooses the files that are in force, as an edit does':
     'ignoreOtherKinds exceptions.maxDays exceptions.crossNamespace policyBundle clusters.policies clusters.exceptions',

@@ -8,11 +8,12 @@ const exceptions = PAGES.flatMap((page) =>
     .map(({ heading, text }) => ({ page, heading, ...parse(text) }))
     .filter(
       ({ metadata: { namespace, name } }) =>
-        !readPage(page).includes(`clusterWide:\n    - ${namespace}/${name}\n`),
+        !readPage(page).includes(`clusterWide:\n    - ${namespace}/${name}\n`) &&
+        !readPage(page).includes(`central: ${namespace}\n`),
     ),
 )
 
-// A new project loads no other exception, unless its config lists it.
+// A project loads no other exception, unless its config lists it or makes its namespace the central one.
 test.each(exceptions)(
   'the exception under "$heading" in $page names its namespace',
   ({ metadata, spec }) => {

@@ -10,13 +10,14 @@ export interface ConfigKey {
   isRequired: boolean
 }
 
-/** Every key below a schema, parents first. */
+/** Every key below a schema that is not retired, parents first. */
 export function keysOf(schema: Schema, parent = ''): ConfigKey[] {
   if (schema.anyOf) return schema.anyOf.flatMap((each) => keysOf(each, parent))
   if (schema.type === 'array') return keysOf(subschema(schema.items), `${parent}[]`)
   if (schema.propertyNames) return keysOf(subschema(schema.additionalProperties), `${parent}.NAME`)
   return Object.entries(schema.properties ?? {}).flatMap(([key, value]) => {
     const member = subschema(value)
+    if (member.deprecated) return []
     const name = parent === '' ? key : `${parent}.${key}`
     const isRequired = schema.required?.includes(key) ?? false
     return [{ name, schema: member, isRequired }, ...keysOf(member, name)]

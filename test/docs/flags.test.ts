@@ -1,21 +1,12 @@
 import type { Command } from 'commander'
 import { expect, test } from 'vitest'
 import { COMMAND_GROUPS } from '#cli/commands.ts'
-import { addFormerSpellings, RenamedOption } from '#cli/common/renamed-option.ts'
-import { countersign, recorder } from '#test/cli/harness.ts'
-import { readPage } from './pages.ts'
+import { recorder } from '#test/cli/harness.ts'
 
 function loadCommands(): Promise<Command[]> {
   const cli = { io: recorder().io, action: () => async () => {} }
   const entries = Object.values(COMMAND_GROUPS).flatMap((group) => Object.values(group))
   return Promise.all(entries.map(async ([, load]) => (await load())(cli)))
-}
-
-/** The code in each row of the table under a heading of the reference. */
-function readRows(heading: string): string[][][] {
-  const sections = readPage('docs/reference/commands.md').split(/^## /m)
-  const rows = sections.find((each) => each.startsWith(heading))!.match(/(?<=^\| )`.*/gm)!
-  return rows.map((row) => row.split(' | ').map((cell) => cell.match(/(?<=`)[\w-]+(?=`)/g) ?? []))
 }
 
 const uses = (await loadCommands()).flatMap((command) =>
@@ -181,26 +172,4 @@ test('a flag takes a value in all commands or in none, and has the same letter i
 test('a letter stands for one flag', () => {
   const letters = flags.flatMap(({ options }) => options[0]?.short ?? [])
   expect(letters.sort()).toEqual(unique(letters))
-})
-
-const renamed = uses.flatMap(({ command, option }) =>
-  option instanceof RenamedOption ? [[command, option.former.long!, option.long!] as const] : [],
-)
-
-test('the reference lists every former spelling', () => {
-  expect(readRows('Former spellings').map((row) => row.flat())).toEqual([...renamed].sort())
-})
-
-test.each(renamed)('%s reads %s as %s, and does not offer it', async (name, former, current) => {
-  const parse = async (...spellings: string[]) => {
-    const command = (await loadCommands()).find((each) => each.name() === name)!
-    addFormerSpellings(command)
-    const rest = command.parseOptions(spellings.flatMap((flag, index) => [flag, `value-${index}`]))
-    return { ...rest, values: command.opts() }
-  }
-  expect(await parse(former)).toEqual(await parse(current))
-  expect(await parse(current, former)).toEqual(await parse(current, current))
-  const { out } = await countersign(['__complete', name, '--'])
-  expect(out).toContain(`\n${current}\t`)
-  expect(out).not.toContain(`\n${former}\t`)
 })

@@ -49,8 +49,8 @@ test('the secrets of the manual are found in its prose, its commands and their o
 const PACKAGE = '--package https://packages.example.com/countersign.tgz'
 
 test.each([
-  ['--key', undefined],
-  ['--key', '*.log'],
+  ['--local-key', undefined],
+  ['--local-key', '*.log'],
   [`--target aws ${PACKAGE}`, undefined],
   [`--target terraform ${PACKAGE}`, '*.log'],
   [`--target cloudflare ${PACKAGE}`, undefined],

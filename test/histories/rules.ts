@@ -142,7 +142,7 @@ export function listExceptions(policy: Policy, image: Running, question: Questio
       return (
         policies.includes(policy.name) &&
         (policy.inShop !== 'namespaced' || home === 'shop') &&
-        (exceptionsFrom ?? home) === home &&
+        [exceptionsFrom ?? home, CENTRAL].includes(home) &&
         (namespace ?? request.namespace) === request.namespace &&
         (!ifStrict || request.isStrict) &&
         (!ifEvery || listContainers(question).every(({ name }) => passesTest(ifEvery, name))) &&
