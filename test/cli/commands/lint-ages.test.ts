@@ -21,8 +21,7 @@ test.each<[string, string, boolean, string?]>([
   ['accepts a week', `${AGE} < duration('168h')`, false],
   ['accepts a least age', `${AGE} > duration('1h')`, false],
   ['accepts a limit on dates in the future', `${DATE} < time.now() + duration('5m')`, false],
-  ['says nothing under older defaults', `${AGE} < duration('12h')`, false, '0.8'],
-])('lint %s', async (_, check, warns, defaults = '0.9') => {
+])('lint %s', async (_, check, warns) => {
   const policy = policyDocument({
     variables: [{ name: 'oldest', expression: "time.now() - duration('90m')" }],
     validations: [{ expression: `images.containers.all(i, ${check})` }],
@@ -33,8 +32,6 @@ test.each<[string, string, boolean, string?]>([
     'registry.test',
     [JSON.stringify(policy)],
     clusters,
-    {},
-    { defaults },
   )
   const { code, out } = await countersign(['lint', '--config', config])
   expect([code, /warning: .*No scan is young enough.*\n {2}→ Allow an age/.test(out)], out).toEqual(

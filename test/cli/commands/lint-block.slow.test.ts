@@ -13,19 +13,17 @@ const BLOCK = printedBlock(
 const ENDPOINT = '--endpoint=https://localhost:8443'
 const LISTED = { kubernetes: '1.36', replacements: { validHours: 24, tags: true } }
 
-test.each<[string, string[], object, object]>([
-  ['as it is', [], {}, {}],
-  ['with default deny and the digest map', ['--default-deny'], {}, LISTED],
-  ['with older defaults', ['--default-deny'], { defaults: '0.7' }, {}],
-  ['without defaults', [], { defaults: undefined }, {}],
-])('a block passes lint --strict in a new project %s', async (_, flags, more, cluster) => {
+test.each<[string, string[], object]>([
+  ['as it is', [], {}],
+  ['with default deny and the digest map', ['--default-deny'], LISTED],
+])('a block passes lint --strict in a new project %s', async (_, flags, cluster) => {
   const folder = await mkdtemp(path.join(tmpdir(), 'countersign-'))
   onTestFinished(() => rm(folder, { recursive: true }))
   await countersign(['init', folder, '--key', ENDPOINT, '--images=ghcr.io/shop/*', ...flags])
   const file = path.join(folder, 'countersign.yaml')
   const config = parse(await readFile(file, 'utf8'))
   const clusters = [{ ...config.clusters[0], ...cluster }]
-  await writeFile(file, stringify({ ...config, ...more, clusters }))
+  await writeFile(file, stringify({ ...config, clusters }))
   await writeFile(path.join(folder, 'policies/block.yaml'), stringify(BLOCK))
   const { code, out, err } = await countersign(['lint', '--strict', `--config=${file}`])
   expect(code, out + err).toBe(0)

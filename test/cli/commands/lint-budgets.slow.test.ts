@@ -7,7 +7,7 @@ useRegistries()
 test.each([
   ['names the budget and the exception that is past it', 300, true],
   ['says nothing of patterns that fit', 30, false],
-])('for a cluster with the verified list, lint %s', async (_, count, isNoted) => {
+])('for a cluster with the verified list, lint %s', async (_, count, warns) => {
   const exception = {
     apiVersion: 'policies.kyverno.io/v1',
     kind: 'PolicyException',
@@ -18,7 +18,8 @@ test.each([
     },
   }
   const files = { clusters: { east: { replacements: {} } }, more: [exception] }
-  const { code, err } = await (await openFleet(files, { east: [] })).run('lint')
-  const note = /note: .*in cluster east, policy signed .*budget of a match condition.*shop\/teams/
-  expect([code, note.test(err)], err).toEqual([0, isNoted])
+  const { code, out, err } = await (await openFleet(files, { east: [] })).run('lint')
+  const warning =
+    /warning: .*in cluster east, policy signed .*budget of a match condition.*shop\/teams/
+  expect([code, warning.test(out)], out + err).toEqual([0, warns])
 })

@@ -23,7 +23,7 @@ function validating(count: number, getSpec: (at: number) => Record<string, objec
   return Object.fromEntries(files)
 }
 
-const RAISED = { 'countersign.yaml': `defaults: "0.7"\n${CONFIG}` }
+const PROJECT = { 'countersign.yaml': CONFIG }
 
 function starters(count: number, change = (text: string) => text): SavedFiles {
   const policy = change(renderPolicy({ publicKey: PEM, action: 'Deny' }))
@@ -81,17 +81,17 @@ test.each<[string, SavedFiles, string]>([
     Object.fromEntries(
       ['a', 'b', 'c'].map((name) => [
         `${name}.yaml`,
-        `${POLICY.replace('ours', name)}  matchConditions: [{ name: new, expression: oldObject == null }]\n`,
+        `${POLICY.replace('ours', name)}  matchConditions: [{ name: new, expression: "request.name != '${name}'" }]\n`,
       ]),
     ),
-    '6 calls are for image policies with match conditions (a, b, c). Under `defaults: "0.7"` in the config, policies share',
+    '6 calls are for image policies with match conditions (a, b, c). Policies share',
   ],
   [
     'image policies that could take evidence from each other',
-    { ...RAISED, ...starters(3, (text) => text.replace('.flatten()', '[0]')) },
+    { ...PROJECT, ...starters(3, (text) => text.replace('.flatten()', '[0]')) },
     "6 calls are for image policies whose `required` another policy's signer could satisfy",
   ],
-  ['different match conditions, under defaults', { ...RAISED, ...validating(6, notIn) }, '6 calls'],
+  ['different match conditions, in a project', { ...PROJECT, ...validating(6, notIn) }, '6 calls'],
   [
     'both phases of an image policy, in the cluster where they add up',
     {
@@ -106,8 +106,8 @@ test.each<[string, SavedFiles, string]>([
 })
 
 test.each<[string, SavedFiles]>([
-  ["ten copies of init's policy, under defaults", { ...RAISED, ...starters(10) }],
-  ['equal match conditions, under defaults', { ...RAISED, ...validating(9, () => notIn(0)) }],
+  ["ten copies of init's policy, in a project", { ...PROJECT, ...starters(10) }],
+  ['equal match conditions, in a project', { ...PROJECT, ...validating(9, () => notIn(0)) }],
   ['five calls', validating(5, notIn)],
   ['policies that share a webhook', validating(9, () => ({}))],
   ['selectors for different namespaces', validating(9, (at) => selecting('In', `team${at}`))],

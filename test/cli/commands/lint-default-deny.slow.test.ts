@@ -84,11 +84,9 @@ const scanned = (spec?: object) => attesting('scanned', SCANNED, spec)
 interface Project {
   /** Beside `shop`, and beside default deny unless they have one. */
   policies: { metadata: { name: string } }[]
-  config?: object
   cluster?: object
 }
 
-const OLDER = { defaults: '0.8' }
 const API = { api: { server: 'https://api.example.com', tokenEnv: 'API_TOKEN' } }
 
 function listDocuments({ policies }: Project) {
@@ -102,10 +100,10 @@ function save(project: Project) {
     JSON.stringify(each),
   ])
   const config = {
-    ...{ defaults: '0.9', policies: 'policies', endpoint: 'https://admission.shop.internal' },
+    policies: 'policies',
+    endpoint: 'https://admission.shop.internal',
     outcomes: { key: { secrets: [{ id: 'a', env: 'SEAL' }] } },
     clusters: [{ name: 'prod', tokens: ['a'.repeat(64)], ...project.cluster }],
-    ...project.config,
   }
   return saved({ 'countersign.yaml': JSON.stringify(config), ...Object.fromEntries(files) })
 }
@@ -120,7 +118,6 @@ async function lint(project: Project): Promise<string[]> {
 /** Whether a Pod and a Deployment with each image are admitted. The functions can read the namespace. */
 async function admit(project: Project, images: readonly PushedImage[]) {
   const deployed = await deploy(world, listDocuments(project), {
-    config: { defaults: '0.9', ...project.config },
     cluster: project.cluster ?? {},
   })
   const { deployment, platform } = deployed
@@ -161,10 +158,9 @@ test.each<[string, Project]>([
   ['a signer on trial for other images', { policies: [vendor(AUDIT), defaultDeny({ matchImageReferences: [{ glob: 'example.com/*' }] })] }],
   ['a signer on trial whose images another signer covers', { policies: [vendor({ ...AUDIT, ...globs('shop/{api,web}:*') })] }],
   ['a signer for Pods whose workloads autogen adds', { policies: [vendor(matching({ resourceRules: [{ ...POD_RULE, resources: ['pods'] }] })), defaultDeny(matching({ resourceRules: [{ ...POD_RULE, resources: ['pods'] }, ...WORKLOAD_RULES] }))] }],
-  ['a signer that wants a scan too, in an older config', { policies: [attesting('both', `${by('release')} > 0 && ${SCANNED}`)], config: OLDER }],
+  ['a signer that wants a scan too', { policies: [attesting('both', `${by('release')} > 0 && ${SCANNED}`)] }],
   ["a scan of a signer's images", { policies: [vendor(), scanned()] }],
-  ["a scan of a signer's images in another webhook of an older config", { policies: [vendor(), scanned(TIMEOUT)], config: OLDER }],
-  ['signers in a config without defaults', { policies: [vendor()], config: { defaults: undefined } }],
+  ["a scan of a signer's images in another webhook", { policies: [vendor(), scanned(TIMEOUT)] }],
 ])('has nothing to say about a default-deny policy beside %s', async (_, project) => {
   expect(await lint(project)).toEqual([])
 })
@@ -293,21 +289,12 @@ describe.each<[string, Advice]>([
     },
   ],
   [
-    'provenance in another webhook of an older config',
+    'provenance in another webhook',
     {
-      before: { policies: [built(TIMEOUT)], config: OLDER },
+      before: { policies: [built(TIMEOUT)] },
       says: /warning: .* countersign.dev\/signer: built$/,
-      after: { policies: [built(TIMEOUT, 'built')], config: OLDER },
+      after: { policies: [built(TIMEOUT, 'built')] },
       harm: 'denies',
-    },
-  ],
-  [
-    'provenance that vouches in an older config',
-    {
-      before: { policies: [built()], config: OLDER },
-      says: /^note: .* of policy built\. .* countersign.dev\/signer: built /,
-      after: { policies: [built({}, 'built')] },
-      harm: 'none yet',
     },
   ],
   [
@@ -315,15 +302,6 @@ describe.each<[string, Advice]>([
     {
       before: { policies: [vendor(), attesting('default-deny', SCANNED, globs('*'))] },
       says: /warning: .* is no default-deny policy, .* a policy of their own, with required: false$/,
-      after: { policies: [vendor(), scanned({ ...globs('*'), ...OPTIONAL })] },
-      harm: 'admits',
-    },
-  ],
-  [
-    'a scan that vouches in an older config',
-    {
-      before: { policies: [vendor(), scanned({ ...globs('*'), ...OPTIONAL })], config: OLDER },
-      says: /warning: (?!.*annotation).* of policy scanned\. .*: set defaults: "0.9" in the config/,
       after: { policies: [vendor(), scanned({ ...globs('*'), ...OPTIONAL })] },
       harm: 'admits',
     },
@@ -354,8 +332,6 @@ test.each<[string, Project, string]>([
   ['a signer of whose images another covers only some', { policies: [vendor({ ...AUDIT, ...globs('shop/*', 'vendor/*') })] }, DENIES],
   ['a signer whose images another covers in only one namespace', { policies: [vendor(AUDIT), signer('lab', 'release', { ...globs('vendor/*'), ...inNamespace('lab') })] }, DENIES],
   ['a signer whose expression another may or may not cover', { policies: [vendor({ ...AUDIT, matchImageReferences: [{ expression: "ref.contains('/shop/')" }] })] }, DENIES],
-  ['a scan that can take the place of annotated provenance in an older config', { policies: [attesting('either', `${BUILT} || ${SCANNED}`, {}, 'built')], config: OLDER }, 'A scanner attests whatever is pushed'],
-  ['a scan that can take the place of a signature in an older config', { policies: [attesting('either', `${by('release')} > 0 || ${SCANNED}`)], config: OLDER }, 'A scanner attests whatever is pushed'],
 ])('warns of %s', async (_, project, text) => {
   const lines = await lint(project)
   expect(lines).toEqual([expect.stringMatching(/^@\/policies\/\w+\.json:1:1: warning: /)])

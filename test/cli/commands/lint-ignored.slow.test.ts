@@ -27,17 +27,17 @@ const onlyIn = (...values: string[]) =>
   selecting({ matchExpressions: [{ key: 'kubernetes.io/metadata.name', operator: 'In', values }] })
 const validating = (validation: object) => defaultDeny({ validations: [validation] })
 
-function save(policies: object[], defaults = '0.10') {
+function save(policies: object[]) {
   const files = [shop, ...policies].map((each, at) => [`policies/${at}.json`, JSON.stringify(each)])
   return saved({
-    'countersign.yaml': `${CONFIG}defaults: "${defaults}"\npin: pods\n`,
+    'countersign.yaml': CONFIG,
     'pod.yaml': POD.replace('127.0.0.1:1/web', `${host}/team/api`),
     ...Object.fromEntries(files),
   })
 }
 
-async function lint(policies: object[], defaults?: string) {
-  const { run } = await save(policies, defaults)
+async function lint(policies: object[]) {
+  const { run } = await save(policies)
   const { code, out, err } = await run('lint --strict --config @/countersign.yaml')
   const pattern = /never shown|does not count/
   const find = (text: string) =>
@@ -70,10 +70,9 @@ test.each<[string, object[], RegExp]>([
     [defaultDeny(), namespaced(), signer('team', 'other', onlyIn('lab'))],
     /does not count/,
   ],
-])('%s is a warning, and a note under older defaults', async (_, policies, says) => {
+])('%s is a warning', async (_, policies, says) => {
   const found = [expect.stringMatching(says)]
   expect(await lint(policies)).toEqual({ code: 1, warnings: found, notes: [] })
-  expect(await lint(policies, '0.9')).toEqual({ code: 0, warnings: [], notes: found })
 })
 
 test('a namespaced policy that may only add a signature to known images is a note', async () => {

@@ -3,7 +3,7 @@ import { renderPolicy } from '#cli/common/sample-policies/init.ts'
 import { PEM, POD_RULE, policyDocument } from '#test/shared/policy/documents.ts'
 import { CONFIG, type SavedFiles, saved } from './saved-project.ts'
 
-const NEW = `defaults: "0.10"\nexceptions: { clusterWide: [shop] }\n${CONFIG}`
+const NEW = `exceptions: { clusterWide: [shop] }\n${CONFIG}`
 const starter = (name: string) =>
   renderPolicy({ publicKey: PEM, action: 'Deny' }).replace('signed-images', name)
 const checking = (resource: string, name: string, expression = 'true') =>
@@ -28,7 +28,7 @@ const exception = (more: object = {}) =>
     },
   })
 
-/** Three signers, who would cost six calls under older defaults. */
+/** Three signers, who share their webhooks. */
 const SIGNERS = {
   'countersign.yaml': NEW,
   ...Object.fromEntries(['a', 'b', 'c'].map((name) => [`policies/${name}.yaml`, starter(name)])),

@@ -196,13 +196,12 @@ spec: { template: { spec: { containers: [{ name: a, image: "${image(from)}" }] }
   })
 
   test.each([
-    [{ trialUntilDeny: true }, 'fail'],
-    [{ trialUntilDeny: false }, 'pass'],
-    [{ pin: 'pods' }, 'fail'],
-    [{ pin: 'workloads' }, 'pass'],
+    [{}, 'Deny', 'fail'],
+    [{ pin: 'workloads' }, 'Deny', 'pass'],
+    [{ pin: 'workloads' }, 'Audit', 'fail'],
   ])(
-    'with %j, --pin makes a Deployment %s a policy that needs the digest of one that audits',
-    async (settings, expected) => {
+    'with %j and a pinning policy with %s, --pin makes a Deployment %s a policy that needs its digest',
+    async (settings, action, expected) => {
       const demanding = policy()
         .replace('verifyDigest: false', 'mutateDigest: false')
         .replace(/apiGroups: \[.*?\]/, 'apiGroups: [apps]')
@@ -212,7 +211,7 @@ spec: { template: { spec: { containers: [{ name: a, image: "${image(from)}" }] }
         spec: { containers: [{ name: 'a', image: image('signed') }] },
       }
       const files = {
-        'policy.yaml': `${demanding}---\n${policy({ name: 'tried', spec: '  validationActions: [Audit]' })}`,
+        'policy.yaml': `${demanding}---\n${policy({ name: 'pinning', spec: `  validationActions: [${action}]` })}`,
         'resources.yaml': JSON.stringify({
           apiVersion: 'apps/v1',
           kind: 'Deployment',

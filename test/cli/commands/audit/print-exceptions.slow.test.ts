@@ -23,7 +23,6 @@ const DAY_MS = 24 * 60 * 60 * 1000
 const toDate = (days: number) => new Date(Date.now() + days * DAY_MS).toISOString().slice(0, 10)
 const DATE = toDate(30)
 const POLICIES = [signer('shop', 'release'), defaultDeny()]
-const NEW = { defaults: '0.7' }
 
 const pod = (name: string, ...images: PushedImage[]) => runningPod(name, images.map(runs))
 const manifest = (kind: string, name: string, images: string[], namespace = 'shop'): JsonObject => {
@@ -43,7 +42,7 @@ const manifest = (kind: string, name: string, images: string[], namespace = 'sho
 }
 
 async function print(objects: readonly object[], given: Setup = {}, ...flags: string[]) {
-  const setup = { policies: POLICIES, ...given, config: { ...NEW, ...given.config } }
+  const setup = { policies: POLICIES, ...given }
   const args = flags.length > 0 ? flags : ['--print-exceptions', '--expires', DATE]
   const { code, out, err } = await run(objects, setup, ...args)
   const exceptions = [...parseAllDocuments(out)].map((each) => each.toJS())
@@ -125,7 +124,7 @@ test.each<[string, object[], Setup, string[]]>([
   [
     'a config that keeps exceptions in one namespace',
     [pod('web', redis)],
-    { config: { exceptions: { namespaces: ['security'] } } },
+    { config: { exceptions: { central: 'security', namespaces: ['security'] } } },
     [redis.tagged],
   ],
 ])('for %s, the same audit passes with what it prints', async (_, objects, setup, images) => {
@@ -307,11 +306,11 @@ describe('--signers', () => {
   })
 })
 
-describe('under defaults: "0.10", an exception is in the namespace where it applies', () => {
+describe('an exception is in the namespace where it applies', () => {
   const objects = [pod('web', redis)]
   const under = (namespaces?: string[], policies: Setup['policies'] = POLICIES) => ({
     policies,
-    config: { defaults: '0.10', ...(namespaces && { exceptions: { namespaces } }) },
+    config: namespaces ? { exceptions: { namespaces } } : {},
   })
 
   test.each([[undefined], [['*']], [['security', 'shop']]])(
@@ -336,5 +335,32 @@ describe('under defaults: "0.10", an exception is in the namespace where it appl
     const { err, exceptions } = await print(objects, under(['security'], [...POLICIES, out]))
     expect(err).toContain('delete the exception shop/default-deny-shop, which the config ignores')
     expect(exceptions).toMatchObject([{ metadata: { name: 'default-deny-shop-2' } }])
+  })
+})
+
+describe('with exceptions.central', () => {
+  const config = { exceptions: { central: 'security', namespaces: ['lab'] } }
+  const inLab = (image: PushedImage) => [
+    storedNamespace('lab'),
+    runningPod('cache', [runs(image)], { namespace: 'lab' }),
+  ]
+
+  test('the exceptions of all namespaces go there, and each applies only in its own', async () => {
+    const objects = [pod('web', redis), ...inLab(miner)]
+    const { out, err, exceptions, auditAgain } = await print(objects, { config })
+    expect(exceptions.map(({ metadata }) => metadata)).toEqual([
+      { name: 'default-deny-lab', namespace: 'security' },
+      { name: 'default-deny-shop', namespace: 'security' },
+    ])
+    expect([err, await auditAgain()]).toEqual([expect.not.stringContaining('namespaces'), 0])
+    const elsewhere = await audit(inLab(redis), { config, policies: [...POLICIES, out] })
+    expect(elsewhere.found.at(-1)).toBe(1)
+  })
+
+  test('a later exception for the same namespace gets another name', async () => {
+    const { out } = await print([pod('web', miner)], { config })
+    const later = await print([pod('web', redis)], { config, policies: [...POLICIES, out] })
+    expect(later.exceptions).toMatchObject([{ metadata: { name: 'default-deny-shop-2' } }])
+    expect(await later.auditAgain()).toBe(0)
   })
 })

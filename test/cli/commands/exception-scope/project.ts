@@ -27,9 +27,9 @@ const pod = (namespace: string) => ({
 })
 
 /** `keys` are more lines at the end of the config. */
-export function createProject(documents: object[], keys = '', defaults = '0.10') {
+export function createProject(documents: object[], keys = '') {
   const project = scratch({
-    'countersign.yaml': `defaults: "${defaults}"\npin: pods\n${CONFIG}${keys}`,
+    'countersign.yaml': CONFIG + keys,
     'policies/a.yaml': documents,
     ...Object.fromEntries(NAMESPACES.map((each) => [`${each}.yaml`, [pod(each)]])),
   })

@@ -110,7 +110,7 @@ describe('an exception whose condition names another namespace', () => {
       'delete the exception bank/old, which the config ignores today, and then add',
     )
     expect(said).not.toContain('request.namespace == "shop"')
-    const [metadata, accepted, oldKey, newKey] = pasted as [string, string, string, string]
+    const [metadata, accepted, oldKey, newKey] = pasted.slice(1) as [string, string, string, string]
     const moved = exception('shop/waiver', FOR_BANK)
     Object.assign(moved.metadata, parse(metadata))
     project.write('policies/a.yaml', [FORBIDS, moved])
@@ -125,6 +125,7 @@ describe('an exception whose condition names another namespace', () => {
       '    exceptions: []\n',
     )
     expect((await project.readAdvice()).pasted).toEqual([
+      'exceptions: { central: "shop" }',
       'namespace: "bank"',
       'exceptions: { clusterWide: [shop/waiver] }',
     ])
@@ -133,7 +134,7 @@ describe('an exception whose condition names another namespace', () => {
   test('gets another name if its own is taken there', async () => {
     const both = ['shop/waiver', 'bank/waiver'].map((key) => exception(key, FOR_BANK))
     const { pasted } = await createProject([FORBIDS, ...both]).readAdvice()
-    expect(pasted.slice(0, 2)).toEqual(['namespace: "bank"', 'name: waiver-2'])
+    expect(pasted.slice(1, 3)).toEqual(['namespace: "bank"', 'name: waiver-2'])
   })
 
   test('gets another name than one that is told to move there too', async () => {
@@ -153,7 +154,7 @@ describe('an exception whose condition names another namespace', () => {
   test('becomes one copy for each of several', async () => {
     const spec = when('request.namespace in ["bank", "lab"]')
     const project = createProject([FORBIDS, exception('shop/waiver', spec)])
-    const pasted = (await project.readAdvice()).pasted.map((text) => parse(text))
+    const pasted = (await project.readAdvice()).pasted.slice(1).map((text) => parse(text))
     const copies = [0, 2].map((at) =>
       exception(`${pasted[at].namespace}/waiver`, {
         matchConditions: [...spec.matchConditions, pasted[at + 1]],
@@ -161,6 +162,85 @@ describe('an exception whose condition names another namespace', () => {
     )
     project.write('policies/a.yaml', [FORBIDS, ...copies])
     expect(await project.listExempt()).toEqual(['bank', 'lab'])
+  })
+})
+
+describe('the central namespace', () => {
+  const CENTRAL = 'exceptions: { central: governance }\n'
+  const FOR_TWO = when('request.namespace in ["bank", "lab"]')
+
+  test.each([
+    ['no exceptions', '', 'PASTED\n'],
+    ['other keys there', 'exceptions:\n  crossNamespace: false\n', '  PASTED\n'],
+  ])('is the first advice, which works if the config has %s', async (_, keys, added) => {
+    const project = createProject([FORBIDS, exception('governance/waiver', FOR_TWO)], keys)
+    project.editConfig(/$/, added.replace('PASTED', (await project.readAdvice()).pasted[0]!))
+    expect(await project.listExempt()).toEqual(['bank', 'lab'])
+  })
+
+  test('is advised for only one namespace, the one with the most such exceptions', async () => {
+    const all = ['a/waiver', 'b/waiver', 'b/other'].map((key) => exception(key, FOR_TWO))
+    const { pasted } = await createProject([FORBIDS, ...all]).readAdvice()
+    const advised = new Set(pasted.filter((each) => each.includes('central')))
+    expect([...advised]).toEqual(['exceptions: { central: "b" }'])
+  })
+
+  test("takes a team's exception for other namespaces, under a free name that the cluster lists", async () => {
+    const there = exception('governance/waiver', when('request.namespace == "other"'))
+    const own = exception('shop/waiver', FOR_TWO)
+    const project = createProject(
+      [FORBIDS, there, own],
+      `    exceptions: [shop/waiver]\n${CENTRAL}`,
+    )
+    const [namespace, name, oldKey, newKey] = (await project.readAdvice()).pasted
+    Object.assign(own.metadata, parse(namespace!), parse(name!))
+    project.write('policies/a.yaml', [FORBIDS, there, own])
+    project.editConfig(oldKey!, newKey!)
+    expect(await project.listExempt()).toEqual(['bank', 'lab'])
+  })
+
+  test('gives an exception without a limit a condition, which is refused until it is filled in', async () => {
+    const own = exception('governance/waiver', BY_NAME)
+    const project = createProject([FORBIDS, own], CENTRAL)
+    const [pasted] = (await project.readAdvice()).pasted
+    const limit = (namespace: string) => {
+      const added = parse(pasted!.replace('NAMESPACE', namespace))
+      const spec = { matchConditions: [...BY_NAME.matchConditions, added] }
+      project.write('policies/a.yaml', [FORBIDS, exception('governance/waiver', spec)])
+    }
+    limit('NAMESPACE')
+    expect((await project.run('lint')).code).toBe(1)
+    limit('bank')
+    expect(await project.listExempt()).toEqual(['bank'])
+  })
+
+  test('gets a condition that leaves out the Namespaces themselves, if the policy matches those', async () => {
+    const policy = validatingDocument({
+      ...matching({ resources: ['pods', 'namespaces'] }),
+      ...checks('false'),
+    })
+    const own = exception('governance/waiver', structuredClone(FOR_TWO))
+    const project = createProject([policy, own], CENTRAL)
+    own.spec.matchConditions!.push(parse((await project.readAdvice()).pasted[0]!))
+    project.write('policies/a.yaml', [policy, own])
+    expect(await project.listExempt()).toEqual(['bank', 'lab'])
+  })
+
+  test.each(['simulate --offline -f', 'audit -f'])(
+    'counts for %s as it does for scan',
+    async (line) => {
+      const project = createProject([FORBIDS, exception('governance/waiver', FOR_TWO)], CENTRAL)
+      const codes = []
+      for (const each of NAMESPACES) codes.push((await project.run(`${line} @${each}.yaml`)).code)
+      expect(codes).toEqual([1, 0, 0])
+    },
+  )
+
+  test('gives nothing to a cluster that does not list its exception', async () => {
+    const documents = [FORBIDS, exception('governance/waiver', FOR_TWO)]
+    expect(await createProject(documents, `    exceptions: []\n${CENTRAL}`).listExempt()).toEqual(
+      [],
+    )
   })
 })
 

@@ -7,7 +7,7 @@ import {
   yamlOf,
 } from '#test/shared/tools/apiserver/input/manifests.ts'
 import { CONFIG, saved } from '../saved-project.ts'
-import { listNotes } from './lint.ts'
+import { listWarnings } from './lint.ts'
 
 const NAME = 'object.metadata.name'
 const PODS = { matchConstraints: { resourceRules: [{ ...POD_RULE, resources: ['pods'] }] } }
@@ -73,14 +73,14 @@ describe('a read of an absent name', () => {
     ['a condition of a MutatingPolicy', (name) => labelling('object.absent', when(`!${name}.startsWith('agent')`)), generatedPod],
     ['a mutation', (name) => labelling(`${name}.startsWith('agent') ? 'a' : object.absent`), generatedPod],
   ])('in %s refuses a good object, and the advice tells it from a bad one', async (_, policy, object) => {
-    const notes = await listNotes(policy(NAME))
-    expect(notes).toEqual([expect.stringContaining('metadata.name')])
+    const warnings = await listWarnings(policy(NAME))
+    expect(warnings).toEqual([expect.stringContaining('metadata.name')])
     expect(await simulate(policy(NAME), object('agent'))).toEqual({
       code: 1,
       said: expect.stringMatching(/no such key: name/),
     })
-    const corrected = policy(/: write (\S+), which/.exec(notes[0]!)![1]!)
-    expect(await listNotes(corrected)).toEqual([])
+    const corrected = policy(/: write (\S+), which/.exec(warnings[0]!)![1]!)
+    expect(await listWarnings(corrected)).toEqual([])
     expect(await simulate(corrected, object('agent'))).toMatchObject({ code: 0 })
     expect(await simulate(corrected, object('web'))).toEqual({
       code: 1,
@@ -101,7 +101,7 @@ describe('a read of an absent name', () => {
     ['behind a test that lets a creation pass', labelling(NAME, when("request.operation == 'CREATE'")), 'mutations[0].applyConfiguration.expression'],
     ['behind a test the wrong way round', labelling(`has(${NAME}) ? '' : ${NAME}`), 'mutations[0].applyConfiguration.expression'],
   ])('%s is found', async (_, policy, field) => {
-    expect(await listNotes(policy)).toEqual([expect.stringContaining(`spec.${field}: `)])
+    expect(await listWarnings(policy)).toEqual([expect.stringContaining(`spec.${field}: `)])
   })
 
   // biome-ignore format: one row per line
@@ -119,7 +119,7 @@ describe('a read of an absent name', () => {
     ['a test where its variable is used', validatingDocument({ ...variable, ...requiring(`!has(${NAME}) || variables.own == 'web'`) })],
     ['a rule for updates alone', labelling(NAME, { matchConstraints: { resourceRules: [{ ...POD_RULE, operations: ['UPDATE'] }] } })],
   ])('behind %s is no mistake', async (_, policy) => {
-    expect(await listNotes(policy)).toEqual([])
+    expect(await listWarnings(policy)).toEqual([])
   })
 
   // biome-ignore format: one row per line
@@ -128,8 +128,8 @@ describe('a read of an absent name', () => {
     ['a spelling that autogen leaves alone', validatingDocument(requiring("object['metadata'].name.startsWith('web')")), deployment('web')],
     ['the condition of an image policy that does not pin', policyDocument({ ...UNPINNED, ...when(`${NAME}.startsWith('web')`) }), generatedPod('web')],
     ['the validation of an image policy', policyDocument({ ...UNSIGNED, ...requiring(`${NAME}.startsWith('web')`) }), generatedPod('web')],
-  ])('%s has the name, and gets no note', async (_, policy, object) => {
-    expect(await listNotes(policy)).toEqual([])
+  ])('%s has the name, and gets no warning', async (_, policy, object) => {
+    expect(await listWarnings(policy)).toEqual([])
     expect(await simulate(policy, object)).toMatchObject({ code: 0 })
   })
 })

@@ -4,16 +4,15 @@ import { imagePolicy, signedProject } from '../simulate/signed-project.ts'
 
 const ADVICE = 'set outcomes.onMissing to verify'
 
-test('a block list under onMissing: deny gets a note, whose advice admits only unlisted images', async () => {
+test('a block list under onMissing: deny gets a warning, whose advice admits only unlisted images', async () => {
   const { run, simulate, read, write } = await signedProject()
   const lint = () => run('lint --config @config')
   const admit = async (pod: string) => (await simulate(`-f @${pod} --config @config`)).code
-  write('config', `${read('config')}\ndefaults: '0.8'\n`)
   expect((await lint()).said).not.toContain(ADVICE)
 
   const unlisted = 'images.containers.all(i, verifyImageSignatures(i, [attestors.unused]) == 0)'
   write('policies/signed.yaml', [imagePolicy('signed-images', unlisted, { mutateDigest: true })])
-  expect((await lint()).err).toMatch(new RegExp(`^note: .*attestors\\[0\\].*${ADVICE}`, 'm'))
+  expect((await lint()).out).toMatch(new RegExp(`warning: .*attestors\\[0\\].*${ADVICE}`, 'm'))
   expect(await admit('unsigned')).toBe(1)
 
   write('config', read('config').replace('deny', 'verify'))
@@ -22,10 +21,14 @@ test('a block list under onMissing: deny gets a note, whose advice admits only u
 })
 
 test.each([
-  ['an exact count of two attestors gets a note', '[attestors.unused, attestors.next]) == 1', true],
+  [
+    'an exact count of two attestors gets a warning',
+    '[attestors.unused, attestors.next]) == 1',
+    true,
+  ],
   ['the advised form gets none', '[attestors.unused, attestors.next]) > 0', false],
   ['an exact count of one attestor gets none', '[attestors.unused]) == 1', false],
-])('under onMissing: deny, %s', async (_, count, isNoted) => {
+])('under onMissing: deny, %s', async (_, count, warns) => {
   const { run, simulate, read, write } = await signedProject()
   const isAdmitted = async (pod: string) =>
     (await simulate(`-f @${pod} --config @config`)).code === 0
@@ -38,8 +41,8 @@ test.each([
     cosign: { key, ctlog: { insecureIgnoreTlog: true } },
   })
   write('policies/signed.yaml', [policy])
-  expect((await run('lint --config @config')).err.includes(ADVICE)).toBe(isNoted)
-  expect([await isAdmitted('signed'), await isAdmitted('unsigned')]).toEqual([!isNoted, false])
+  expect((await run('lint --config @config')).out.includes(ADVICE)).toBe(warns)
+  expect([await isAdmitted('signed'), await isAdmitted('unsigned')]).toEqual([!warns, false])
 
   write('config', read('config').replace('deny', 'verify'))
   expect((await run('lint --config @config')).said).not.toContain(ADVICE)

@@ -3,7 +3,7 @@ import { GITHUB_ISSUER } from '#cli/common/sample-policies/init.ts'
 import { policyDocument } from '#test/shared/policy/documents.ts'
 import { yamlOf } from '#test/shared/tools/apiserver/input/manifests.ts'
 import { CONFIG, saved } from '../saved-project.ts'
-import { listNotes } from './lint.ts'
+import { listWarnings } from './lint.ts'
 
 const OWNER = 'https://github.com/example'
 const SHOP = `${OWNER}/shop`
@@ -24,8 +24,8 @@ function toPolicy(identity: object, additionalExtensions: object, comparison = '
 }
 
 async function listGaps(...given: Parameters<typeof toPolicy>) {
-  const notes = await listNotes(toPolicy(...given))
-  return notes.flatMap((note) => [CALLER, EVENT].filter((each) => note.includes(each)))
+  const warnings = await listWarnings(toPolicy(...given))
+  return warnings.flatMap((warning) => [CALLER, EVENT].filter((each) => warning.includes(each)))
 }
 
 // biome-ignore format: one row per line
@@ -61,47 +61,24 @@ test.each<[string, object, string, string[]]>([
   expect(await listGaps(identity, {}, comparison)).toEqual(gaps)
 })
 
-test.each([
-  ['0.9', 'err', 'note: '],
-  ['0.10', 'out', 'warning: '],
-] as const)(
-  'under defaults %s, lint writes a gap to std%s after "%s"',
-  async (defaults, stream, word) => {
-    const { run } = await saved({
-      'countersign.yaml': `defaults: "${defaults}"\n${CONFIG}`,
-      'policies/a.yaml': yamlOf(toPolicy({ issuer: GITHUB_ISSUER, subject: ON_MAIN }, IN_SHOP)),
-    })
-    const ran = await run('lint --config @/countersign.yaml')
-    expect((ran.out + ran.err).split(EVENT)).toHaveLength(2)
-    expect(ran[stream]).toMatch(new RegExp(`${word}.*\\n  → ${EVENT}`))
-  },
-)
+test('the fix of a gap has a line of its own', async () => {
+  const { run } = await saved({
+    'countersign.yaml': CONFIG,
+    'policies/a.yaml': yamlOf(toPolicy({ issuer: GITHUB_ISSUER, subject: ON_MAIN }, IN_SHOP)),
+  })
+  const { out, err } = await run('lint --config @/countersign.yaml')
+  expect((out + err).split(EVENT)).toHaveLength(2)
+  expect(out).toMatch(new RegExp(`warning: .*\\n  → ${EVENT}`))
+})
 
 test.each(['json', 'sarif'])('as %s, the message of a gap ends with its fix', async (format) => {
   const { run } = await saved({
-    'countersign.yaml': `defaults: "0.10"\n${CONFIG}`,
+    'countersign.yaml': CONFIG,
     'policies/a.yaml': yamlOf(toPolicy({ issuer: GITHUB_ISSUER, subject: ON_MAIN }, IN_SHOP)),
   })
   const { out } = await run(`lint --config @/countersign.yaml -o ${format}`)
   expect(out).toContain(`pull request. ${EVENT}`)
   expect(out).not.toContain('"fix"')
-})
-
-// biome-ignore format: one row per line
-test.each<[string, string, object, string, boolean]>([
-  ['notes an account that is trusted by its name', '0.9', {}, '> 0', true],
-  ["is content with the owner's number", '0.9', { sourceRepositoryOwnerIdentifier: '1' }, '> 0', false],
-  ["is content with the repository's number", '0.9', { sourceRepositoryIdentifier: '1' }, '> 0', false],
-  ['leaves a block list alone', '0.9', {}, '== 0', false],
-  ['asks a new project for no number', '0.10', {}, '> 0', false],
-])('lint %s', async (_, defaults, extensions, comparison, isNoted) => {
-  const identity = { issuer: GITHUB_ISSUER, subject: AT_TAG }
-  const { run } = await saved({
-    'countersign.yaml': `defaults: "${defaults}"\n${CONFIG}`,
-    'policies/a.yaml': yamlOf(toPolicy(identity, { ...IN_SHOP, ...extensions }, comparison)),
-  })
-  const { err } = await run('lint --config @/countersign.yaml')
-  expect(/^note: .*by its name alone in policy \S+\. /m.test(err), err).toBe(isNoted)
 })
 
 const INIT = 'init @/project --endpoint https://admission.test --images registry.test/shop/*'

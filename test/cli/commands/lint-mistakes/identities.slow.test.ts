@@ -3,9 +3,8 @@ import { GITHUB_ISSUER } from '#cli/common/sample-policies/init.ts'
 import { createIdentityMatcher } from '#shared/signature/sigstore/identity.ts'
 import { mintRoot, pemOf } from '#test/fakes/pki.ts'
 import { policyDocument } from '#test/shared/policy/documents.ts'
-import { yamlOf } from '#test/shared/tools/apiserver/input/manifests.ts'
-import { CONFIG, saved } from '../saved-project.ts'
-import { listNotes } from './lint.ts'
+import { saved } from '../saved-project.ts'
+import { listWarnings } from './lint.ts'
 
 const GITLAB = 'https://gitlab.com'
 const GOOGLE = 'https://accounts.google.com'
@@ -20,10 +19,10 @@ function toPolicy(identity: object, keyless: object = {}, comparison = '> 0') {
   return policyDocument({ attestors, validations: [{ expression }] })
 }
 
-/** The notes on the identity's own fields. Those on its extensions have a test file of their own. */
+/** The warnings on the identity's own fields. Those on its extensions have a test file of their own. */
 async function lint(...given: Parameters<typeof toPolicy>) {
-  const notes = await listNotes(toPolicy(...given))
-  return notes.filter((each) => !each.startsWith('spec.attestors[0].cosign.keyless: '))
+  const warnings = await listWarnings(toPolicy(...given))
+  return warnings.filter((each) => !each.startsWith('spec.attestors[0].cosign.keyless: '))
 }
 
 async function init(issuer: string, name: string) {
@@ -77,7 +76,7 @@ test.each([
   ['https://oidc.codefresh.io', '^https://g.codefresh.io/.*$', 'would trust strangers'],
   ['https://oidc.circleci.com', '^https://circleci.com/api/v2/projects/.*$', 'would trust strangers'],
   [PRIVATE, '^(ci@shop\\.example|.*)$', 'would trust strangers'],
-])('with the issuer %s, init refuses %s and lint notes it: %s', async (issuer, name, said) => {
+])('with the issuer %s, init refuses %s and lint warns of it: %s', async (issuer, name, said) => {
   expect(await init(issuer, name)).toMatchObject({ code: 2, err: expect.stringContaining(said) })
   expect(await lint(toIdentity(issuer, name))).toEqual([expect.stringContaining(said)])
 })
@@ -104,38 +103,23 @@ test.each([
   expect(await lint(toIdentity(issuer, name))).toEqual([])
 })
 
-// biome-ignore format: one row per line
 test.each([
-  ['note', GOOGLE, '^.+@ci.shop.example$'],
-  ['note', GOOGLE, '^.+@gmail\\.com$'],
-  ['note', GITLAB, `^${GITLAB}/shop.io/.+$`],
-  ['note', 'https://issuer.enforce.dev', '^https://issuer.enforce.dev/.*$'],
-  ['note', 'https://issuer.enforce.dev/', 'https://issuer.enforce.dev/a1/b2'],
-  ['note', 'https://oidc.circleci.com', 'ci@shop.example'],
-  ['note', 'https://oidc.circleci.com', '^ci@shop\\.example$'],
-  ['note', 'https://issuer.hello.coop', '^ci@.+$'],
-  ['warning', GOOGLE, '^ci@shop.*$'],
-  ['warning', GOOGLE, '^.+@gmail\\.com'],
-  ['warning', GITLAB, `^${GITLAB}/shop.*$`],
-  ['warning', `${GITLAB}/`, `^${GITLAB}/shop/.+$`],
-  ['warning', 'https://issuer.enforce.dev', '^.*$'],
-])('under defaults 0.9, only what 0.9.0 found fails --strict: a %s for %s and %s', async (severity, issuer, name) => {
-  const lintUnder = async (defaults: string) => {
-    const { run } = await saved({
-      'countersign.yaml': `defaults: "${defaults}"\n${CONFIG}`,
-      'policies/a.yaml': yamlOf(toPolicy(toIdentity(issuer, name))),
-    })
-    const { out, err } = await run('lint --config @/countersign.yaml')
-    return [...(out + err).matchAll(/^(note)?.*\.identities\[0\]/gm)].map(([, word = 'warning']) => word)
-  }
-  expect([await lintUnder('0.9'), await lintUnder('0.10')]).toEqual([[severity], ['warning']])
+  ['https://issuer.enforce.dev/', 'https://issuer.enforce.dev/a1/b2'],
+  ['https://issuer.enforce.dev', '^.*$'],
+  ['https://oidc.circleci.com', 'ci@shop.example'],
+  ['https://oidc.circleci.com', '^ci@shop\\.example$'],
+  ['https://issuer.hello.coop', '^ci@.+$'],
+  [GOOGLE, '^.+@gmail\\.com'],
+  [GITLAB, `^${GITLAB}/shop.*$`],
+])('with the issuer %s, lint warns of %s', async (issuer, name) => {
+  expect(await lint(toIdentity(issuer, name))).toEqual([expect.stringContaining('.identities[0]')])
 })
 
 test('the pattern that is advised matches the workflows of that repository on main, and no others', async () => {
-  const [note] = await lint({ issuer: GITHUB_ISSUER, subjectRegExp: `^${SHOP}/*$` })
+  const [warning] = await lint({ issuer: GITHUB_ISSUER, subjectRegExp: `^${SHOP}/*$` })
   const advised = {
     issuer: GITHUB_ISSUER,
-    subjectRegExp: /subjectRegExp: '(.*)'$/.exec(note!)![1]!,
+    subjectRegExp: /subjectRegExp: '(.*)'$/.exec(warning!)![1]!,
   }
   expect([await lint(advised), (await init(GITHUB_ISSUER, advised.subjectRegExp)).code]).toEqual([
     [],
@@ -168,8 +152,8 @@ test.each<[string, object, string, number]>([
   ['the policy is a block list', {}, '== 0', 0],
 ])('any subject, where %s', async (_, additionalExtensions, comparison, count) => {
   const identity = { issuer: GITHUB_ISSUER, subjectRegExp: '^.*$' }
-  const notes = await lint(identity, { additionalExtensions }, comparison)
-  expect(notes.filter((each) => each.includes('would trust strangers'))).toHaveLength(count)
+  const warnings = await lint(identity, { additionalExtensions }, comparison)
+  expect(warnings.filter((each) => each.includes('would trust strangers'))).toHaveLength(count)
 })
 
 test("every issuer is no mistake under a company's own roots, whose certificates have none", async () => {

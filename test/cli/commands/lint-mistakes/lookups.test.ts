@@ -4,10 +4,10 @@ import { createClusterClient } from '#shared/cluster/client.ts'
 import { CallBudget } from '#shared/cluster/session.ts'
 import { startClusterApi } from '#test/fakes/cluster-api.ts'
 import { validatingDocument } from '#test/shared/policy/documents.ts'
-import { listNotes } from './lint.ts'
+import { listWarnings } from './lint.ts'
 
 const lint = (call: string, key?: string) =>
-  listNotes(
+  listWarnings(
     validatingDocument(
       {
         variables: [{ name: 'kind', expression: "'Secret'" }],
@@ -24,7 +24,7 @@ test.each([
   ["List('networking.k8s.io/v1', 'NetworkPolicy', 'shop')", 'NetworkPolicy', 'networkpolicies'],
   ["List('apps/v1', 'Deployments', 'shop', {'a': 'b'})", 'Deployments', 'deployments'],
   ["ToGVR('v1', 'configmaps')", 'configmaps', 'ConfigMap'],
-])('resource.%s gets a note, and the name that it advises gets none', async (call, wrong, right) => {
+])('resource.%s gets a warning, and the name that it advises gets none', async (call, wrong, right) => {
   expect(await lint(call)).toEqual([expect.stringContaining(`"${wrong}" fails: write "${right}"`)])
   expect(await lint(call.replace(wrong, right))).toEqual([])
 })
@@ -63,8 +63,8 @@ test.each(['ConfigMap', 'configmap'])(
     const session = client.session(context)
     const get = (resource: string) =>
       session.get({ apiVersion: 'v1', resource, namespace: 'shop' }, 'a')
-    const [note] = await lint(`Get('v1', '${kind}', 'shop', 'a')`)
+    const [warning] = await lint(`Get('v1', '${kind}', 'shop', 'a')`)
     await expect(get(kind)).rejects.toMatchObject({ code: 'CLUSTER_REFUSED' })
-    expect(await get(/write "(\w+)"$/.exec(note!)![1]!)).toMatchObject(object)
+    expect(await get(/write "(\w+)"$/.exec(warning!)![1]!)).toMatchObject(object)
   },
 )

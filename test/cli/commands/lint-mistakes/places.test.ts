@@ -10,19 +10,16 @@ const NAMED = `${POLICY}  matchConditions:
 const PLACE = '@/policies/a.yaml:26:10'
 const FIELD = 'spec.matchConditions[0].expression'
 
-const project = (defaults: string) =>
-  saved({ 'countersign.yaml': defaults + CONFIG, 'policies/a.yaml': NAMED })
+const project = () => saved({ 'countersign.yaml': CONFIG, 'policies/a.yaml': NAMED })
 
-test('under the defaults of 0.7, a mistake is a warning at its line and column', async () => {
-  const { run } = await project('defaults: "0.7"\n')
+test('a mistake is a warning at its line and column', async () => {
+  const { run } = await project()
   const { code, out } = await run('lint @/countersign.yaml --strict')
   expect([code, out]).toEqual([1, expect.stringContaining(`${PLACE}: error: ${FIELD}: `)])
 })
 
-test('without them it is a note, which no other command prints', async () => {
-  const { run } = await project('')
-  const { code, err } = await run('lint @/countersign.yaml --strict')
-  expect([code, err]).toEqual([0, expect.stringContaining(`note: ${PLACE}: ${FIELD}: `)])
+test('no other command prints it', async () => {
+  const { run } = await project()
   const other = await run('webhooks --config @/countersign.yaml --cluster prod --token-placeholder')
   expect([other.code, other.err]).toEqual([0, expect.not.stringContaining(FIELD)])
 })
@@ -31,13 +28,13 @@ test.each([
   ['verify', false],
   ['deny', true],
 ])(
-  'with onMissing: %s, a policy that does not pin gets the note: %s',
-  async (onMissing, isNoted) => {
+  'with onMissing: %s, a policy that does not pin gets the warning: %s',
+  async (onMissing, warns) => {
     const { run } = await saved({
       'countersign.yaml': CONFIG.replace('outcomes:', `outcomes:\n  onMissing: ${onMissing}`),
       'policies/a.yaml': `${NAMED}  validationConfigurations: { mutateDigest: false }\n`,
     })
-    const { code, err } = await run('lint @/countersign.yaml')
-    expect([code, err.includes(FIELD)]).toEqual([0, isNoted])
+    const { code, out } = await run('lint @/countersign.yaml')
+    expect([code, out.includes(FIELD)]).toEqual([0, warns])
   },
 )

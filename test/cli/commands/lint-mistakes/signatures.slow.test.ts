@@ -9,7 +9,7 @@ import { mintRoot, pemOf } from '#test/fakes/pki.ts'
 import { keyAttestor, policyDocument } from '#test/shared/policy/documents.ts'
 import { yamlOf } from '#test/shared/tools/apiserver/input/manifests.ts'
 import { saved } from '../saved-project.ts'
-import { listNotes } from './lint.ts'
+import { listWarnings } from './lint.ts'
 
 async function publish() {
   const registry = await startRegistry()
@@ -19,7 +19,7 @@ async function publish() {
   async function verify(policy: object): Promise<string> {
     const { run } = await saved({ 'a.yaml': yamlOf(policy) })
     const { out, err } = await run(
-      `verify ${registry.host}/shop/api:1 --plain-http --policy @/a.yaml -o json`,
+      `verify ${registry.host}/shop/api:1 --plain-http --policies @/a.yaml -o json`,
     )
     expect(out, err).not.toBe('')
     return JSON.parse(out).verdict
@@ -60,10 +60,10 @@ describe('the payload of an attestation', () => {
     const attested = { predicateType: TYPE, predicate: { critical }, layout: 'dsse' } as const
     await attest(target, image, localSigner(privateKey), attested)
     const policy = (start: string) => reading(`${PAYLOAD}${start}.?critical.orValue(0.0) == 0.0`)
-    expect(await listNotes(policy(''))).toEqual([
+    expect(await listWarnings(policy(''))).toEqual([
       expect.stringContaining('write .predicate before "critical"'),
     ])
-    expect(await listNotes(policy('.predicate'))).toEqual([])
+    expect(await listWarnings(policy('.predicate'))).toEqual([])
     expect([await verify(policy('')), await verify(policy('.predicate'))]).toEqual([
       'verified',
       verdict,
@@ -86,7 +86,7 @@ describe('the payload of an attestation', () => {
     ['a referrer', reading('extractPayload(image, attestations.sbom).ok'), undefined],
     ['both places', reading(`[${PAYLOAD}].all(s, has(s.predicate) ? s.predicate.ok : s.ok)`), undefined],
   ])('a read of %s', async (_, policy, said) => {
-    expect(await listNotes(policy)).toEqual(said ? [expect.stringContaining(said)] : [])
+    expect(await listWarnings(policy)).toEqual(said ? [expect.stringContaining(said)] : [])
   })
 })
 
@@ -113,12 +113,12 @@ describe('a CA in a block list', () => {
       'dsse',
     )
     const [before, after] = [blocking(byChain(ROOT)), blocking(byChain(ROOT + ISSUING))]
-    expect(await listNotes(before)).toEqual([
+    expect(await listWarnings(before)).toEqual([
       expect.stringMatching(
         /^spec.attestors\[0].cosign.certificate.certChain.value: .*every issuing CA/,
       ),
     ])
-    expect(await listNotes(after)).toEqual([])
+    expect(await listWarnings(after)).toEqual([])
     expect([await verify(before), await verify(after)]).toEqual(['verified', 'rejected'])
   })
 
@@ -140,6 +140,6 @@ describe('a CA in a block list', () => {
     ['a root that may have no CA below it', blocking(byChain(pemOf(mintRoot({ ca: { pathLength: 0 } })))), 0],
     ['one certificate', blocking({ name: 'ca', cosign: { certificate: pinned, ctlog } }), 0],
   ])('%s', async (_, policy, count) => {
-    expect(await listNotes(policy)).toEqual(Array(count).fill(expect.stringContaining('only the root')))
+    expect(await listWarnings(policy)).toEqual(Array(count).fill(expect.stringContaining('only the root')))
   })
 })

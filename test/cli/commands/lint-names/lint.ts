@@ -26,7 +26,6 @@ export function exceptionTo({ kind, metadata }: { kind: string; metadata: object
 }
 
 export interface Settings {
-  defaults?: string
   /** More lines for the config's cluster. */
   cluster?: string
 }
@@ -34,10 +33,10 @@ export interface Settings {
 /** Lints a project, and returns what it says about names, as `severity field: message`. */
 export async function lintNames(
   documents: object[],
-  { defaults = '0.10', cluster = '' }: Settings = {},
+  { cluster = '' }: Settings = {},
 ): Promise<string[]> {
   const { run } = scratch({
-    'countersign.yaml': `defaults: "${defaults}"\nexceptions: { clusterWide: [shop] }\n${CONFIG}    ${cluster}\n`,
+    'countersign.yaml': `exceptions: { clusterWide: [shop] }\n${CONFIG}    ${cluster}\n`,
     'policies/a.yaml': documents,
   })
   const { code, out, err } = await run('lint --config @countersign.yaml')

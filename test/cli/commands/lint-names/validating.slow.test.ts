@@ -92,7 +92,6 @@ test.each<[string, object[], Settings, RegExp | undefined]>([
   ['a policy of another namespace', [rule(NOT_LATEST, inNamespace('shop')), pinning(inNamespace('lab'))], {}, undefined],
   ['a trial', [rule(NOT_LATEST), TRIAL], {}, /^note .* policy signed will add that digest once it denies\./],
   ['a trial and a rule that requires a digest', [rule(HAS_DIGEST), TRIAL], {}, /^note .* requires a digest of \S+, which policy signed adds to Pods only once it denies/],
-  ['a trial under older defaults', [rule(NOT_LATEST), TRIAL], { defaults: '0.9' }, /^note .* policy signed adds that digest\./],
   ['audit mode', [rule(NOT_LATEST), pinning()], { cluster: 'mode: audit' }, /^note .* once cluster prod is out of audit mode\./],
   ['a trial beside a policy that denies', [rule(NOT_LATEST), TRIAL, ...OTHERS.slice(-1)], {}, /^warning .* policy vendor-19 adds/],
   ['one of many vendors', [rule(everyContainer("!c.image.startsWith('vendor-9.test/') || c.image.endsWith(':stable')")), ...OTHERS], {}, /^warning .* policy vendor-9 adds/],

@@ -8,11 +8,11 @@ import { pemOf } from '#test/fakes/pki.ts'
 import { entry, PASSING, piped, SIGNED } from './command-setup.ts'
 import { clusterPolicy, connaisseur, migrated, scratch, yamlOf } from './world.ts'
 
-test('a folder is read, and not even --force replaces an input', async () => {
+test('a folder is read, and not even --overwrite replaces an input', async () => {
   const out = await scratch()
   await mkdir(path.join(out, 'policies'))
   await writeFile(path.join(out, 'policies/signed.yaml'), SIGNED)
-  const ran = await countersign(['migrate', out, '--out', out, '--force'])
+  const ran = await countersign(['migrate', out, '--out', out, '--overwrite'])
   expect(ran).toMatchObject({ code: 2, err: expect.stringContaining('it is also an input') })
 })
 

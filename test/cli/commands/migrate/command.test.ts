@@ -6,7 +6,7 @@ import { countersign } from '#test/cli/harness.ts'
 import { cert, entry, PASSING, piped, SIGNED } from './command-setup.ts'
 import { clusterPolicy, imagePolicy, migrated, scratch, yamlOf } from './world.ts'
 
-test('an edited file is replaced only with --force, and --dry-run writes nothing', async () => {
+test('an edited file is replaced only with --overwrite, and --dry-run writes nothing', async () => {
   const out = await scratch()
   const run = (...flags: string[]) =>
     countersign(['migrate', '-', '--out', out, ...flags], piped(SIGNED))
@@ -20,7 +20,7 @@ test('an edited file is replaced only with --force, and --dry-run writes nothing
     err: expect.stringContaining(`refusing to overwrite ${file}`),
   })
   expect(await readFile(file, 'utf8')).toBe('mine')
-  expect((await run('--force')).code).toBe(0)
+  expect((await run('--overwrite')).code).toBe(0)
   expect(await readFile(file, 'utf8')).toContain('kind: ImageValidatingPolicy')
 })
 

@@ -61,7 +61,7 @@ describe('verify', () => {
     {
       name: 'the attestor that was chosen, beside one that only a request makes one',
       repository: 'released',
-      args: ['--policy', '$/asking.json', '--attestor', 'release'],
+      args: ['--policies', '$/asking.json', '--attestor', 'release'],
       code: 0,
       verdict: 'verified',
     },
@@ -158,7 +158,7 @@ describe('verify', () => {
   test('a no says of each signature once what is wrong with it', async () => {
     const { code, out } = await verify(
       'released',
-      '--policy',
+      '--policies',
       '$/policy.yaml',
       '--attestor',
       'staging',

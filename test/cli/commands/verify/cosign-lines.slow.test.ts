@@ -39,7 +39,7 @@ test.each<[string[], string]>([
   [[...KEY, '--offline=perhaps'], 'its value is not valid'],
   [[...KEY, '--type', 'vuln', '--policy', 'scan.rego'], 'Rego and CUE are not evaluated'],
   [[...KEY, '--policy=scan.cue', '--print-policy'], 'Rego and CUE are not evaluated'],
-  [[...KEY, '--policy', 'rules'], 'give either --policies or a signer'],
+  [[...KEY, '--policies', 'rules'], 'give either --policies or a signer'],
   [[...KEY, '--type', 'provenance'], 'must be a URI or a cosign predicate name'],
   [[...KEY, '--type', ''], 'must be a URI or a cosign predicate name'],
   [['--type', 'vuln'], '--type needs a signer'],

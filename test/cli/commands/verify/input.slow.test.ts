@@ -59,7 +59,7 @@ describe('verify', () => {
     },
     {
       name: 'an attestor whose key only a request gives',
-      args: ['--policy', '$/asking.json'],
+      args: ['--policies', '$/asking.json'],
       says: 'policy asking: attestor asked has its key from an expression, which only a request to a cluster can evaluate; choose another one with --attestor, or give the signer with --key, --certificate or --certificate-identity',
     },
     {
@@ -103,7 +103,7 @@ describe('verify', () => {
       broken,
       policy().replace('validations:', 'validationz:').replace('[CREATE]', '[MAKE]'),
     )
-    const { code, err } = await verify('released', '--policy', '$/broken.yaml')
+    const { code, err } = await verify('released', '--policies', '$/broken.yaml')
     expect(code).toBe(2)
     const [head, ...errors] = err.trim().split('\n')
     expect(head).toMatch(/^countersign verify: .*broken\.yaml: \d errors$/)

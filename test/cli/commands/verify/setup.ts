@@ -91,7 +91,7 @@ export function verify(repository: string, ...args: string[]) {
 }
 
 export const byKey = ['--key', '$/release.pub']
-export const byPolicy = ['--policy', '$/policy.yaml']
+export const byPolicy = ['--policies', '$/policy.yaml']
 
 /** Each test file calls this once. It starts a registry with signed images and KMS, and writes a key and policies. */
 export function useSignedImages(): void {

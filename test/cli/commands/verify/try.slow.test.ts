@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import { readFile, symlink, writeFile } from 'node:fs/promises'
+import { symlink, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
@@ -129,14 +129,6 @@ describe('a new signer, beside another policy for the image', () => {
     const { code, err } = await run(newer, [...NEW_KEY, '--add-to', file, ...flags])
     expect([code, err]).toEqual([0, expect.stringMatching(warning)])
     expect(await read()).not.toBe(printed)
-  })
-
-  test('is added with a warning if an older config counts the failing scan as a signer', async () => {
-    const { run, file, config } = await createWith([scan()])
-    const settings = JSON.parse(await readFile(config, 'utf8'))
-    await writeFile(config, JSON.stringify({ ...settings, defaults: '0.8' }))
-    const { code, err } = await run(newer, [...NEW_KEY, '--add-to', file])
-    expect([code, err]).toEqual([0, expect.stringMatching(FAILS)])
   })
 
   test('is refused in a second run too, when its own policy has it already', async () => {

@@ -4,7 +4,6 @@ import path from 'node:path'
 import { afterAll, afterEach, beforeAll } from 'vitest'
 import type { Io } from '#cli/common/io.ts'
 import { type LocalRegistry, startRegistry } from '#cli/emulators/registry/server.ts'
-import { NEWEST_DEFAULTS } from '#shared/deployment/defaults.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
@@ -44,7 +43,6 @@ export async function writeProject(policies: readonly string[], cluster: object 
   for (const [at, text] of policies.entries()) await writeFile(path.join(own, `${at}.yaml`), text)
   const config = path.join(project, 'countersign.yaml')
   const settings = {
-    defaults: NEWEST_DEFAULTS,
     policies: 'policies',
     endpoint: 'https://admission.example.com',
     outcomes: { key: { secrets: [{ id: '1', env: 'SEAL' }] } },

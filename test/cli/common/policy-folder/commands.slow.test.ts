@@ -1,7 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import {
-  CURRENT,
   chainsawTest,
   EXCEPTION,
   kustomization,
@@ -9,7 +8,6 @@ import {
   LISTED,
   POD,
   project,
-  RELEASED,
   rule,
   TEST_EXCEPTION,
   TESTS,
@@ -78,25 +76,13 @@ test("lint does not report the objects that share a file with a test's exception
   expect(said).toMatch(/has an exception that the test.* 1 policy: 1 error/)
 })
 
-test('an older project loads as before, and lint names the file in a note', async () => {
-  const { run } = project({ ...LISTED, ...TEST_EXCEPTION }, RELEASED)
-  expect(await run(`lint ${CONFIG}`)).toMatchObject({
-    code: 0,
-    err: expect.stringMatching(/^note: .*tests\/fixture.yaml: has an exception/m),
+test('the key that an error advises leaves every policy on', async () => {
+  const files = { 'a.yaml': [rule('a')], 'pod.yaml': [POD] }
+  const { out } = await project(files).run(`lint ${CONFIG}`)
+  const advised = out.match(/\w+: true/g)?.join('\n')
+  const { run } = project(files, `${advised}\n`)
+  expect(await run(`simulate -f @pod.yaml --offline ${CONFIG}`)).toMatchObject({
+    code: 1,
+    said: expect.stringContaining('Policy a failed'),
   })
-  expect(await run(`simulate -f @pod.yaml --offline ${CONFIG}`)).toMatchObject({ code: 0 })
 })
-
-test.each([CURRENT, ''])(
-  'the keys that an error advises leave every policy on (%j)',
-  async (keys) => {
-    const files = { 'a.yaml': [rule('a')], 'pod.yaml': [POD] }
-    const { out } = await project(files, keys).run(`lint ${CONFIG}`)
-    const advised = out.match(/\w+: true/g)?.join('\n')
-    const { run } = project(files, `${keys}${advised}\n`)
-    expect(await run(`simulate -f @pod.yaml --offline ${CONFIG}`)).toMatchObject({
-      code: 1,
-      said: expect.stringContaining('Policy a failed'),
-    })
-  },
-)

@@ -1,10 +1,9 @@
+import { onTestFinished } from 'vitest'
 import { CONFIG } from '#test/cli/commands/saved-project.ts'
 import { type Files, scratch } from '#test/cli/commands/simulate/scratch.ts'
 import { validatingDocument } from '#test/shared/policy/documents.ts'
 
-export const CURRENT = 'defaults: "0.10"\n'
-/** The keys that a folder with a kustomization needed in 0.6.0. */
-export const RELEASED = 'ignoreOtherKinds: true\nvalidatingPolicies: true\nmutatingPolicies: true\n'
+export const IGNORING = 'ignoreOtherKinds: true\n'
 
 /** Denies `POD`, with its own name as the message. */
 export const rule = (name: string) =>
@@ -80,11 +79,19 @@ export const TEST_EXCEPTION: Files = {
 }
 
 /** A project with these files in `policies/`, these keys in its config, and `POD` in `pod.yaml`. */
-export function project(files: Files, keys = CURRENT) {
+export function project(files: Files, keys = '') {
   const own = Object.entries(files).map(([name, content]) => [`policies/${name}`, content])
   return scratch({
     ...Object.fromEntries(own),
     'countersign.yaml': `${CONFIG}${keys}exceptions: { namespaces: [shop] }\n`,
     'pod.yaml': [POD],
   })
+}
+
+/** Moves to the top of an empty repository, from which no config is found. */
+export function leaveProjects({ write, at }: ReturnType<typeof project>): void {
+  const start = process.cwd()
+  write('elsewhere/.git', '')
+  process.chdir(at('elsewhere'))
+  onTestFinished(() => process.chdir(start))
 }

@@ -1,26 +1,28 @@
 import { describe, expect, test } from 'vitest'
 import { loadDeployment } from '#cli/common/deployment.ts'
 import { toAdmissionError } from '#shared/errors.ts'
+import { CONFIG } from '#test/cli/commands/saved-project.ts'
 import type { Files } from '#test/cli/commands/simulate/scratch.ts'
 import { TAG_WIDGETS, WIDGET_CRD } from '#test/shared/tools/scan/mutations.ts'
 import {
   AUDITING,
-  CURRENT,
   chainsawTest,
   EXCEPTION,
+  IGNORING,
   kustomization,
   kyvernoTest,
   LISTED,
+  leaveProjects,
   POD,
   project,
-  RELEASED,
   rule,
   TEST_EXCEPTION,
   TESTS,
+  withVariable,
 } from './folders.ts'
 
 /** The names of the policies and exceptions, or else the errors. */
-async function load(files: Files, keys = CURRENT): Promise<string[]> {
+async function load(files: Files, keys = ''): Promise<string[]> {
   const { at } = project(files, keys)
   try {
     const { deployment } = await loadDeployment(at('countersign.yaml'), () => undefined)
@@ -50,9 +52,8 @@ const CHAINSAW: Files = {
 }
 
 describe.each([
-  ['the newest defaults', CURRENT],
   ['no key', ''],
-  ['ignoreOtherKinds', RELEASED],
+  ['ignoreOtherKinds', IGNORING],
 ])('with %s, a folder loads', (_, keys) => {
   test.each<[string, Files, string[]?]>([
     ['with a kustomization', LISTED],
@@ -197,15 +198,9 @@ const byChainsaw = (operation: object): Files => ({
 })
 const BASE = { 'base/a.yaml': [rule('a')], 'base/kustomization.yaml': kustomization(['a.yaml']) }
 
-/** Each row ends with what 0.6.0 has loaded from it. */
-const DIFFERENT: [string, Files, RegExp[], string[]][] = [
-  ["a test's exception", { ...LISTED, ...TEST_EXCEPTION }, [OF_TEST, RENDER], ['a', 'shop/exempt']],
-  [
-    'the same without a kustomization',
-    { ...A, ...TEST_EXCEPTION },
-    [OF_TEST],
-    ['a', 'shop/exempt'],
-  ],
+const DIFFERENT: [string, Files, RegExp[]][] = [
+  ["a test's exception", { ...LISTED, ...TEST_EXCEPTION }, [OF_TEST, RENDER]],
+  ['the same without a kustomization', { ...A, ...TEST_EXCEPTION }, [OF_TEST]],
   [
     "an exception that is a test's resource",
     {
@@ -214,7 +209,6 @@ const DIFFERENT: [string, Files, RegExp[], string[]][] = [
       'tests/fixture.yaml': [EXCEPTION],
     },
     [OF_TEST],
-    ['a', 'shop/exempt'],
   ],
   [
     "one that only the test's own kustomization lists",
@@ -224,51 +218,39 @@ const DIFFERENT: [string, Files, RegExp[], string[]][] = [
       'tests/kustomization.yaml': kustomization(['../a.yaml', 'fixture.yaml']),
     },
     [OF_TEST],
-    ['a', 'shop/exempt'],
   ],
   [
     'one that is left over in a folder of tests',
     { ...A, ...TESTS, 'tests/fixture.yaml': [EXCEPTION] },
     [OF_TEST],
-    ['a', 'shop/exempt'],
   ],
-  ['one that Chainsaw applies', byChainsaw(apply('fixture.yaml')), [OF_TEST], ['a', 'shop/exempt']],
-  ['one that matches its glob', byChainsaw(apply('f*.yaml')), [OF_TEST], ['a', 'shop/exempt']],
+  ['one that Chainsaw applies', byChainsaw(apply('fixture.yaml')), [OF_TEST]],
+  ['one that matches its glob', byChainsaw(apply('f*.yaml')), [OF_TEST]],
   [
     'one that its script applies',
     byChainsaw({ script: { content: 'kubectl apply -f ./fixture.yaml' } }),
     [OF_TEST],
-    ['a', 'shop/exempt'],
   ],
-  [
-    'an unlisted policy',
-    { ...LISTED, 'b.yaml': [rule('b')] },
-    [omitted('b.yaml'), RENDER],
-    ['a', 'b'],
-  ],
+  ['an unlisted policy', { ...LISTED, 'b.yaml': [rule('b')] }, [omitted('b.yaml'), RENDER]],
   [
     'an unlisted subfolder with a kustomization',
     { ...LISTED, 'old/e.yaml': [EXCEPTION], 'old/kustomization.yaml': kustomization(['e.yaml']) },
     [omitted('old/e.yaml'), RENDER],
-    ['a', 'shop/exempt'],
   ],
   [
     'a patch',
     { ...A, 'kustomization.yaml': kustomization(['a.yaml'], { patches: [AUDITING] }) },
     [/^policies\/kustomization.yaml may change policies.* has patches\./, RENDER],
-    ['a'],
   ],
   [
     'a namespace for all objects',
     { ...A, 'kustomization.yaml': kustomization(['a.yaml'], { namespace: 'kyverno' }) },
     [/ has namespace\./, RENDER],
-    ['a'],
   ],
   [
     'a remote base',
     { ...A, 'kustomization.yaml': kustomization(['a.yaml', 'https://me:secret@git.test/more']) },
     [/may add policies .* lists https:\/\/git.test\/more\./, RENDER],
-    ['a'],
   ],
   [
     'a listed policy outside the folder',
@@ -281,7 +263,6 @@ const DIFFERENT: [string, Files, RegExp[], string[]][] = [
       /may add policies .* it lists b.yaml\./,
       /build --load-restrictor LoadRestrictionsNone policies/,
     ],
-    ['a'],
   ],
   [
     'an exception of one overlay',
@@ -295,7 +276,6 @@ const DIFFERENT: [string, Files, RegExp[], string[]][] = [
       omitted('dev/e.yaml', 'prod/'),
       /only one overlay of each base.* `kustomize build policies\/dev`, `kustomize build policies\/prod`$/,
     ],
-    ['a', 'shop/exempt'],
   ],
   [
     'a patch in one of its parts',
@@ -305,30 +285,47 @@ const DIFFERENT: [string, Files, RegExp[], string[]][] = [
       'b.yaml': [rule('b')],
     },
     [/ has patches\./, /`\{ kustomize build policies\/prod && .* && cat policies\/b.yaml; \} > /],
-    ['a', 'b'],
   ],
 ]
 
-describe.each(DIFFERENT)('a folder with %s', (_, files, errors, released) => {
-  // The advice on rendering is part of the one error.
-  const expected = [expect.stringMatching(errors.map(({ source }) => source).join('.*'))]
+test.each(DIFFERENT)(
+  'a folder with %s is refused, whatever is ignored',
+  async (_, files, errors) => {
+    // The advice on rendering is part of the one error.
+    const expected = [expect.stringMatching(errors.map(({ source }) => source).join('.*'))]
+    expect(await load(files)).toEqual(expected)
+    expect(await load(files, IGNORING)).toEqual(expected)
+  },
+)
 
-  test('is refused from the defaults of 0.7 on, whatever is ignored', async () => {
-    expect(await load(files, 'defaults: "0.7"\n')).toEqual(expected)
-    expect(await load(files, CURRENT + RELEASED)).toEqual(expected)
-  })
+test('a file named Kustomization counts as one', async () => {
+  const files = { ...A, 'b.yaml': [rule('b')], Kustomization: 'resources: [a.yaml]' }
+  expect((await load(files))[0]).toMatch(/^policies\/b.yaml is left out/)
+})
 
-  test('is refused by an older config, if that has never loaded it', async () => {
-    expect(await load(files, '')).toEqual(expected)
-  })
+test('ignoreOtherKinds skips no kind that Countersign runs', async () => {
+  const files = { ...A, 'b.yaml': [TAG_WIDGETS, WIDGET_CRD, NAMESPACE, LEGACY] }
+  expect((await load(files, IGNORING)).sort()).toEqual(['a', 'tag'])
+})
 
-  test('loads as before under an older config that ignores other kinds', async () => {
-    expect(await load(files, RELEASED)).toEqual(released)
+const withSpec = (more: object) => ({ ...EXCEPTION, spec: { ...EXCEPTION.spec, ...more } })
+
+test("a config with only the required keys refuses a team's exception that may apply everywhere", async () => {
+  const byName = [{ name: 'web', expression: "object.metadata.name == 'web'" }]
+  const { at, write } = project({ ...A, 'e.yaml': [withSpec({ matchConditions: byName })] })
+  write('countersign.yaml', CONFIG)
+  await expect(loadDeployment(at('countersign.yaml'), () => undefined)).rejects.toMatchObject({
+    errors: [{ message: expect.stringContaining('may apply outside namespace shop') }],
   })
 })
 
-test('a file named Kustomization, which was never read, stops only a config with defaults', async () => {
-  const files = { ...A, 'b.yaml': [rule('b')], Kustomization: 'resources: [a.yaml]' }
-  expect(await load(files, '')).toEqual(['a', 'b'])
-  expect((await load(files))[0]).toMatch(/^policies\/b.yaml is left out/)
+test.each<[string, Files, RegExp]>([
+  ['an emptied exception', { ...A, 'e.yaml': [withSpec({ images: null })] }, /list is empty/],
+  ['a withdrawn exception', { ...LISTED, 'e.yaml': [EXCEPTION] }, /is left out by/],
+  ['a variable', { 'a.yaml': [withVariable()] }, /has the Flux variable/],
+])('a scan without a config refuses %s', async (_, files, says) => {
+  const folder = project(files)
+  leaveProjects(folder)
+  const { code, said } = await folder.run('scan @pod.yaml --policies @policies')
+  expect([code, said]).toEqual([2, expect.stringMatching(says)])
 })

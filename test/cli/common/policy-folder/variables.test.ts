@@ -1,9 +1,8 @@
-import { describe, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import type { Files } from '#test/cli/commands/simulate/scratch.ts'
 import { keyAttestor, policyDocument } from '#test/shared/policy/documents.ts'
-import { CURRENT, EXCEPTION, kustomization, project, rule, withVariable } from './folders.ts'
+import { EXCEPTION, kustomization, project, rule, withVariable } from './folders.ts'
 
-const OLDER = 'defaults: "0.7"\n'
 const variable = (name: string) => `\${${name}}`
 const matching = (glob: string) => policyDocument({ matchImageReferences: [{ glob }] })
 const saying = (message: string) => ({
@@ -20,8 +19,8 @@ interface Finding {
   message: string
 }
 
-async function lint(files: Files, keys = CURRENT): Promise<Finding[]> {
-  const { run, at } = project(files, keys)
+async function lint(files: Files): Promise<Finding[]> {
+  const { run, at } = project(files)
   const { out } = await run('lint --config @countersign.yaml -o json')
   return JSON.parse(out.replaceAll(at('/'), '')).findings
 }
@@ -30,7 +29,7 @@ const GLOB = 'spec.matchImageReferences[0].glob'
 const MESSAGE = 'spec.validations[0].message'
 
 // biome-ignore format: one row per line
-describe.each<[string, object[], string, string]>([
+test.each<[string, object[], string, string]>([
   ["Flux's variable in a glob", [matching(`${variable('REGISTRY')}/shop/*`)], GLOB, `Flux variable ${variable('REGISTRY')}`],
   ["envsubst's variable in a glob", [matching('$REGISTRY/shop/*')], GLOB, "envsubst '$REGISTRY' < policies/a.yaml > "],
   ["Helm's placeholder in a glob", [matching('{{ .Values.registry }}/shop/*')], GLOB, 'helm template'],
@@ -40,17 +39,11 @@ describe.each<[string, object[], string, string]>([
   ['an escaped variable, which Flux rewrites too', [saying(`$${variable('HOME')}`)], MESSAGE, 'write it with one $'],
   ['a variable in a condition', [withVariable()], 'spec.matchConditions[0].expression', 'substitute: disabled'],
   ["a variable in an exception's image", [policyDocument(), { ...EXCEPTION, spec: { policyRefs: [{ kind: 'ImageValidatingPolicy', name: 'must-sign' }], images: ['$REGISTRY/old:1'] } }], 'spec.images[0]', '$REGISTRY'],
-])('%s', (_, documents, path, says) => {
-  test.each([
-    ['an error', CURRENT, 'error'],
-    ['a warning under the defaults of 0.7', OLDER, 'warning'],
-    ['a warning without defaults', '', 'warning'],
-  ])('is %s, and the only finding of its field', async (_, keys, severity) => {
-    const found = await lint({ 'a.yaml': documents }, keys)
-    expect(found.filter((each) => each.path === path)).toMatchObject([
-      { severity, message: expect.stringContaining(says) },
-    ])
-  })
+])('%s is an error, and the only finding of its field', async (_, documents, path, says) => {
+  const found = await lint({ 'a.yaml': documents })
+  expect(found.filter((each) => each.path === path)).toMatchObject([
+    { severity: 'error', message: expect.stringContaining(says) },
+  ])
 })
 
 // biome-ignore format: one row per line
@@ -70,9 +63,9 @@ test('a variable in an annotation that decides is refused', async () => {
   expect(await lint({ 'a.yaml': [document] })).toMatchObject([{ severity: 'error' }])
 })
 
-test.each([CURRENT, OLDER])('a variable that spoils a key is the only error (%j)', async (keys) => {
+test('a variable that spoils a key is the only error', async () => {
   const attestors = [keyAttestor('release', { data: variable('COSIGN_KEY') })]
-  expect(await lint({ 'a.yaml': [policyDocument({ attestors })] }, keys)).toMatchObject([
+  expect(await lint({ 'a.yaml': [policyDocument({ attestors })] })).toMatchObject([
     { severity: 'error', message: expect.stringContaining('COSIGN_KEY') },
   ])
 })

@@ -1,17 +1,16 @@
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { stringify } from 'yaml'
 import type { Files } from '#test/cli/commands/simulate/scratch.ts'
 import { validatingDocument } from '#test/shared/policy/documents.ts'
 import {
   AUDITING,
-  CURRENT,
   EXCEPTION,
   kustomization,
   kyvernoTest,
   LISTED,
+  leaveProjects,
   POD,
   project,
-  RELEASED,
   rule,
   TEST_EXCEPTION,
   TESTS,
@@ -21,7 +20,8 @@ import {
 // The same folders go through every way in which a command gets policies.
 
 const CONFIG = '--config @countersign.yaml'
-const OLDER = `defaults: "0.7"\n`
+/** A config without further keys. */
+const PLAIN = ''
 const IDLE = { 'idle.yaml': [validatingDocument({}, 'idle')] }
 
 /** Each of these ends with 1 if the policy `a` denies the Pod. `test` expects it to pass. */
@@ -53,14 +53,6 @@ const WHOLE = kyvernoTest({
   resources: ['../pod.yaml'],
   results: [{ policy: 'a', kind: 'Pod', resources: ['web'], result: 'pass' }],
 })
-
-/** Moves to the top of an empty repository, from which no config is found. */
-function leaveProjects({ write, at }: ReturnType<typeof project>): void {
-  const start = process.cwd()
-  write('elsewhere/.git', '')
-  process.chdir(at('elsewhere'))
-  onTestFinished(() => process.chdir(start))
-}
 
 /** Runs a command whose folder, be it the project's or a given one, has these files. */
 function run(line: string, files: Files, keys: string | undefined) {
@@ -97,25 +89,19 @@ describe.each(UNRENDERED)('a folder with %s', (_, files, names) => {
   test.each([...ALL, 'build --out @dist', 'bundle --out @bundle.json', 'status'])(
     'is refused with one error by %s',
     async (line) => {
-      const { code, said } = await run(line, files, CURRENT)
+      const { code, said } = await run(line, files, PLAIN)
       expect(said).toMatch(names)
       expect(said).toMatch(/\b1 error\b/)
       expect(code).toBe(/^(lint|test)/.test(line) ? 1 : 2)
     },
   )
 
-  test.each(ALL)('is named but not refused under an older config by %s', async (line) => {
-    const { said } = await run(line, files, RELEASED)
-    expect(said).toMatch(names)
-    expect(said).not.toMatch(/\b1 error\b/)
-  })
-
   test.each([...GIVEN, 'lint @given', 'test @whole'])(
-    'is named without a config by %s',
+    'is refused without a config by %s',
     async (line) => {
       const { code, said } = await run(line, files, undefined)
       expect(said).toMatch(names)
-      expect(code).not.toBe(2)
+      expect(code).toBe(/^(lint|test)/.test(line) ? 1 : 2)
     },
   )
 })
@@ -128,17 +114,19 @@ describe('an exception whose last image was deleted', () => {
   const lines = [...ALL, ...shipping].map((line) => line.replace('terraform', 'server'))
 
   test.each(lines)('is refused by %s', async (line) => {
-    const { code, said } = await run(line, files, CURRENT)
+    const { code, said } = await run(line, files, PLAIN)
     expect(said).toMatch(/emptied\.yaml:\d+.*the list is empty, .*: delete the exception/)
     expect(code).toBe(/^(lint|test)/.test(line) ? 1 : 2)
   })
 
-  test('loads with a warning under the defaults of 0.8', async () => {
-    expect(await run('lint', files, 'defaults: "0.8"\n')).toMatchObject({
-      code: 0,
-      said: expect.stringMatching(/warning: spec\.images: an empty list exempts every image/),
-    })
-  })
+  test.each([...GIVEN, 'lint @given', 'test @whole'])(
+    'is refused without a config by %s',
+    async (line) => {
+      const { code, said } = await run(line, files, undefined)
+      expect(said).toMatch(/emptied\.yaml:\d+.*the list is empty/)
+      expect(code).toBe(/^(lint|test)/.test(line) ? 1 : 2)
+    },
+  )
 })
 
 describe.each<[string, Files]>([
@@ -151,29 +139,25 @@ describe.each<[string, Files]>([
   test.each([...OF_PROJECT, ...GIVEN, 'scan @pod.yaml @given/a.yaml', 'test @whole'])(
     'is enforced by %s',
     async (line) => {
-      const { code, said } = await run(line, files, CURRENT)
+      const { code, said } = await run(line, files, PLAIN)
       expect([code, ANY_FINDING.exec(said)?.[0]]).toEqual([1, undefined])
     },
   )
 
   test.each([...READING_PROJECT, 'lint @given'])('is read by %s', async (line) => {
-    const { code, said } = await run(line, files, CURRENT)
+    const { code, said } = await run(line, files, PLAIN)
     expect([code, ANY_FINDING.exec(said)?.[0]]).toEqual([0, undefined])
   })
 })
 
 describe.each([
   ['no config', undefined],
-  ['the defaults of 0.7', OLDER],
-  ['no defaults', RELEASED],
+  ['a config', PLAIN],
 ])('with %s', (_, keys) => {
-  test.each([...GIVEN, 'scan @pod.yaml @given'])(
-    '%s applies no withdrawn exception',
-    async (line) => {
-      const { code, said } = await run(line, WITHDRAWN, keys)
-      expect([code, said]).toEqual([1, expect.stringContaining('is not applied here')])
-    },
-  )
+  test('a withdrawn exception among the scanned files is not applied', async () => {
+    const { code, said } = await run('scan @pod.yaml @given', WITHDRAWN, keys)
+    expect([code, said]).toEqual([1, expect.stringContaining('is not applied here')])
+  })
 
   test('an exception that the kustomization lists is applied', async () => {
     const files = {
@@ -197,31 +181,16 @@ test('a test without a config applies a withdrawn exception only if it names tha
   const fields = { policies: ['../policies'], resources: ['../pod.yaml'], results }
   write('t/kyverno-test.yaml', kyvernoTest(fields))
   expect(await start('test @t')).toMatchObject({ code: 1 })
-  write(
-    't/kyverno-test.yaml',
-    kyvernoTest({ ...fields, exceptions: ['../policies/withdrawn.yaml'] }),
-  )
+  const named = { policies: ['../policies/a.yaml'], exceptions: ['../policies/withdrawn.yaml'] }
+  write('t/kyverno-test.yaml', kyvernoTest({ ...fields, ...named }))
   expect(await start('test @t')).toMatchObject({ code: 0 })
 })
 
-test.each(['lint', 'build --out @dist', 'deploy --target terraform'])(
-  '%s warns of a variable under the defaults of 0.7',
-  async (line) => {
-    const { code, said } = await run(line, VARIABLE, OLDER)
-    expect(said).toMatch(NAMES_VARIABLE)
-    // There is no Terraform to run.
-    if (!line.startsWith('deploy')) expect(code).toBe(0)
-  },
-)
-
-test.each([
-  [CURRENT, 2],
-  [OLDER, 0],
-])('a variable in a scanned policy is named (%j)', async (keys, code) => {
+test.each([PLAIN, undefined])('a variable in a scanned policy is an error (%j)', async (keys) => {
   const allowed = { ...POD, spec: { ...POD.spec, hostNetwork: false } }
   const files = { 'a.yaml': [withVariable(), allowed] }
   expect(await run('scan @given/a.yaml', files, keys)).toMatchObject({
-    code,
+    code: 2,
     said: expect.stringMatching(/a\.yaml:\d+.* has the Flux variable .* scan with --render/),
   })
 })
@@ -250,7 +219,7 @@ describe("the API server's own policies", () => {
     ['a variable', { ...LISTED, 'a.yaml': policy({}) }, NAMES_VARIABLE],
     ['a patch', { ...plain, 'kustomization.yaml': PATCHED['kustomization.yaml'] }, /has patches/],
   ])('are refused with %s too', async (_, files, names) => {
-    const ran = await run('scan @pod.yaml -p @given', files, CURRENT)
+    const ran = await run('scan @pod.yaml -p @given', files, PLAIN)
     expect(ran).toMatchObject({ code: 2, said: expect.stringMatching(names) })
   })
 
@@ -258,7 +227,7 @@ describe("the API server's own policies", () => {
     const policyRefs = [{ kind: 'ValidatingAdmissionPolicy', name: 'a' }]
     const more = { policyRefs, expiresAt: '2099-01-01T00:00:00Z', properties: { reason: 'old' } }
     const files = { ...plain, 'e.yaml': [{ ...EXCEPTION, spec: { ...EXCEPTION.spec, ...more } }] }
-    expect(await run('scan @pod.yaml -p @given', files, CURRENT)).toMatchObject({ code: 0 })
+    expect(await run('scan @pod.yaml -p @given', files, PLAIN)).toMatchObject({ code: 0 })
   })
 })
 
@@ -267,7 +236,7 @@ test("an app's kustomization beside the given policies does not refuse them", as
     'rules/a.yaml': LISTED['a.yaml'] ?? [],
     'app/kustomization.yaml': kustomization(['https://git.test/base'], { namespace: 'shop' }),
   }
-  expect(await run('scan @pod.yaml -p @given', files, CURRENT)).toMatchObject({ code: 1 })
+  expect(await run('scan @pod.yaml -p @given', files, PLAIN)).toMatchObject({ code: 1 })
 })
 
 test("a repository's tests do not withdraw the exceptions of its policy folder", async () => {
@@ -276,7 +245,7 @@ test("a repository's tests do not withdraw the exceptions of its policy folder",
     'rules/e.yaml': [EXCEPTION],
     'tests/kyverno-test.yaml': kyvernoTest({ exceptions: ['../rules/e.yaml'] }),
   }
-  expect(await run('scan @pod.yaml -p @given', files, CURRENT)).toMatchObject({ code: 0 })
+  expect(await run('scan @pod.yaml -p @given', files, PLAIN)).toMatchObject({ code: 0 })
 })
 
 const LABELS = { labels: [{ pairs: { team: 'shop' } }] }
@@ -319,13 +288,13 @@ describe('a glob', () => {
 
   // biome-ignore format: one row per line
   test.each<[string, string, Files, string | undefined, number]>([
-    ['is refused for a withdrawn exception', '-p @given/*.yaml', WITHDRAWN, CURRENT, 2],
-    ['is refused for one below a kustomization that it skips', '-p @given/*/rules/*', nested, CURRENT, 2],
-    ['applies no withdrawn exception without a config', '-p @given/**', WITHDRAWN, undefined, 1],
+    ['is refused for a withdrawn exception', '-p @given/*.yaml', WITHDRAWN, PLAIN, 2],
+    ['is refused for one below a kustomization that it skips', '-p @given/*/rules/*', nested, PLAIN, 2],
+    ['is refused for one without a config', '-p @given/**', WITHDRAWN, undefined, 2],
     ['applies none among the scanned files', '@given/*.yaml', WITHDRAWN, undefined, 1],
-    ['may take some of the listed files', '-p @given/a*.yaml', two, CURRENT, 1],
-    ['may skip a withdrawn exception', '-p @given/a*.yaml', WITHDRAWN, CURRENT, 1],
-    ['yields to a file that is named', '-p @given/*.yaml -p @given/withdrawn.yaml', WITHDRAWN, CURRENT, 0],
+    ['may take some of the listed files', '-p @given/a*.yaml', two, PLAIN, 1],
+    ['may skip a withdrawn exception', '-p @given/a*.yaml', WITHDRAWN, PLAIN, 1],
+    ['yields to a file that is named', '-p @given/*.yaml -p @given/withdrawn.yaml', WITHDRAWN, PLAIN, 0],
   ])('%s', async (_, paths, files, keys, code) => {
     const ran = await run(`scan @pod.yaml ${paths}`, files, keys)
     expect(ran).toMatchObject({ code })
@@ -340,7 +309,7 @@ test.each([
 ])('joined files load if a later one has a byte order mark before %s', async (_, start) => {
   const [first, second] = [IDLE['idle.yaml'][0], rule('a')].map((each) => stringify(each))
   const files = { 'all.yaml': `${first}\n---\n\ufeff${start}${second}` }
-  expect(await run('lint', files, CURRENT)).toMatchObject({ code: 0 })
+  expect(await run('lint', files, PLAIN)).toMatchObject({ code: 0 })
   for (const line of ['scan @pod.yaml', 'audit -f @pod.yaml', 'scan @pod.yaml -p @given'])
-    expect(await run(line, files, CURRENT)).toMatchObject({ code: 1 })
+    expect(await run(line, files, PLAIN)).toMatchObject({ code: 1 })
 })

@@ -2,12 +2,13 @@ import { describe, expect, test } from 'vitest'
 import type { AdmissionRequest } from '#shared/admission/types.ts'
 import { createEngine } from '#shared/engine/engine.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
+import { ANY_REACH } from '#shared/policy/types.ts'
 import { sampleRequest } from '#test/fakes/review.ts'
 import { callFor, said } from '#test/fakes/world.ts'
 import { checks, FAILED, matching, when } from '#test/shared/engine/validating/setup.ts'
 import { listed, load, policyDocument, validatingDocument } from '../documents.ts'
 
-const CONFINING: LoadOptions = { confinesExceptions: true, now: Date.parse('2027-01-01') }
+const TODAY: LoadOptions = { now: Date.parse('2027-01-01') }
 const IN_SHOP = 'request.namespace == "shop"'
 const RULE = { kind: 'ValidatingPolicy', name: 'rule' }
 const OWN_RULE = { kind: 'NamespacedValidatingPolicy', name: 'rule' }
@@ -22,7 +23,7 @@ const exception = (spec: object = {}, policyRefs: object[] = [RULE]) => ({
 
 /** `loads`, `refused` if the exception is attached to nothing for its scope, or else the errors. */
 async function tryLoading(documents: readonly object[], options: LoadOptions = {}) {
-  const { errors, policies } = await load(documents, { ...CONFINING, ...options })
+  const { errors, policies } = await load(documents, { ...TODAY, ...options })
   if (errors.length === 0) return 'loads'
   const isRefused =
     errors.every(({ message }) => message.includes('clusterWide')) &&
@@ -109,7 +110,7 @@ describe('an exception in shop to a cluster-wide policy', () => {
     ['loads', 'it has expired', { expiresAt: '2026-12-31T00:00:00Z' }, {}],
     ['refused', 'it expires at this instant', { expiresAt: '2027-01-01T00:00:00Z' }, {}],
     ['loads', 'the config ignores it', {}, { exceptions: { namespaces: ['bank'] } }],
-    ['loads', 'the config has older defaults', {}, { confinesExceptions: false }],
+    ['loads', 'there is no config', {}, { exceptions: ANY_REACH }],
   ])('%s if %s', async (result, _, spec, options) => {
     const wide = exception(spec, [{ kind: 'ImageValidatingPolicy', name: 'must-sign' }])
     expect(await tryLoading([policyDocument(), wide], options)).toBe(result)
@@ -179,13 +180,6 @@ test.each<[string, string, string[], object[], LoadOptions]>([
     [],
     [{ kind: 'ValidatingAdmissionPolicy', name: 'a' }],
     {},
-  ],
-  [
-    'loads',
-    'a kind that the config leaves out',
-    [],
-    [RULE],
-    { missingOptIns: ['validatingPolicies'] },
   ],
 ])(
   'an exception without conditions %s if it names the policy of %s',
@@ -258,7 +252,7 @@ describe('an exception that has loaded changes no verdict outside its namespace'
     ],
   ])('%s', async (_, conditions, request, validation, expected) => {
     const policy = validatingDocument({ ...matching(EVERYTHING), ...checks(validation) })
-    const { policies, errors } = await load([policy, exception(when(...conditions))], CONFINING)
+    const { policies, errors } = await load([policy, exception(when(...conditions))], TODAY)
     expect(listed(errors)).toEqual([])
     const engine = await createEngine({
       policies,
@@ -273,6 +267,9 @@ describe('an exception that has loaded changes no verdict outside its namespace'
 
 test('confining an exception changes no hash, so that no entry of the verified list ends', async () => {
   const documents = [validatingDocument(), exception(when(IN_SHOP))]
-  const [before, after] = await Promise.all([load(documents), load(documents, CONFINING)])
+  const [before, after] = await Promise.all([
+    load(documents, { exceptions: ANY_REACH }),
+    load(documents),
+  ])
   expect(after.policies.map(({ hash }) => hash)).toEqual(before.policies.map(({ hash }) => hash))
 })

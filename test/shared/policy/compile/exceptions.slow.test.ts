@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
-import type { CompiledPolicy } from '#shared/policy/types.ts'
+import { ANY_REACH, type CompiledPolicy } from '#shared/policy/types.ts'
 import { scale } from '#test/runner/random.ts'
 import { load, policyDocument, said } from '../documents.ts'
 
@@ -28,10 +28,9 @@ const inNamespace = (namespace: string, spec: object = {}) => ({
 })
 const NAMESPACED_REF = [{ kind: 'NamespacedImageValidatingPolicy', name: 'must-sign' }]
 
-/** Silences the note that is about all exceptions. */
-const QUIET: LoadOptions = { now: NOW, exceptions: { namespaces: ['*'] } }
+const WITHOUT_CONFIG: LoadOptions = { now: NOW, exceptions: ANY_REACH }
 
-async function attached(documents: object[], options: LoadOptions = QUIET) {
+async function attached(documents: object[], options: LoadOptions = WITHOUT_CONFIG) {
   const { policies, errors, warnings } = await load(documents, options)
   expect(said(errors)).toEqual([])
   const names = (policy: CompiledPolicy) => policy.exceptions.map(({ name }) => name)
@@ -67,16 +66,6 @@ describe('an exception', () => {
         expiresAt: Date.UTC(2027, 0, 30, 23),
       },
     ])
-  })
-
-  test('says nothing about images with an empty list, as upstream', async () => {
-    const { policies } = await attached([
-      exceptionDocument({ images: [], allowedValues: [] }),
-      policyDocument(),
-    ])
-    expect(policies[0]?.exceptions).toMatchObject([{ reportResult: 'skip' }])
-    expect(Object.keys(policies[0]!.exceptions[0]!)).not.toContain('images')
-    expect(Object.keys(policies[0]!.exceptions[0]!)).not.toContain('allowedValues')
   })
 
   test('goes with the variants for Pod controllers, its expressions as they are', async () => {
@@ -131,13 +120,6 @@ describe('an exception', () => {
     ])
   })
 
-  test.each([[[]], [null]])('whose last image was deleted warns of %j', async (images) => {
-    const { warnings } = await attached([exceptionDocument({ images }), policyDocument()])
-    const message =
-      'an empty list exempts every image: delete the exception, or remove this key if you mean that'
-    expect(warnings).toEqual([note('spec.images', message)])
-  })
-
   test.each<[string, object, string | undefined]>([
     ['whose images are an empty list is refused', { images: [] }, 'images'],
     ['whose last image was deleted is refused', { images: null }, 'images'],
@@ -152,9 +134,9 @@ describe('an exception', () => {
     ['with a value and no image loads', { images: [], allowedValues: ['a'] }, undefined],
     ['with an image and no value loads', { images: ['a.io/b:*'], allowedValues: null }, undefined],
     ['with neither key loads', {}, undefined],
-  ])('%s under the newest defaults', async (_, spec, key) => {
+  ])('%s, even without a config', async (_, spec, key) => {
     const { errors, policies } = await load([exceptionDocument(spec), policyDocument()], {
-      refusesEmptiedExceptions: true,
+      exceptions: ANY_REACH,
       now: NOW,
     })
     const message = expect.stringMatching(/^the list is empty, .*: delete the exception$/)
@@ -185,24 +167,6 @@ describe('an exception', () => {
 
 describe('whom an exception reaches', () => {
   const NOTHING = 'spec.policyRefs[0]'
-
-  test('a cluster policy from every namespace, which is said once', async () => {
-    const { names, warnings } = await attached(
-      [
-        exceptionDocument({}, { name: 'a' }),
-        exceptionDocument({}, { name: 'b' }),
-        policyDocument(),
-      ],
-      {},
-    )
-    expect(names).toEqual([['shop/a', 'shop/b']])
-    expect(warnings).toEqual([
-      note(
-        'metadata',
-        'the config accepts exceptions with any metadata.namespace; to accept only some namespaces, set exceptions.namespaces in the config',
-      ),
-    ])
-  })
 
   test('nobody from a namespace that may hold none', async () => {
     const { names, warnings } = await attached([exceptionDocument(), policyDocument()], {
@@ -245,7 +209,7 @@ describe('whom an exception reaches', () => {
   test('namespaced policies everywhere where the config says so', async () => {
     const { names, warnings } = await attached(
       [exceptionDocument({ policyRefs: NAMESPACED_REF }), inNamespace('bank'), inNamespace('shop')],
-      { exceptions: { namespaces: ['shop'], crossNamespace: true } },
+      { exceptions: { namespaces: ['shop'], crossNamespace: true, clusterWide: ['shop'] } },
     )
     expect(names).toEqual([['shop/excuse'], ['shop/excuse']])
     expect(warnings).toEqual([])
@@ -284,7 +248,7 @@ describe('whom an exception reaches', () => {
   test('nothing is said of a policy that has an error of its own', async () => {
     const { errors, warnings } = await load(
       [exceptionDocument(), policyDocument({ validations: 7 })],
-      QUIET,
+      WITHOUT_CONFIG,
     )
     expect(errors).toHaveLength(1)
     expect(warnings).toEqual([])
@@ -380,7 +344,9 @@ describe('an exception that is wrong', () => {
     expect(said((await load([document, policyDocument()])).errors)).toMatchObject([
       { code: 'POLICY_UNSUPPORTED', path: 'spec.evaluationMode' },
     ])
-    expect((await load([document, policyDocument()], { jsonMode: true })).errors).toEqual([])
+    expect(
+      (await load([document, policyDocument()], { ...WITHOUT_CONFIG, jsonMode: true })).errors,
+    ).toEqual([])
   })
 
   test('twice in one namespace names both places', async () => {
@@ -390,7 +356,7 @@ describe('an exception that is wrong', () => {
       exceptionDocument(),
       policyDocument(),
     ]
-    expect(said((await load(documents)).errors)).toEqual([
+    expect(said((await load(documents, WITHOUT_CONFIG)).errors)).toEqual([
       {
         code: 'POLICY_INVALID',
         path: 'metadata.name',

@@ -1,10 +1,11 @@
 import { describe, expect, test } from 'vitest'
 import { IMAGE_VOLUMES } from '#shared/policy/analysis/image-volumes.ts'
+import { ANY_REACH } from '#shared/policy/types.ts'
 import { applying } from '#test/fakes/pod-mutations.ts'
 import { load, POD_RULE, policyDocument, validatingDocument } from '../documents.ts'
 
 async function notesOn(...documents: object[]): Promise<string[]> {
-  const { errors, warnings } = await load(documents)
+  const { errors, warnings } = await load(documents, { exceptions: ANY_REACH })
   expect(errors).toEqual([])
   return warnings
     .filter(({ message }) => message.includes('has the field'))

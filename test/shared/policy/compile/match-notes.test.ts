@@ -1,11 +1,12 @@
 import { describe, expect, test } from 'vitest'
+import { ANY_REACH } from '#shared/policy/types.ts'
 import { applying } from '#test/fakes/pod-mutations.ts'
 import { load, POD_RULE, policyDocument, validatingDocument } from '../documents.ts'
 
 const DIGEST = `sha256:${'a'.repeat(64)}`
 
 async function notesOn(documents: object[], field: RegExp): Promise<string[]> {
-  const { errors, warnings } = await load(documents)
+  const { errors, warnings } = await load(documents, { exceptions: ANY_REACH })
   expect(errors).toEqual([])
   return warnings.filter(({ path }) => field.test(path)).map(({ message }) => message)
 }

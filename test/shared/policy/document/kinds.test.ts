@@ -6,7 +6,7 @@ const GROUP = 'policies.kyverno.io'
 const ONLY =
   'only ImageValidatingPolicy, NamespacedImageValidatingPolicy, ValidatingPolicy, NamespacedValidatingPolicy, MutatingPolicy, NamespacedMutatingPolicy and PolicyException of policies.kyverno.io can be loaded'
 const ADVICE =
-  '; move it out of the policy folder, or to skip only such kinds, set all of these in the config: ignoreOtherKinds: true, validatingPolicies: true, mutatingPolicies: true'
+  '; move it out of the policy folder, or to skip such kinds, set ignoreOtherKinds: true in the config'
 
 async function loaded(about: object, options?: LoadOptions) {
   const { policies, errors, warnings } = await load([{ ...policyDocument(), ...about }], options)

@@ -142,23 +142,20 @@ const TO_COPY = {
   spec: { policyRefs: [{ kind: 'ValidatingPolicy', name: 'old' }] },
 }
 
-test.each<[string, object[], string, string[]]>([
-  ['one for all namespaces', [inNamespace('tenant')], '*', ['tenant/try']],
-  ['one for another namespace', [forShop('kyverno')], '*', ['kyverno/try']],
-  ['none that stays in its namespace', [forShop('shop')], '*', []],
-  [
-    'one that is only to be copied',
-    [forShop('kyverno'), TO_COPY],
-    '*',
-    ['kyverno/try', 'tenant/new'],
-  ],
-  ['none that Kyverno ignores', [inNamespace('tenant'), TO_COPY], 'kyverno', []],
-])('migrate says to list %s, and a new project loads the result', async (_, given, read, keys) => {
+// biome-ignore format: one row per line
+test.each<[string, object[], string, object | undefined]>([
+  ['lists one for all namespaces', [inNamespace('tenant')], '*', { clusterWide: ['tenant/try'] }],
+  ['names the namespace of one that is for another', [forShop('kyverno')], '*', { central: 'kyverno' }],
+  ['names only one such namespace', [forShop('kyverno'), forShop('lab')], '*', { central: 'kyverno', clusterWide: ['lab/try'] }],
+  ['says nothing of one that stays in its namespace', [forShop('shop')], '*', undefined],
+  ['lists one that is only to be copied', [forShop('kyverno'), TO_COPY], '*', { central: 'kyverno', clusterWide: ['tenant/new'] }],
+  ['says nothing of one that Kyverno ignores', [inNamespace('tenant'), TO_COPY], 'kyverno', undefined],
+])('migrate %s, and a project loads the result', async (_, given, read, settings) => {
   const { hints, written } = await translated([POLICY, ...given], '1.18', reading(read))
   const [, pasted = '{}'] = /`(exceptions: .+)`/.exec(hints.join('\n')) ?? []
   const { exceptions } = parse(pasted)
-  expect(exceptions?.clusterWide ?? []).toEqual(keys)
-  expect((await load(written, { confinesExceptions: true, exceptions })).errors).toEqual([])
+  expect(exceptions).toEqual(settings)
+  expect((await load(written, { exceptions })).errors).toEqual([])
 })
 
 test('migrate says what to list also if there is nothing to translate', async () => {

@@ -1,7 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
-import { ANY_ATTESTATION } from '#shared/policy/default-deny.ts'
 import { listPodCalls } from '#shared/tools/webhook/calls.ts'
 import { generateWebhooks } from '#shared/tools/webhook/generate.ts'
 import { saved } from '../../saved-project.ts'
@@ -9,7 +8,7 @@ import { clusterPolicy, migrated, yamlOf } from '../world.ts'
 import { is, kinds, objectOf, oldPolicy, play, pod, type Row, translated } from './setup.ts'
 
 const OPTIONS = {
-  ...ANY_ATTESTATION,
+,
   target: { kind: 'url', base: 'https://admission.test' },
 } as const
 const OWNED = { pattern: { metadata: { labels: { owner: '?*' } } } }
@@ -42,20 +41,16 @@ describe('rules for Pods', () => {
     ],
   ]
 
-  test.each([
-    [false, 1],
-    [true, 2],
-  ])('with trialUntilDeny: %s, share %i webhooks', async (trialUntilDeny, count) => {
+  test('share one webhook, and those on trial another', async () => {
     const policies = await load(
       VARIED.map(([validate, rule, spec], at) =>
         oldPolicy(validate, rule, spec, { name: `p${at}` }),
       ),
     )
-    const options = { ...OPTIONS, trialUntilDeny }
-    const { webhooks } = (await generateWebhooks(policies, options)).validating
+    const { webhooks } = (await generateWebhooks(policies, OPTIONS)).validating
     const forCreations = webhooks.filter(({ rules }) => rules[0]?.operations.includes('CREATE'))
-    expect(forCreations).toHaveLength(count)
-    expect(await listPodCalls(policies, options)).toHaveLength(count)
+    expect(forCreations).toHaveLength(2)
+    expect(await listPodCalls(policies, OPTIONS)).toHaveLength(2)
   })
 })
 

@@ -11,11 +11,6 @@ describe('metadata that is wrong', () => {
       message: 'Invalid value: "A": must be a DNS-1123 subdomain',
     },
     {
-      metadata: { name: 'a', namespace: 'b' },
-      path: 'metadata.namespace',
-      message: 'Forbidden: this kind of policy belongs to the whole cluster',
-    },
-    {
       metadata: { name: 'a', label: {} },
       path: 'metadata.label',
       message: 'unknown field "label"; did you mean "labels"?',
@@ -30,9 +25,9 @@ describe('metadata that is wrong', () => {
     expect(said(errors)).toEqual([{ code: 'POLICY_INVALID', path, message }])
   })
 
-  test("kustomize's namespace on a cluster-wide policy is dropped under the defaults of 0.7", async () => {
+  test("kustomize's namespace on a cluster-wide policy is dropped", async () => {
     const document = { ...policyDocument(), metadata: { name: 'a', namespace: 'kyverno' } }
-    const { policies, errors, warnings } = await load([document], { dropsStrayNamespace: true })
+    const { policies, errors, warnings } = await load([document])
     expect([errors, policies[0]?.name, policies[0]?.namespace]).toEqual([[], 'a', undefined])
     expect(said(warnings)).toMatchObject([{ path: 'metadata.namespace' }])
   })
