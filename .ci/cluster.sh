@@ -31,7 +31,7 @@ run_part() {
   while read -r file; do
     if is_in_part "$file" "$1"; then files+=("$file"); fi
   done < <(find test/cluster -name '*.test.ts' | sort)
-  need_cluster_programs
+  need_programs
   on_newest suite 1800 "test:cluster@$1" "${files[@]}"
 }
 
@@ -61,7 +61,7 @@ on_older() {
   local files=("${@:2}")
   files=("${files[@]/#/test/cluster/}")
   if ! is_wanted "test:cluster@$1"; then return; fi
-  need_cluster_programs
+  need_programs
   if ! has_program "kubernetes/$1/bin/kube-apiserver" "test:cluster@$1"; then return; fi
   COUNTERSIGN_CASES=$cases KUBEBUILDER_ASSETS=$programs/kubernetes/$1/bin:$programs/bin suite 1200 "test:cluster@$1" "${files[@]/%/.test.ts}"
 }
@@ -107,21 +107,13 @@ job_node() {
 
 job_cluster() {
   local part
-  need_cluster_programs
-  # These tests often wait for a control plane, so the other programs compile in that time.
-  install_programs background
+  need_programs
   # In one step, the files share more control planes, and only one file runs alone at the end.
   if [ -z "$TEST_FULL" ] || is_named test:cluster; then on_newest suite 2700 test:cluster; fi
   if [ -n "$TEST_FULL" ]; then
-    for part in "${suite_parts[@]}" "${older_parts[@]}"; do "job_$part"; done
-  fi
-  job_clients
-  if [ -n "$TEST_FULL" ]; then
-    job_cosign-3.1
-    job_gitops
-    job_node
+    for part in "${cluster_parts[@]}"; do "job_$part"; done
   else
-    # Each then has one file, and a network of its own.
-    beside job_gitops job_node
+    # The node's suite has one file, and a network of its own.
+    beside job_node job_clients
   fi
 }

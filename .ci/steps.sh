@@ -16,6 +16,8 @@ reports=()
 all_jobs=(check bundles cluster package)
 # The caller's parts of the job cluster. Each can be named like a job.
 cluster_parts=()
+# The caller's seconds for each step of a default run. A slow machine is no fault of a change, so a step that takes longer only says so.
+declare -A budgets=()
 # The process of each step that was started in the background, by the step's name.
 declare -A started=()
 # The installs among them. A test that fails is never tried again.
@@ -62,6 +64,13 @@ beside() {
   "$1"
 }
 
+# alone COMMAND…: pauses what runs in the background, for a step that measures time. timeout gives each a process group.
+alone() {
+  signal_background STOP
+  "$@"
+  signal_background CONT
+}
+
 # finish SECONDS NAME COMMAND…: runs a step, or waits for it and prints its output if it has been started.
 finish() {
   local process=${started[$2]-} code
@@ -76,8 +85,15 @@ finish() {
   timeout "$1" "${@:3}"
 }
 
+signal_background() {
+  local process
+  for process in "${started[@]}"; do kill "-$1" -- "-$process" 2>/dev/null; done
+}
+
 stop_background() {
-  for process in "${started[@]}"; do kill "$process" 2>/dev/null; done
+  signal_background TERM
+  # A paused process ends only when it goes on.
+  signal_background CONT
 }
 
 # always SECONDS NAME COMMAND…: a step that others need, such as an install, and that --only does not leave out.
@@ -129,11 +145,25 @@ suite() {
   if [ "$failed" -ne "$before" ]; then note_for_repeat "$name" "${again[@]}"; fi
 }
 
+# print_time NAME SECONDS [BUDGET]
+print_time() {
+  local budget=${3-} remark=
+  if [ -n "$TEST_FULL" ]; then budget=; fi
+  if [ -n "$budget" ] && [ "$2" -gt "$budget" ]; then remark='  over its budget'; fi
+  printf '%-24s %5s %6s%s\n' "$1" "$2" "$budget" "$remark"
+}
+
 print_times() {
+  local at budget total=0
   printf '\nSlowest test files, in seconds:\n'
   node .ci/reports.mjs slowest "${reports[@]}"
-  printf '\nSteps, in seconds. An install or a step beside others counts only while the run waits for it.\n'
-  printf '%-24s %5s\n' "${times[@]}" total "$SECONDS"
+  printf '\nSteps, in seconds, with their budgets in a default run. An install or a step beside others counts only while the run waits for it.\n'
+  for ((at = 0; at < ${#times[@]}; at += 2)); do
+    budget=${budgets[${times[at]}]-}
+    total=$((total + ${budget:-0}))
+    print_time "${times[at]}" "${times[at + 1]}" "$budget"
+  done
+  print_time total "$SECONDS" "$total"
 }
 
 # runs JOB…: whether one of these jobs is part of this run.
@@ -156,7 +186,7 @@ print_left_out() {
   printf '\n== Left out\nJobs: %s\n' "${others[*]:-none}"
   if [ ${#only[@]} -ne 0 ]; then echo 'Steps and test files: all that --only does not name'; fi
   node .ci/reports.mjs left-out "${reports[@]}"
-  if [ -z "$TEST_FULL" ]; then echo 'Random cases, older versions of Kubernetes and the newest cosign: .ci/run --full tries more cases with a fresh seed, and those versions'; fi
+  if [ -z "$TEST_FULL" ]; then echo ".ci/run --full also has Argo CD and Flux, AWS's runtime client, older versions of Kubernetes, the newest cosign, and more random cases from a fresh seed"; fi
 }
 
 refuse() {

@@ -37,11 +37,13 @@ jobs:
     container:
       image: node:26-bookworm
       # Docker's defaults forbid the namespaces in which test:gitops runs.
-      options: ${{ (matrix.job == 'cluster' || matrix.job == 'gitops') && '--privileged' || '' }}
+      options: ${{ matrix.job == 'gitops' && '--privileged' || '' }}
     # A job is meant to take an hour at most. Without the cache, it compiles the programs first.
     timeout-minutes: 120
     env:
       NEEDS_PROGRAMS: ${{ matrix.job != 'check' && matrix.job != 'bundles' }}
+      # A called workflow has its caller's event, which for a release is the push of a tag.
+      FULL: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' || github.ref_type == 'tag') && 'true' || '' }}
     steps:
       - uses: actions/checkout@d23441a48e516b6c34aea4fa41551a30e30af803 # v6.1.0
         with:
@@ -64,13 +66,11 @@ jobs:
           key: programs-bookworm-${{ hashFiles('.ci/programs', '.ci/kubernetes/**', 'test/clients/parts/aws-signer-judge/**') }}
           # From an earlier cache, .ci/programs installs only the part that has changed.
           restore-keys: programs-bookworm-
-      # The contract suite compiles AWS's runtime client.
-      - if: matrix.job == 'bundles'
+      # In a full run, the contract suite compiles AWS's runtime client.
+      - if: matrix.job == 'bundles' && env.FULL
         run: apt-get -qq update && apt-get -qq install --no-install-recommends cmake
       # The checkout belongs to another user than the container's, and the package suite clones it.
       - run: git config --global --add safe.directory '*'
       - run: .ci/run ${FULL:+--full} "$JOB"
         env:
           JOB: ${{ matrix.job }}
-          # A called workflow has its caller's event, which for a release is the push of a tag.
-          FULL: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' || github.ref_type == 'tag') && 'true' || '' }}

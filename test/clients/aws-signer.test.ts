@@ -1,3 +1,4 @@
+// @module-tag full
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { toBase64 } from '#shared/bytes.ts'

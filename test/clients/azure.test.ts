@@ -8,6 +8,7 @@ import { ROOT } from '#test/docs/pages.ts'
 import { reroutedTo } from '#test/docs/terminal.ts'
 import { type CloudEmulator, startClouds } from '#test/fakes/clouds.ts'
 import { startProxy } from '#test/fakes/proxy.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { testVariants } from '#test/runner/variants.ts'
 import { IS_COSIGN_3_1 } from './parts/cosign-version.ts'
 import {
@@ -69,7 +70,7 @@ describeSigning('Azure Key Vault, as the fake has it', [], () => {
   test.skipIf(!existsSync(path.join(SDKS, 'node_modules'))).each([
     { login: 'secret', vault: VAULT, kind: 'P-521', algorithm: 'ES512', type: 'EC' },
     { login: 'workload', vault: HSM, kind: 2048, algorithm: 'RS256', type: 'RSA-HSM' },
-  ])("Azure's SDK works with $vault and a $login login", async (row) => {
+  ])("Azure's SDK works with $vault and a $login login", FULL_ONLY, async (row) => {
     const { login, vault, kind, algorithm, type } = row
     const older = Array.from({ length: 30 }, () => clouds.keyVault.addVersion(login))
     Object.assign(older[0]!.attributes, { enabled: false, exp: 1_800_000_000 })

@@ -1,3 +1,4 @@
+// @module-tag full
 import { beforeAll, expect, test } from 'vitest'
 import { OCI_INDEX } from '#shared/registry/manifest.ts'
 import type { Descriptor } from '#shared/registry/types.ts'

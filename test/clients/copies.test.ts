@@ -1,3 +1,4 @@
+// @module-tag full
 import { mkdir, readFile } from 'node:fs/promises'
 import { beforeAll, expect, test } from 'vitest'
 import { pushImage } from '#cli/emulators/publish/image.ts'

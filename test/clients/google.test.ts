@@ -19,6 +19,7 @@ import {
 } from '#test/fakes/google/logins.ts'
 import { type FakeGoogle, startGoogle } from '#test/fakes/google/server.ts'
 import { startProxy } from '#test/fakes/proxy.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { testVariants } from '#test/runner/variants.ts'
 import {
   cosign,
@@ -60,6 +61,7 @@ describeSigning('Google Cloud KMS, as the fake has it', [], () => {
 
   test.skipIf(!existsSync(path.join(SDKS, 'node_modules')))(
     "Google's SDKs log in in every way, and read, list and sign",
+    FULL_ONLY,
     async () => {
       google.kms.addVersion('sdk').state = 'DISABLED'
       const older = google.kms.addVersion('sdk')

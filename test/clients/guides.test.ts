@@ -19,13 +19,14 @@ import { RUNNER_TOKEN, startIssuer } from '#test/fakes/oidc.ts'
 import { startProxy } from '#test/fakes/proxy.ts'
 import { signingConfigOf } from '#test/fakes/signing-services.ts'
 import { startTufMirror, TufRepository } from '#test/fakes/tuf.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { LOGIN, writeHtpasswd } from './parts/locked-registries.ts'
 import { serveMoto } from './parts/moto.ts'
 import { serveRegistry } from './parts/registries.ts'
 import { SIGSTORE_PROGRAMS, serveSigstore } from './parts/sigstore-services.ts'
 import { serveVault } from './parts/vault.ts'
 
-const PROGRAMS = ['docker-registry', 'moto_server', 'aws', 'vault', 'cosign', ...SIGSTORE_PROGRAMS]
+const PROGRAMS = ['docker-registry', 'moto_server', 'aws', 'vault', 'cosign']
 const REGISTRY = 'registry.example.com'
 /** Blocks that set up a cloud account or a login to Vault, or that need a cluster, a pipeline or a vendor's registry. */
 const NOT_RUN =
@@ -114,7 +115,7 @@ describe.skipIf(PROGRAMS.some(isMissing))('the guides on images print what they 
     await reader.follow(readGuide('signing'), [0, 0])
   })
 
-  test('with Azure Key Vault', async () => {
+  test('with Azure Key Vault', FULL_ONLY, async () => {
     const workspace = openWorkspace()
     const azure = { tenant: 'shop.example', clientId: 'app', clientSecret: 's3cr3t' }
     const google = { email: '', keyId: '', publicKey: generateKeyPairSync('ed25519').publicKey }
@@ -132,7 +133,7 @@ describe.skipIf(PROGRAMS.some(isMissing))('the guides on images print what they 
     await reader.follow(readGuide('keys', 'Azure'), [0])
   })
 
-  test('with Google Cloud KMS', async () => {
+  test('with Google Cloud KMS', FULL_ONLY, async () => {
     const workspace = openWorkspace()
     const google = await startGoogle()
     workspace.onClose(google.close)
@@ -142,7 +143,7 @@ describe.skipIf(PROGRAMS.some(isMissing))('the guides on images print what they 
     await reader.follow(readGuide('keys', 'Google Cloud'), [0])
   })
 
-  test('with Vault', async () => {
+  test('with Vault', FULL_ONLY, async () => {
     const workspace = openWorkspace()
     const { address, rootToken } = await serveVault(workspace)
     // cosign looks for a trusted root even when it needs none.
@@ -151,40 +152,52 @@ describe.skipIf(PROGRAMS.some(isMissing))('the guides on images print what they 
     await reader.follow(readGuide('keys', 'Vault'), [0])
   })
 
-  test('with the identity of a workflow', async () => {
-    const workspace = openWorkspace()
-    const issuer = await startIssuer()
-    const { fulcio, rekor, timestamps, trustedRoot } = await serveSigstore(workspace, issuer.url, {
-      [issuer.url]: { Type: 'github-workflow' },
-    })
-    const workflow = 'example/shop/.github/workflows/release.yaml@refs/heads/main'
-    const value = issuer.token({
-      ...{ repository: 'example/shop', ref: 'refs/heads/main', event_name: 'push' },
-      ...{ workflow: 'release', workflow_ref: workflow, job_workflow_ref: workflow },
-      ...{ sha: 'a', job_workflow_sha: 'a', workflow_sha: 'a', run_id: '1', run_attempt: '1' },
-      ...{ repository_id: '1', repository_owner: 'example', repository_owner_id: '1' },
-      ...{ repository_visibility: 'public', runner_environment: 'github-hosted', email: undefined },
-    })
-    const runner = await startEndpoints({ '/token': () => Response.json({ value }) })
-    const config = signingConfigOf({ fulcio, logs: [[rekor, 2]], timestamp: timestamps })
-    const root = JSON.stringify(trustedRoot)
-    const repository = new TufRepository()
-    repository.publish({
-      'signing_config.v0.2.json': utf8(JSON.stringify(config)),
-      'trusted_root.json': utf8(root),
-    })
-    const mirror = await startTufMirror(repository)
-    for (const { close } of [issuer, runner, mirror]) workspace.onClose(close)
-    const reader = await startReader(workspace, {
-      ACTIONS_ID_TOKEN_REQUEST_URL: `${runner.url}/token?api-version=2.0`,
-      ACTIONS_ID_TOKEN_REQUEST_TOKEN: RUNNER_TOKEN,
-      TUF_MIRROR: mirror.url,
-      TUF_ROOT_JSON: workspace.write('tuf-root.json', Buffer.from(repository.root).toString()),
-    })
-    // The local issuer and trusted root take the place of the public ones.
-    const page = readGuide('keyless')
-      .replaceAll('https://token.actions.githubusercontent.com', issuer.url)
-      .replace(/^( +)keyless:/m, `$1trustedRoot: { value: '${root}' }\n$&`)
-    await reader.follow(page, [0, 0])
-  })
+  test.skipIf(SIGSTORE_PROGRAMS.some(isMissing))(
+    'with the identity of a workflow',
+    FULL_ONLY,
+    async () => {
+      const workspace = openWorkspace()
+      const issuer = await startIssuer()
+      const { fulcio, rekor, timestamps, trustedRoot } = await serveSigstore(
+        workspace,
+        issuer.url,
+        {
+          [issuer.url]: { Type: 'github-workflow' },
+        },
+      )
+      const workflow = 'example/shop/.github/workflows/release.yaml@refs/heads/main'
+      const value = issuer.token({
+        ...{ repository: 'example/shop', ref: 'refs/heads/main', event_name: 'push' },
+        ...{ workflow: 'release', workflow_ref: workflow, job_workflow_ref: workflow },
+        ...{ sha: 'a', job_workflow_sha: 'a', workflow_sha: 'a', run_id: '1', run_attempt: '1' },
+        ...{ repository_id: '1', repository_owner: 'example', repository_owner_id: '1' },
+        ...{
+          repository_visibility: 'public',
+          runner_environment: 'github-hosted',
+          email: undefined,
+        },
+      })
+      const runner = await startEndpoints({ '/token': () => Response.json({ value }) })
+      const config = signingConfigOf({ fulcio, logs: [[rekor, 2]], timestamp: timestamps })
+      const root = JSON.stringify(trustedRoot)
+      const repository = new TufRepository()
+      repository.publish({
+        'signing_config.v0.2.json': utf8(JSON.stringify(config)),
+        'trusted_root.json': utf8(root),
+      })
+      const mirror = await startTufMirror(repository)
+      for (const { close } of [issuer, runner, mirror]) workspace.onClose(close)
+      const reader = await startReader(workspace, {
+        ACTIONS_ID_TOKEN_REQUEST_URL: `${runner.url}/token?api-version=2.0`,
+        ACTIONS_ID_TOKEN_REQUEST_TOKEN: RUNNER_TOKEN,
+        TUF_MIRROR: mirror.url,
+        TUF_ROOT_JSON: workspace.write('tuf-root.json', Buffer.from(repository.root).toString()),
+      })
+      // The local issuer and trusted root take the place of the public ones.
+      const page = readGuide('keyless')
+        .replaceAll('https://token.actions.githubusercontent.com', issuer.url)
+        .replace(/^( +)keyless:/m, `$1trustedRoot: { value: '${root}' }\n$&`)
+      await reader.follow(page, [0, 0])
+    },
+  )
 })

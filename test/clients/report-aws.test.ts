@@ -1,3 +1,4 @@
+// @module-tag full
 import { afterAll, beforeAll, describe, expect } from 'vitest'
 import { streamOf } from '#test/cli/commands/report-logs.ts'
 import { countersign } from '#test/cli/harness.ts'

@@ -303,6 +303,7 @@ describeSigning(
       expect(older.stderr).toContain(SIGN_SAYS.needsRekorV2)
     })
   },
+  FULL_ONLY,
 )
 
 // Rekor v1 needs Trillian and a database. The embedded one stands in, under the public host names.

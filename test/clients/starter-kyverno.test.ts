@@ -1,3 +1,4 @@
+// @module-tag full
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { renderDefaultDeny } from '#cli/common/sample-policies/default-deny.ts'

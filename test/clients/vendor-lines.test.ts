@@ -1,3 +1,4 @@
+// @module-tag full
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { type LocalRegistry, startRegistry } from '#cli/emulators/registry/server.ts'
 import { countersign } from '#test/cli/harness.ts'

@@ -16,9 +16,19 @@ has_program() { true; }
 read_arguments "$@"
 for job in "\${chosen[@]}"; do "job_$job"; done`
 
+const PRINT_BUDGETS = `source .ci/run
+for name in "\${!budgets[@]}"; do echo "$name=\${budgets[$name]}"; done`
+
+const PRINT_EXTRAS = `source .ci/run
+print() { echo "\${*:6}"; }
+read_arguments "$@"
+install_programs print`
+
 /** The steps of a run with these arguments, each with the test files that it names. */
-function listSteps(...args: string[]): string[] {
-  const output = execFileSync('bash', ['--norc', '-c', PRINT_STEPS, 'test', ...args], {
+const listSteps = (...args: string[]) => runBash(PRINT_STEPS, ...args)
+
+function runBash(script: string, ...args: string[]): string[] {
+  const output = execFileSync('bash', ['--norc', '-c', script, 'test', ...args], {
     cwd: ROOT,
     env: { PATH: process.env.PATH },
     encoding: 'utf8',
@@ -42,8 +52,30 @@ test.each([
 })
 
 test('the workflow takes the jobs of a full run whenever it passes --full', () => {
-  const [isFull] = /\(github\.event_name.*\)/.exec(ci.steps.at(-1).env.FULL)!
+  const [isFull] = /\(github\.event_name.*\)/.exec(ci.env.FULL)!
   expect(ci.strategy.matrix.job.replaceAll(/\s+/g, ' ')).toContain(`fromJSON( ${isFull} && '[`)
+})
+
+test('each step of a default run has a budget, and together they are at most an hour', () => {
+  const budgets = runBash(PRINT_BUDGETS).map((line) => line.split('='))
+  const installs = ['setup', 'deploy tools', 'browser', 'programs']
+  expect(budgets.map(([name]) => name).sort()).toEqual([...installs, ...listSteps()].sort())
+  expect(budgets.reduce((sum, [, seconds]) => sum + Number(seconds), 0)).toBeLessThanOrEqual(3600)
+})
+
+test('a full run has each suite of a default run', () => {
+  const listSuites = (...flags: string[]) => listSteps(...flags).map((step) => step.split('@')[0])
+  expect(listSuites('--full')).toEqual(expect.arrayContaining([...listSuites(), 'test:gitops']))
+})
+
+test.each([
+  ['a default run', '', ''],
+  ['a full run', '--full', 'cosign-3.1 kubernetes-1.36 kubernetes-1.30 argocd flux sigstore'],
+  ['a part on the newest Kubernetes', '--full story', ''],
+  ['the test of a release', '--full package', 'sigstore'],
+  ['Argo CD alone', 'gitops', 'argocd'],
+])('%s installs only the extra programs that it needs', (_, args, extras) => {
+  expect(runBash(PRINT_EXTRAS, ...args.split(' ').filter(Boolean))).toEqual([extras])
 })
 
 test('each file of the cluster suite is in exactly one part of a full run', () => {

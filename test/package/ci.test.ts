@@ -26,6 +26,10 @@ tests() { suite 100 test; }
 job_bundles() { beside first second; }
 job_package() { beside tests true; }
 job_cluster() { suite 1 test; }
+budgets=([slow]=0 ['the linter']=100)
+job_slow() { step 100 slow sleep 1; }
+ticks() { background 100 ticks bash -c 'while echo >>ticks; do sleep 0.01; done'; until [ -e ticks ]; do sleep 0.01; done; }
+job_paused() { ticks; alone step 100 paused bash -c 'sleep 0.5; rm ticks; sleep 0.5; test ! -e ticks'; ticks; }
 run_jobs "$@"`
 
 function createProject(files: Record<string, string>): Scratch {
@@ -148,6 +152,32 @@ test('a suite that outlasts its limit fails the run, which says so', () => {
     expect.stringContaining('test was stopped at its limit of 1 s'),
   ])
   expect(output).not.toContain('ENOENT')
+})
+
+test('a step that is over its budget says so, and passes', () => {
+  expect(runIn(createProject({}), ['slow'])).toEqual({
+    code: 0,
+    output: expect.stringMatching(/\nslow +\d+ +0 {2}over its budget\n/),
+  })
+})
+
+test('an install pauses for a step that runs alone, and then goes on', () => {
+  expect(runIn(createProject({}), ['paused']).code).toBe(0)
+})
+
+test.each([
+  ['is named', 3, [], 0, /second of CPU, and took:\n +3.0 s {2}cases\/a.test.ts\n/],
+  ['fails the run if it takes far more', 60, [], 1, /this file took 60 s of CPU/],
+  ['may take more in a full run', 60, ['--full'], 0, /3 passed/],
+])('a quick file that takes more than a second of CPU %s', (_, seconds, flags, code, output) => {
+  const project = createProject({
+    'vitest.config.ts': CONFIG.replace('root:', "setupFiles: ['test/runner/cpu-time.ts'], root:"),
+    'cases/a.test.ts': `${IMPORTS}test('works', () => { process.cpuUsage = () => ({ user: ${seconds}e6, system: 0 }) })`,
+  })
+  expect(runIn(project, ['check', ...flags])).toEqual({
+    code,
+    output: expect.stringMatching(output),
+  })
 })
 
 const GOOD = `${IMPORTS}test('passes', () => undefined)`

@@ -31,8 +31,8 @@ test.each([
 test('a full run is made each night, and has to pass before a release is published', () => {
   const { on, jobs } = parse(read(WORKFLOW))
   expect(on.schedule).toEqual([{ cron: expect.stringMatching(/^\d+ \d+ \* \* \*$/) }])
-  expect(jobs.ci.steps.at(-1)).toMatchObject({
-    run: expect.stringContaining('FULL:+--full'),
+  expect(jobs.ci.steps.at(-1).run).toContain('FULL:+--full')
+  expect(jobs.ci).toMatchObject({
     env: { FULL: expect.stringMatching(/event_name == 'schedule'.*ref_type == 'tag'/) },
   })
   expect(parse(read(RELEASE)).jobs).toMatchObject({

@@ -20,16 +20,25 @@ export let workspace: Workspace
 export const hosts = {} as Record<RegistryName, string>
 let pushes = 0
 
-/** Tests with both real registries; skipped where one of the programs is missing. */
-export function describeSigning(name: string, programs: readonly string[], tests: () => void) {
-  describe.skipIf([...REGISTRIES, 'cosign', 'cosign2', ...programs].some(isMissing))(name, () => {
-    beforeAll(async () => {
-      workspace = new Workspace()
-      for (const each of REGISTRIES) hosts[each] = await serveRegistry(workspace, each)
-    })
-    afterAll(() => workspace.close())
-    tests()
-  })
+/** Tests with both real registries; skipped where one of the programs is missing. `options` are those of `describe`. */
+export function describeSigning(
+  name: string,
+  programs: readonly string[],
+  tests: () => void,
+  options = {},
+) {
+  describe.skipIf([...REGISTRIES, 'cosign', 'cosign2', ...programs].some(isMissing))(
+    name,
+    options,
+    () => {
+      beforeAll(async () => {
+        workspace = new Workspace()
+        for (const each of REGISTRIES) hosts[each] = await serveRegistry(workspace, each)
+      })
+      afterAll(() => workspace.close())
+      tests()
+    },
+  )
 }
 
 /** A new repository in that registry. */
