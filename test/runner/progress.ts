@@ -6,11 +6,14 @@ import {
   type TestSuite,
 } from 'vitest/node'
 import { FULL_TAG, IS_FULL } from './full.ts'
-import { RANDOM_ENV } from './random.ts'
+import { IS_SCALED, RANDOM_ENV } from './random.ts'
+
+/** A file of `npm test` is named if it takes more CPU time than this, which is twice what it should. */
+const NAMED_CPU_SECONDS = 2
 
 /**
- * Starts the line of each finished file with "n of N", since vitest's own reporter counts files only on a terminal. Ends with what the run
- * left out, and after a failure with its seed.
+ * Starts the line of each finished file with "n of N", since vitest's own reporter counts files only on a terminal. Ends with the quick
+ * files that were not quick, what the run left out, and after a failure with its seed.
  */
 export class ProgressReporter extends DefaultReporter {
   #finished = 0
@@ -36,6 +39,7 @@ export class ProgressReporter extends DefaultReporter {
   override onTestRunEnd(...args: Parameters<DefaultReporter['onTestRunEnd']>): void {
     super.onTestRunEnd(...args)
     const [files, errors, outcome] = args
+    if (!IS_SCALED) this.#logCostlyFiles(files)
     const variants = files
       .flatMap(({ children }) => [...children.allTests()])
       .filter(({ tags }) => tags.includes(FULL_TAG))
@@ -48,6 +52,19 @@ export class ProgressReporter extends DefaultReporter {
     this.log(
       `To draw the same random cases again, set ${settings.map((pair) => pair.join('=')).join(' ')}`,
     )
+  }
+
+  #logCostlyFiles(files: readonly TestModule[]): void {
+    const costly = files
+      .map((file) => {
+        const { cpuSeconds = 0 } = file.meta() as { cpuSeconds?: number }
+        return { name: file.relativeModuleId, cpuSeconds }
+      })
+      .filter(({ cpuSeconds }) => cpuSeconds > NAMED_CPU_SECONDS)
+      .sort((a, b) => b.cpuSeconds - a.cpuSeconds)
+    if (costly.length > 0) this.log('Files that should take about one second of CPU, and took:')
+    for (const { name, cpuSeconds } of costly)
+      this.log(`${cpuSeconds.toFixed(1).padStart(6)} s  ${name}`)
   }
 
   protected override getEntityPrefix(entity: TestCase | TestModule | TestSuite): string {

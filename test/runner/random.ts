@@ -19,6 +19,9 @@ export const SEED = readSetting('TEST_SEED') ?? (IS_FULL ? randomInt(1, MAX_SEED
 
 const SCALE = readSetting('TEST_SCALE') ?? (IS_FULL ? FULL_SCALE : 1)
 
+/** Whether this run has more variants or cases than an ordinary one. */
+export const IS_SCALED = IS_FULL || SCALE > 1
+
 /** The variables that make another process draw the same cases as this one. */
 export const RANDOM_ENV = { TEST_SEED: String(SEED), TEST_SCALE: String(SCALE) }
 

@@ -58,7 +58,8 @@ test('no suite picks among the files of its folder', () => {
 
 // Where test files share a process, such a hook would run only for the first file that imports the module.
 test('no module that test files share in one process registers a hook when it is imported', () => {
-  // Vitest imports that setup file again for each test file.
-  const shared = notRun.filter((file) => !isIsolated(file) && file !== 'test/infra/setup.ts')
+  // Vitest imports these setup files again for each test file.
+  const setupFiles = ['test/infra/setup.ts', 'test/runner/cpu-time.ts']
+  const shared = notRun.filter((file) => !isIsolated(file) && !setupFiles.includes(file))
   expect(shared.filter((file) => /^(before|after)(All|Each)\(/m.test(read(file)))).toEqual([])
 })
