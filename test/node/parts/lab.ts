@@ -106,6 +106,8 @@ function writeProject({ workspace }: Sandbox, ca: string, publicKey: string): vo
   })
   const config = {
     policies: 'policies',
+    // A test adds `replacements` without a deployment, which must not change this.
+    pin: 'pods',
     endpoint: 'https://127.0.0.1:8443',
     outcomes: { key: { secrets: [{ id: '1', env: 'SEAL' }] } },
     registries: {

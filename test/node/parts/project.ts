@@ -53,8 +53,6 @@ export async function openProject(lab: Lab) {
   const credentials = [{ host: PRIVATE, usernameEnv: 'ROBOT', passwordEnv: 'PASSWORD' }]
   workspace.write('shop/countersign.yaml', {
     ...config,
-    deployCheck: 'stop',
-    staleWebhooks: 'evaluate',
     kms: { vault: { address: VAULT, tokenEnv: 'VAULT_TOKEN' } },
     clusters: [{ ...cluster, webhooks: { ...cluster.webhooks, namespaceSelector } }],
     registries: { allow: hosts, plainHttp: hosts, credentials },
