@@ -33,7 +33,7 @@ export async function renderChartValues(
   configFile: string,
 ): Promise<{ values: string; policies: string }> {
   const { deployment, policies } = await loadDeployment(configFile, onStderr(io, command))
-  const { warnings } = await checkDefaultDeny(deployment)
+  const warnings = await checkDefaultDeny(deployment)
   if (warnings.length > 0) io.err(`notes on ${policies}:\n${listWarnings(warnings)}`)
   const named = await readNamedFiles(deployment.config, path.dirname(configFile))
   const { policyOptions } = await readConfig(configFile)

@@ -1,7 +1,7 @@
 import { userNamed } from '#shared/tools/apiserver/input/user.ts'
+import { findUnrenderedInFiles } from '#shared/tools/scan/cluster/unrendered.ts'
 import type { ScanInput } from '#shared/tools/scan/input.ts'
 import { scanFiles } from '#shared/tools/scan/judge/scan.ts'
-import { findUnrenderedInFiles } from '#shared/tools/scan/read/unrendered.ts'
 import type { ScanReport } from '#shared/tools/scan/report.ts'
 import { abortable } from './abort.ts'
 import {

@@ -4,8 +4,8 @@ import { formatNote } from '#cli/config/policy-files.ts'
 import type { SourceFile, SourceGatherer } from '#cli/sources/gather.ts'
 import type { InputError } from '#shared/tools/apiserver/source.ts'
 import { isRule } from '#shared/tools/scan/cluster/kinds.ts'
+import { findUnrenderedInFiles } from '#shared/tools/scan/cluster/unrendered.ts'
 import { listManifests } from '#shared/tools/scan/read/manifests.ts'
-import { findUnrenderedInFiles } from '#shared/tools/scan/read/unrendered.ts'
 import type { ScanNotice } from '#shared/tools/scan/report.ts'
 
 interface Checked {

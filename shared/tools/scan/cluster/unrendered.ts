@@ -1,15 +1,15 @@
 import { formatPath } from '../../../policy/document/shape.ts'
 import type { InputError, InputObject } from '../../apiserver/source.ts'
-import { isRule, RULE_AND_POLICY_KINDS } from '../cluster/kinds.ts'
 import type { ScanFile } from '../input.ts'
-import { listManifests } from './manifests.ts'
+import { listManifests } from '../read/manifests.ts'
 import {
   adviseOptOut,
   describeVariable,
   isExported,
   listVariables,
   MAY_HAVE_VARIABLE,
-} from './variables.ts'
+} from '../read/variables.ts'
+import { isRule, RULE_AND_POLICY_KINDS } from './kinds.ts'
 
 const ADVICE = 'give it as your clusters get it, with the values filled in'
 
