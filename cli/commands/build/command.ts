@@ -81,7 +81,7 @@ async function run(io: Io, options: BuildCommandOptions): Promise<ExitCode> {
   const selected = cluster === undefined ? read : await selectClusters(read, cluster, config)
   const deployment = options.pinKeys ? await withKeys(io, selected) : selected
   const notes = target ? await checkTarget(target, { deployment, whole: read.config }, config) : []
-  const warnings = [...ofFiles, ...(await checkDefaultDeny(deployment)).warnings]
+  const warnings = [...ofFiles, ...(await checkDefaultDeny(deployment))]
   if (warnings.length > 0) io.err(`notes on ${policies}:\n${listWarnings(warnings)}`)
   notes.push(...findPlaceholders(deployment.config))
   if (notes.length > 0) io.err(`notes on ${config}:\n${listErrors(notes)}`)

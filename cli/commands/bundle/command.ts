@@ -77,7 +77,7 @@ async function make(io: Io, options: BundleOptions, now: number): Promise<ExitCo
   const times = getTimes(options, now)
   const signer = await createSigner(settings, read.config, { keyFile: options.key, env: io.env })
   const deployment = pinKeys ? await withKeys(io, read, now) : read
-  const warnings = [...ofFiles, ...(await checkDefaultDeny(deployment)).warnings]
+  const warnings = [...ofFiles, ...(await checkDefaultDeny(deployment))]
   if (warnings.length > 0) io.err(`notes on ${policies}:\n${listWarnings(warnings)}`)
   const text = await signBundle(createPayload(deployment, times), signer)
   const context = { config: read.config, platform: createPlatform(io, read.config), now }

@@ -3,7 +3,7 @@ import { type Diagnosis, fail } from '#cli/common/webhooks/diagnosis.ts'
 import type { Explanation } from '#functions/middleware/explanation.ts'
 import type { Phase } from '#shared/admission/response.ts'
 import { counted } from '#shared/numbers.ts'
-import { AUDIT_FINDINGS, AUDIT_MODE } from '#shared/policy/decide.ts'
+import { AUDIT_MODE } from '#shared/policy/decide.ts'
 import type { AcceptedResponse } from '#shared/tools/apiserver/webhooks/accepted.ts'
 import { diagnoseFindings } from './findings.ts'
 import { excerpt, failAsTooOld, failForStatus, type Probe, type Reviewed } from './probe.ts'
@@ -30,14 +30,10 @@ export function diagnosePhase(
     return fail(phase, what, 'the function failed: check its log')
   }
   const warned = warnings.length === 0 ? '' : `; warns: ${excerpt(warnings.join('; '))}`
-  // Under Audit, an unreachable registry appears only in this annotation.
-  const findings = allowed && warned === '' ? auditAnnotations[AUDIT_FINDINGS] : undefined
-  const audited =
-    findings === undefined ? '' : `; admitted under Audit: ${excerpt(String(findings))}`
   const explanation = readExplanation(reviewed.answered.text)
   if (explanation === undefined) return failAsTooOld(phase)
   const problems = listExplained(phase, reviewed.response, explanation, mutateErrors)
-  return diagnoseFindings(phase, `${found}${warned}${audited}`, problems, target)
+  return diagnoseFindings(phase, `${found}${warned}`, problems, target)
 }
 
 /** Validate reports every failure that mutate finds, so only errors are taken from mutate. */
