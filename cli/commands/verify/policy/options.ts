@@ -21,13 +21,13 @@ export function withPrintOptions(command: Command): Command {
       new Option(
         '--print-policy',
         'if the image verifies, print a policy that trusts this signer',
-      ).conflicts(['policy', 'attestor', 'any']),
+      ).conflicts(['policies', 'attestor', 'any']),
     )
     .addOption(
       new Option(
         '--add-to <file>',
         'if the image verifies, add this signer or --images to the printed policy in the file',
-      ).conflicts(['policy', 'attestor', 'any', 'outputFile']),
+      ).conflicts(['policies', 'attestor', 'any', 'outputFile']),
     )
     .option('--require-both', "write the policy even if another signer's policy matches the image")
     .option(
