@@ -232,7 +232,7 @@ test('neither the page nor its worker can reach a server', async () => {
 
 describe('countersign playground', () => {
   test('fills the page from files, whose text never becomes markup', async () => {
-    const { urlOf } = countersign('playground -f pod --with a b --out new/page.html', {
+    const { urlOf } = countersign('playground -f pod --existing a b --out new/page.html', {
       pod: `# ${MARKUP}\n${POD}`,
       a: policy('1 < 2', 'first'),
       b: policy(`1 > 2\n      message: ${JSON.stringify(MARKUP)}`),

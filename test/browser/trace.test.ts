@@ -10,7 +10,7 @@ import { legibilityOf, SCREENS } from './legibility.ts'
 
 function traceOf({ object = POD, cluster = '', answers = '"*": allow' }: PlaygroundState): string {
   const line =
-    'simulate -f pod.yaml --with cluster.yaml --answers answers.yaml --offline --html trace.html'
+    'simulate -f pod.yaml --existing cluster.yaml --answers answers.yaml --offline --html trace.html'
   const ran = countersign(line, {
     'pod.yaml': object,
     'cluster.yaml': cluster,

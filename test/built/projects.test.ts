@@ -33,16 +33,21 @@ describeVariants(
   [
     { name: 'init', make: initialised([], 'Audit'), denies: false, says: OF_INIT },
     { name: 'init, set to Deny', make: initialised([], 'Deny'), denies: true, says: OF_INIT },
-    { name: 'init --key', make: initialised(['--key'], 'Audit'), denies: false, says: OF_INIT },
     {
-      name: 'init --key, set to Deny',
-      make: initialised(['--key'], 'Deny'),
+      name: 'init --local-key',
+      make: initialised(['--local-key'], 'Audit'),
+      denies: false,
+      says: OF_INIT,
+    },
+    {
+      name: 'init --local-key, set to Deny',
+      make: initialised(['--local-key'], 'Deny'),
       denies: true,
       says: OF_INIT,
     },
     { name: 'infra/', make: shipped, denies: true, says: OF_INFRA },
   ],
-  ({ name }) => ['init', 'init --key, set to Deny', 'infra/'].includes(name),
+  ({ name }) => ['init', 'init --local-key, set to Deny', 'infra/'].includes(name),
 )('the project of $name', ({ make, denies, says }) => {
   const registries = createRegistries()
   let folder: string

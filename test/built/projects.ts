@@ -29,7 +29,7 @@ export function initialised(flags: readonly string[], action: 'Audit' | 'Deny'):
       /validationActions: \[Audit\]/,
       `validationActions: [${action}]`,
     )
-    const signer = flags.includes('--key')
+    const signer = flags.includes('--local-key')
       ? localSigner(createPrivateKey(await readFile(path.join(folder, 'image-signing.key'))))
       : await newKmsSigner(kms, 'alias/image-signing')
     return { cluster, token, signers: [signer] }

@@ -12,6 +12,7 @@ import path from 'node:path'
 import { getCluster } from '#cli/commands/test/requests.ts'
 import { runTest, type TestRun } from '#cli/commands/test/run.ts'
 import { createTestClients } from '#cli/common/local/clients.ts'
+import { ANY_REACH } from '#shared/policy/types.ts'
 import { type SuiteResult, Tally } from '#test/conformance/cel.ts'
 import { KYVERNO_DEVIATIONS } from '#test/conformance/kyverno-deviations.ts'
 import {
@@ -116,9 +117,8 @@ export async function runCliCase(
 ): Promise<TestRun> {
   const now = () => NOW
   return runTest(file, {
-    load: { trustedRoot: () => trustedRoot },
+    load: { exceptions: ANY_REACH, trustedRoot: () => trustedRoot },
     warn: () => undefined,
-    signers: undefined,
     engine: async (_, { existing }) => {
       const { live } = await createTestClients({
         fetch: registries.fetch,

@@ -3,6 +3,7 @@ import { getCluster } from '#cli/commands/test/requests.ts'
 import { runTest } from '#cli/commands/test/run.ts'
 import { createTestClients, NO_FETCH } from '#cli/common/local/clients.ts'
 import { findTests, TEST_FILE } from '#cli/common/test-file.ts'
+import { ANY_REACH } from '#shared/policy/types.ts'
 import { type SuiteResult, Tally } from './cel.ts'
 
 /** Runs a folder of tests from Kyverno's library as `countersign test` does. */
@@ -19,9 +20,8 @@ export async function runKyvernoLibrary(casesDir: string, folder: string): Promi
       error,
       faults = [],
     } = await runTest(file, {
-      load: {},
+      load: { exceptions: ANY_REACH },
       warn: () => undefined,
-      signers: undefined,
       engine: async (_, { existing }) => {
         const cluster = getCluster(existing)
         return { live: async () => live, context: async () => ({ cluster: () => cluster }), now }

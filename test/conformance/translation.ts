@@ -10,7 +10,7 @@ import type { AppliedPolicy } from '#shared/engine/types.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { SEAL_TTL_MS } from '#shared/limits/seal.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
-import { ANY_ATTESTATION } from '#shared/policy/default-deny.ts'
+import { ANY_REACH } from '#shared/policy/types.ts'
 import type { MigrationNote } from '#shared/tools/migrate/notes.ts'
 import { countersign } from '#test/cli/harness.ts'
 
@@ -113,7 +113,10 @@ async function createJudge(
   written: readonly { file: string; text: string }[],
   existing: readonly JsonObject[],
 ): Promise<Translation['judge']> {
-  const { policies } = await loadPolicies(written.map(({ file, text }) => ({ name: file, text })))
+  const { policies } = await loadPolicies(
+    written.map(({ file, text }) => ({ name: file, text })),
+    { exceptions: ANY_REACH },
+  )
   const now = Date.now
   const offline = { fetch: NO_FETCH, env: {}, plainHttp: [], offline: true, now }
   const { live } = await createTestClients(offline)
@@ -128,7 +131,6 @@ async function createJudge(
   return async (rule, request) => {
     const { allowed, applied, status } = await engine.validate(request, {
       cluster: 'test',
-      ...ANY_ATTESTATION,
       scope: rule.namespace === undefined ? 'vpol' : 'nvpol',
       policies: rule.policies.map((name) => name.slice(name.indexOf('/') + 1)),
       // Otherwise the engine would spare some updates that the written policy itself has to spare.

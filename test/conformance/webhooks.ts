@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { canonicalJson, isJsonObject, type JsonValue, parseJson } from '#shared/json.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
-import { ANY_ATTESTATION } from '#shared/policy/default-deny.ts'
+import { ANY_REACH } from '#shared/policy/types.ts'
 import { generateWebhooks } from '#shared/tools/webhook/generate.ts'
 import type { WebhookOptions } from '#shared/tools/webhook/types.ts'
 import { parseYaml } from '#shared/yaml.ts'
@@ -12,7 +12,6 @@ import { withoutOurs } from '#test/shared/tools/webhook/policies.ts'
 
 /** The settings of Kyverno's Helm chart, which its cases assume. */
 const KYVERNO: WebhookOptions = {
-  ...ANY_ATTESTATION,
   baseName: 'kyverno.svc',
   target: { kind: 'service', namespace: 'kyverno', name: 'kyverno-svc' },
   labels: { 'webhook.kyverno.io/managed-by': 'kyverno' },
@@ -52,7 +51,7 @@ export async function runWebhooks(casesDir: string): Promise<SuiteResult> {
   for (const folder of foldersWith(dir, 'webhooks.yaml')) {
     const read = (file: string) => readFileSync(path.join(dir, folder, file), 'utf8')
     const files = [{ name: 'policy.yaml', text: read('policy.yaml') }]
-    const { policies, errors } = await loadPolicies(files)
+    const { policies, errors } = await loadPolicies(files, { exceptions: ANY_REACH })
     tally.record(`${folder}: policy`, '[]', JSON.stringify(errors))
     const { mutating, validating, errors: wrong } = await generateWebhooks(policies, KYVERNO)
     tally.record(`${folder}: rules of the API server`, '[]', JSON.stringify(wrong))

@@ -1,8 +1,6 @@
 import { readdirSync } from 'node:fs'
 import path from 'node:path'
 import { afterEach, describe, expect, test, vi } from 'vitest'
-import { parse } from 'yaml'
-import { NEWEST_DEFAULTS } from '#shared/deployment/defaults.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { blocksOf, ROOT, readPage } from '#test/docs/pages.ts'
 
@@ -34,8 +32,7 @@ describe.each(readdirSync(path.join(ROOT, 'examples')))('examples/%s', (name) =>
     },
   )
 
-  test('has the newest defaults, and lint notes only its endpoint and what Kyverno ignores', async () => {
-    expect(parse(readPage(`examples/${name}/countersign.yaml`)).defaults).toBe(NEWEST_DEFAULTS)
+  test('lint notes only its endpoint and what Kyverno ignores', async () => {
     process.chdir(folder)
     const { code, out, err } = await countersign(['lint', '--strict'])
     const notes = `${out}${err}`.match(/^note: (?!.*Kyverno does not enforce).*/gm)

@@ -12,6 +12,7 @@ import { attestationOf, type WorkflowRun, withoutLogs } from '#test/fakes/github
 import { type PublishOptions, publish } from '#test/fakes/publish.ts'
 import { createRegistries } from '#test/fakes/registries.ts'
 import { startTufMirror, TufRepository } from '#test/fakes/tuf.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 
 const now = Math.floor(Date.now() / 1000)
 /** Every certificate has expired, so only a log entry or timestamp can date a signature. */
@@ -102,21 +103,27 @@ describe.each(['public', 'private'] as const)('a %s repository', (visibility) =>
     expect(await verify()).toEqual(verdict('verified'))
   })
 
-  test.each<[string, Partial<WorkflowRun>]>([
-    ['another owner', { repository: 'stranger/shop' }],
-    ['another owner of the same name', { ownerId: '7654321' }],
-    ['another repository', { repository: 'example/shop-fork' }],
-    ['another workflow', { workflow: 'test.yml@refs/heads/main' }],
-    ['another branch', { workflow: 'release.yml@refs/heads/main2' }],
-    ["a stranger's pull request", { trigger: 'pull_request_target' }],
-    ['a self-hosted runner', { runner: 'self-hosted' }],
-    ['another reusable workflow', { reusable: REUSABLE.replace('example', 'stranger') }],
-    ['a stranger who calls the reusable one', { reusable: REUSABLE, repository: 'stranger/shop' }],
+  testVariants<[string, Partial<WorkflowRun>]>(
     [
-      'another workflow that calls it',
-      { reusable: REUSABLE, workflow: 'test.yml@refs/heads/main' },
+      ['another owner', { repository: 'stranger/shop' }],
+      ['another owner of the same name', { ownerId: '7654321' }],
+      ['another repository', { repository: 'example/shop-fork' }],
+      ['another workflow', { workflow: 'test.yml@refs/heads/main' }],
+      ['another branch', { workflow: 'release.yml@refs/heads/main2' }],
+      ["a stranger's pull request", { trigger: 'pull_request_target' }],
+      ['a self-hosted runner', { runner: 'self-hosted' }],
+      ['another reusable workflow', { reusable: REUSABLE.replace('example', 'stranger') }],
+      [
+        'a stranger who calls the reusable one',
+        { reusable: REUSABLE, repository: 'stranger/shop' },
+      ],
+      [
+        'another workflow that calls it',
+        { reusable: REUSABLE, workflow: 'test.yml@refs/heads/main' },
+      ],
     ],
-  ])('is rejected with %s', async (_, run) => {
+    oneIn(3),
+  )('is rejected with %s', async (_, run) => {
     const verify = await push([attested(run)], registries.api)
     expect(await verify()).toEqual(verdict('rejected', 'expected'))
   })

@@ -34,7 +34,7 @@ describe('build', () => {
     const folder = await mkdtemp(path.join(tmpdir(), 'countersign-'))
     onTestFinished(() => rm(folder, { recursive: true }))
     const [here, there] = [path.join(folder, 'a'), path.join(folder, 'b', 'c')]
-    await countersign(['init', here, '--key'])
+    await countersign(['init', here, '--local-key'])
     await writeFile(path.join(here, 'policies', 'exception.yaml'), EXCEPTION)
     await cp(here, there, { recursive: true })
     const built = async (project: string) => {

@@ -15,7 +15,7 @@ afterEach(() => rm(folder, { recursive: true }))
 const init = (...args: string[]) => countersign(['init', folder, ...args])
 
 describe('init', () => {
-  test.each([{ args: [] }, { args: ['--key'] }])(
+  test.each([{ args: [] }, { args: ['--local-key'] }])(
     'with $args makes what lint and build take as it is',
     async ({ args }) => {
       await init(...args)

@@ -21,7 +21,7 @@ test('odd names of a project and its policies reach no file name of a bundle, an
 
   const signed = inside('signed policies.json')
   expect((await run('bundle', '--key', inside('policies.key'), '--out', signed)).code).toBe(0)
-  expect((await run('bundle', '--check', signed)).out).toContain('valid bundle')
+  expect((await run('bundle', '--inspect', signed)).out).toContain('valid bundle')
 
   await writeProject(inside(''), { bundle: null, members: { policies: 'our policies' } })
   const out = inside('out %20 #')

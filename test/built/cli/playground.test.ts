@@ -10,7 +10,7 @@ test('the playground starts with folders, standard input and UTF-16', async () =
     'held/values.yaml': 'a: 1',
   })
   const input = Readable.from([Buffer.from(`\ufeff${named('from-pipe')}`, 'utf16le')])
-  const { code, said } = await run('playground -f - --with @held --out @page', { input })
+  const { code, said } = await run('playground -f - --existing @held --out @page', { input })
   expect([code, said]).toEqual([0, expect.stringContaining('not manifests: held/values.yaml')])
   expect(read('page').match(/name: from-\w+/g)).toEqual(['name: from-pipe', 'name: from-folder'])
 })

@@ -219,20 +219,17 @@ describe('ValidatingPolicies of a project', () => {
     expect(objects[0]?.passed).toEqual(['signed-images', 'given'])
   })
 
-  test('are only named under ignoreOtherKinds, until the config opts in', async () => {
+  test('are evaluated under ignoreOtherKinds, which only names the other kinds', async () => {
     const { scan, read, write } = await project()
     const config = { ...parse(read('config')), ignoreOtherKinds: true }
     write('config', [config])
     write('policies/more.yaml', [PINNED, THEIRS])
     write('given.yaml', [validatingPolicy('given', 'true')])
     const line = '@pinned --verify-images --cluster trial --policies @given.yaml'
-    const before = await scan(line)
-    expect(before).toMatchObject({ exitCode: 0, objects: [{ passed: ['signed-images', 'given'] }] })
-    expect(before.notices.filter(({ type }) => type === 'unsupported-policy')).toMatchObject([
+    const { exitCode, objects, notices } = await scan(line)
+    expect([exitCode, objects[0]?.passed]).toEqual([0, ['signed-images', 'pinned', 'given']])
+    expect(notices.filter(({ type }) => type === 'unsupported-policy')).toMatchObject([
       { message: expect.stringContaining('ClusterPolicy old is not evaluated') },
-      { message: expect.stringContaining('ValidatingPolicy pinned is not evaluated') },
     ])
-    write('config', [{ ...config, validatingPolicies: true }])
-    expect((await scan(line)).objects[0]?.passed).toContain('pinned')
   })
 })

@@ -76,7 +76,7 @@ spec:
 async function verify(name: string, tuf: string, ...more: string[]) {
   await writeFile(at('policy.yaml'), policy(tuf))
   const image = `${registry.host}/${name}:1`
-  const args = ['verify', image, '--plain-http', '--policy', at('policy.yaml'), ...more]
+  const args = ['verify', image, '--plain-http', '--policies', at('policy.yaml'), ...more]
   const { code, out, err } = await countersign(args)
   return { code, out, err }
 }

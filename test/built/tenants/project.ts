@@ -97,7 +97,7 @@ export interface Functions {
 }
 
 export async function startServe(workspace: Workspace, cli: string): Promise<Functions> {
-  const args = [cli, 'serve', '--plain-http', '--host=127.0.0.1', '--port=0']
+  const args = [cli, 'serve', '--behind-proxy', '--listen=127.0.0.1', '--port=0']
   const { child, ended } = workspace.start(process.execPath, args, { env: ENV })
   let log = ''
   const logged = (event: string) => recordsOf(log).filter((each) => each.event === event)

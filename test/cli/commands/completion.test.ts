@@ -20,7 +20,7 @@ test.each([
   ['files for a file', 'build --config ', 'files'],
   ['folders for a folder', 'build --out ', 'folders'],
   ['files for further operands', 'scan a.yaml --strict ', 'files'],
-  ['files for the further values of an option', 'playground --with a.yaml ', 'files'],
+  ['files for the further values of an option', 'playground --existing a.yaml ', 'files'],
   ['operands again after a value', 'init --cluster a ', 'folders'],
   ['no option after --', 'scan -- --st', 'files'],
   ['nothing for a name', 'build --cluster ', 'words'],

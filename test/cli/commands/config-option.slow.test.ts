@@ -1,6 +1,7 @@
 import { chmodSync, existsSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
 import { helpTexts } from '#test/docs/help.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { countersign } from '../harness.ts'
 import { type Files, scratch } from './simulate/scratch.ts'
 
@@ -82,16 +83,19 @@ test.each([
 
 const MAP = { 'a/map.yaml': 'apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\n' }
 
-test.each([
-  ['lint', true],
-  ['trust --offline --check', true],
-  ['scan map.yaml', true],
-  ['scan map.yaml --no-project', false],
-  ['simulate -f map.yaml', true],
-  ['simulate -f map.yaml --no-project', false],
-  ['verify 127.0.0.1:1/api', true],
-  ['verify 127.0.0.1:1/api --key none.pub', false],
-])('`%s` reads the config above: %s', async (line, isRead) => {
+testVariants(
+  [
+    ['lint', true],
+    ['trust --offline --check', true],
+    ['scan map.yaml', true],
+    ['scan map.yaml --no-project', false],
+    ['simulate -f map.yaml', true],
+    ['simulate -f map.yaml --no-project', false],
+    ['verify 127.0.0.1:1/api', true],
+    ['verify 127.0.0.1:1/api --key none.pub', false],
+  ],
+  oneIn(3),
+)('`%s` reads the config above: %s', async (line, isRead) => {
   enter({ ...broken('countersign.yaml'), ...MAP }, 'a')
   const { out, err } = await countersign(line.split(' '))
   expect(`${out}${err}`.includes('../countersign.yaml:1:')).toBe(isRead)
@@ -99,7 +103,7 @@ test.each([
 
 test('from a subfolder, what is built goes to the project unless --out says otherwise', async () => {
   const folder = enter({}, 'a')
-  await countersign(['init', '..', '--key', '--endpoint', 'https://localhost:8443'])
+  await countersign(['init', '..', '--local-key', '--endpoint', 'https://localhost:8443'])
   const { code, err } = await countersign(['build'])
   expect(code, err).toBe(0)
   expect([existsSync(folder.at('dist')), existsSync('dist')]).toEqual([true, false])

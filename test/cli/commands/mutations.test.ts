@@ -120,7 +120,7 @@ test.each([
 ])('simulate and the module %s', async (_, policies, object, says) => {
   const files = { 'policy.yaml': policies, 'crd.yaml': [WIDGET_CRD], 'app.yaml': [object] }
   const ran = await scratch(files).simulate(
-    '-f @app.yaml --with @policy.yaml --with @crd.yaml --offline',
+    '-f @app.yaml --existing @policy.yaml --existing @crd.yaml --offline',
   )
   expect(ran).toMatchObject({ code: 0, said: expect.stringContaining(says) })
   expect(ran.said.includes(AGAIN)).toBe(says === AGAIN)
@@ -140,13 +140,7 @@ test('a Job keeps its generated labels after a policy has labelled its template'
 describe('countersign scan', () => {
   test.each([
     ['mutates under a config', {}, 0, ''],
-    [
-      'names the opt-in under ignoreOtherKinds',
-      { ignoreOtherKinds: true },
-      1,
-      'set mutatingPolicies: true',
-    ],
-    ['mutates after the opt-in', { ignoreOtherKinds: true, mutatingPolicies: true }, 0, ''],
+    ['mutates under ignoreOtherKinds too', { ignoreOtherKinds: true }, 0, ''],
     [
       'changes nothing in audit mode',
       { clusters: [{ ...STAND_IN.clusters[0], mode: 'audit' }] },
@@ -155,9 +149,7 @@ describe('countersign scan', () => {
     ],
   ])('%s', async (_, config, code, says) => {
     const { run } = scratch({
-      'countersign.yaml': [
-        { ...STAND_IN, policies: 'policies', validatingPolicies: true, ...config },
-      ],
+      'countersign.yaml': [{ ...STAND_IN, policies: 'policies', ...config }],
       'policies/all.yaml': [ADD, NEEDS],
       'app.yaml': [webPod()],
     })

@@ -30,7 +30,7 @@ function runOn(line: string, policies: object[]) {
 }
 
 const LINT = 'lint @policies.yaml'
-const SIMULATE = 'simulate -f @pod.yaml --with @policies.yaml --no-project --offline'
+const SIMULATE = 'simulate -f @pod.yaml --existing @policies.yaml --no-project --offline'
 
 describe.each([[LINT], ['test @ --offline'], [SIMULATE]])('%s', (line) => {
   test.each([

@@ -7,7 +7,7 @@ import { hashOf, pod } from '#test/fakes/review.ts'
 import { createWorld, policyText } from '#test/fakes/world.ts'
 import { scratch } from './migrate/world.ts'
 
-test.each(['audit --cluster prod -f', 'scan --images', 'simulate -f'])(
+test.each(['audit --cluster prod -f', 'scan --verify-images', 'simulate -f'])(
   '%s reads no pull secret, and says so',
   async (command) => {
     const [world, api, folder] = await Promise.all([createWorld(), startClusterApi(), scratch()])

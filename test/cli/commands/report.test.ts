@@ -74,9 +74,9 @@ fail  prod/shop/Deployment/web  strict  deny, 2026-11-30T10:00:00.000Z
     const input = (async function* () {
       yield await readFile(log)
     })()
-    const expected = (await countersign(['report', log, '--format', 'json'])).out
-    expect((await countersign(['report', '--format', 'json'], { input })).out).toBe(expected)
-    expect((await countersign(['report', `${log}.gz`, '-f', 'json'])).out).toBe(expected)
+    const expected = (await countersign(['report', log, '--output', 'json'])).out
+    expect((await countersign(['report', '--output', 'json'], { input })).out).toBe(expected)
+    expect((await countersign(['report', `${log}.gz`, '-o', 'json'])).out).toBe(expected)
     expect(JSON.parse(expected).summary).toEqual({ pass: 1, fail: 1, warn: 0, error: 1, skip: 0 })
   })
 
@@ -84,7 +84,7 @@ fail  prod/shop/Deployment/web  strict  deny, 2026-11-30T10:00:00.000Z
     'writes %s to a file',
     async (format) => {
       const file = path.join(folder, format)
-      const printed = await countersign(['report', log, '--format', format])
+      const printed = await countersign(['report', log, '--output', format])
       const written = await countersign(['report', log, '-o', format, '--output-file', file])
       expect([written.code, written.out]).toEqual([0, ''])
       expect(await readFile(file, 'utf8')).toBe(printed.out)
@@ -140,7 +140,7 @@ fail  prod/shop/Deployment/web  strict  deny, 2026-11-30T10:00:00.000Z
   })
 
   test('says that reports of several clusters belong to each its own', async () => {
-    const { err } = await countersign(['report', log, '--format', 'policyreport'])
+    const { err } = await countersign(['report', log, '--output', 'policyreport'])
     expect(err).toBe(
       'countersign report: the output has reports of 2 clusters: select one with --cluster before you apply it\n',
     )
@@ -220,8 +220,7 @@ fail  prod/shop/Deployment/web  strict  deny, 2026-11-30T10:00:00.000Z
     ],
     ['a folder', ['.'], /cannot read \.: is a folder$/m],
     ['a time that is none', ['--since', 'yesterday'], /yesterday/],
-    ['two formats', ['-o', 'csv', '-f', 'json'], /cannot be used with/],
-    ['a format that is none', ['--format', 'xml'], /xml/],
+    ['a format that is none', ['--output', 'xml'], /xml/],
     [
       'a file that cannot be written',
       ['--output-file', '/nowhere/at/all'],

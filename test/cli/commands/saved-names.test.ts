@@ -16,7 +16,7 @@ import {
 
 const LINT = 'lint --config @/countersign.yaml'
 /** These print every warning about the policies, and take long to succeed. */
-const WARNING_ALL = ['build', 'bundle', 'dev', 'serve --plain-http', 'controller --once']
+const WARNING_ALL = ['build', 'bundle', 'dev', 'serve --behind-proxy', 'controller --once']
 const CLEAN = { code: 0, out: '1 file, 1 policy: no errors, 0 warnings\n', err: ONLY_ABSENT_KEYS }
 
 describe('a file in the policy folder that is not read', () => {

@@ -32,7 +32,6 @@ test.each<[string, Record<string, string>, string?]>([
   async (_, env, kmsKey = SIGNING_KEY) => {
     const { at } = await saved({
       'countersign.yaml': JSON.stringify({
-        defaults: '0.10',
         policies: 'policies',
         pin: 'pods',
         endpoint: 'https://admission.shop.test',

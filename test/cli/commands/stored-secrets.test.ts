@@ -62,7 +62,7 @@ test.each<[string, string | undefined, string | undefined, string, string]>([
 test('serve does not start without a stored variable, and names only that', async () => {
   await writeFile(at('countersign.yaml'), TWO_CLUSTERS)
   aws.values.set('seal', sealingSecret('a'))
-  const { code, err } = await run('serve', '--plain-http', '--host', '127.0.0.1', '--port', '0')
+  const { code, err } = await run('serve', '--behind-proxy', '--listen', '127.0.0.1', '--port', '0')
   expect([code, err]).toEqual([
     2,
     expect.stringContaining('LAB cannot be read from SSM parameter lab'),

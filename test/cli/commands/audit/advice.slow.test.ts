@@ -3,12 +3,12 @@ import { parse } from 'yaml'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { runningPod } from '#test/fakes/running.ts'
 import { AUDIT, createDocuments, exception, start } from '#test/functions/default-deny/setup.ts'
-import { runs, startAudits } from './setup.ts'
+import { runs, startAudits, WIDE_EXCEPTIONS } from './setup.ts'
 import { toManifest, toPodManifest } from './templates/rewritten.ts'
 
 // Each row follows a piece of the audit's advice to the letter, under default deny.
 
-const { world, run, audit } = await startAudits()
+const { world, run, audit } = await startAudits(WIDE_EXCEPTIONS)
 const { signer, blockList, defaultDeny } = createDocuments(world)
 const ours = await world.push('shop/api', ['release'])
 const bare = await world.push('shop/bare', [])
@@ -16,7 +16,6 @@ const unsigned = await world.push('shop/unsigned', [])
 const redis = await world.push('tools/redis', [])
 const miner = await world.push('stranger/miner', [])
 
-const config = { defaults: '0.9' }
 const POLICIES = [signer('shop', 'release'), defaultDeny()]
 const DATE = new Date(Date.now() + 30 * 24 * 60 * 60 * 1000).toISOString().slice(0, 10)
 const PRINT = ['--print-exceptions', '--expires', DATE]
@@ -28,7 +27,7 @@ async function expectOnly(
   cluster = {},
   forbidden: string[] = [],
 ) {
-  const { admit } = await start(world, documents, { config, cluster })
+  const { admit } = await start(world, documents, { cluster })
   const admitted: string[] = []
   for (const each of new Set([image, ours.tagged, unsigned.tagged, miner.tagged, ...forbidden]))
     if ((await admit(toPodManifest(each))).isAdmitted) admitted.push(each)
@@ -59,8 +58,8 @@ test.each([
   },
 ])('the finding about $name says what lets it run', async ({ image, before, advice, after }) => {
   const objects = [runningPod('web', [runs(image)])]
-  expect((await run(objects, { policies: before, config })).out).toContain(advice)
-  expect((await audit(objects, { policies: after, config })).found.at(-1)).toBe(0)
+  expect((await run(objects, { policies: before })).out).toContain(advice)
+  expect((await audit(objects, { policies: after })).found.at(-1)).toBe(0)
   await expectOnly(image.tagged, after)
 })
 
@@ -84,7 +83,7 @@ test.each<[string, string, object[], string[][]]>([
     }),
   ]
   const pod = runningPod('db-1', [runs(image)], { owner: ['example.com/v1', 'Database', 'db'] })
-  const { workloads } = await audit([pod], { proposed: toDocuments(), config })
+  const { workloads } = await audit([pod], { proposed: toDocuments() })
   const [{ fix = '', exceptions = [] } = {}] = workloads[0]?.warnings ?? []
   expect(fix).toContain(`write ${image.pinned} into the custom resource`)
   await pushImage(image.target, { text: 'moved', tag: '1.0' })
@@ -94,7 +93,7 @@ test.each<[string, string, object[], string[][]]>([
 
 describe('--print-exceptions', () => {
   test('names the exception to add to a cluster that lists its own', async () => {
-    const setup = { policies: POLICIES, config, cluster: { exceptions: [] } }
+    const setup = { policies: POLICIES, cluster: { exceptions: [] } }
     const { out, err } = await run([runningPod('web', [runs(redis)])], setup, ...PRINT)
     const exceptions = /add (\S+) to that list/.exec(err)?.slice(1)
     await expectOnly(redis.tagged, [...POLICIES, parse(out)], { exceptions })
@@ -103,7 +102,7 @@ describe('--print-exceptions', () => {
   test('says how to write the exception for a name with brackets', async () => {
     const image = '[::1]:1/tools/redis:1'
     const objects = [toManifest('Deployment', [image])]
-    const { err } = await run(objects, { policies: POLICIES, config }, ...PRINT)
+    const { err } = await run(objects, { policies: POLICIES }, ...PRINT)
     expect(err).toContain('with a backslash before each bracket')
     const byHand = exception(['default-deny'], { images: [image.replace(/[[\]]/g, '\\$&')] })
     await expectOnly(image, [...POLICIES, byHand], {}, ['1:1/tools/redis:1'])

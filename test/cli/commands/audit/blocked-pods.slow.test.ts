@@ -8,7 +8,6 @@ const { world, run } = await startAudits()
 const { signer, defaultDeny } = createDocuments(world)
 const [bad, good] = [await world.push('tools/bad', []), await world.push('tools/good', [])]
 const policies = [signer('shop', 'release'), printedBlock([bad.digest], [bad.reference])]
-const config = { defaults: '0.9' }
 const runningAs = (image: string, namespace = 'shop') => [
   storedNamespace(namespace),
   runningPod('cache', [[image, `${bad.reference}@${bad.digest}`]], { namespace }),
@@ -21,22 +20,22 @@ test.each<[string, object[]]>([
   ['under another digest', runningAs(good.pinned)],
   ['in a namespace that the webhooks leave out', runningAs(bad.tagged, 'kube-system')],
 ])('a Pod that runs a blocked digest %s fails, and gets no exception', async (_, objects) => {
-  const { code, out } = await run(objects, { policies, config })
+  const { code, out } = await run(objects, { policies })
   expect([code, out]).toEqual([1, expect.stringContaining('it runs the blocked digest')])
   expect(out).toContain('1 running image: 1 failing')
   const date = new Date(Date.now() + 30 * 24 * 60 * 60 * 1000).toISOString().slice(0, 10)
-  const closed = { policies: [...policies, defaultDeny()], config }
+  const closed = { policies: [...policies, defaultDeny()] }
   const printed = await run(objects, closed, '--print-exceptions', '--expires', date)
   expect([printed.code, printed.out]).toEqual([1, ''])
 })
 
 test('another digest passes', async () => {
-  expect((await run([runningPod('cache', [runs(good)])], { policies, config })).code).toBe(0)
+  expect((await run([runningPod('cache', [runs(good)])], { policies })).code).toBe(0)
 })
 
 test('a tag of its repository is unknown if the node reports no digest', async () => {
   const pod = runningPod('cache', [[bad.tagged, '']])
-  expect((await run([pod], { policies, config })).code).toBe(2)
+  expect((await run([pod], { policies })).code).toBe(2)
 })
 
 const GONE = `${world.registry.host}/shop/gone`
@@ -50,6 +49,6 @@ test.each([
     digits.map((each) => [`${GONE}:${each}`, `${GONE}@sha256:${each.repeat(64)}`]),
   )
   const own = [signer('shop', 'release'), printedBlock([`sha256:${'0'.repeat(64)}`])]
-  const { code, out } = await run([pod], { policies: own, config })
+  const { code, out } = await run([pod], { policies: own })
   expect([code, out]).toEqual([exitCode, expect.stringContaining('it runs the blocked digest')])
 })

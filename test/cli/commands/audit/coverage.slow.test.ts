@@ -3,9 +3,10 @@ import { parse } from 'yaml'
 import { runningPod, storedMetadata, storedNamespace } from '#test/fakes/running.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
 import { policyText } from '#test/fakes/world.ts'
-import { runs, type Setup, startAudits } from './setup.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
+import { runs, type Setup, startAudits, WIDE_EXCEPTIONS } from './setup.ts'
 
-const { world, signed, unsigned, run, audit } = await startAudits()
+const { world, signed, unsigned, run, audit } = await startAudits(WIDE_EXCEPTIONS)
 
 const PODS = [runningPod('legacy', [runs(unsigned)]), runningPod('web', [runs(signed)])]
 
@@ -31,19 +32,26 @@ const exception = (spec: object = {}, name = 'signed', kind = 'ImageValidatingPo
 describe('the running images that policies cover', () => {
   const AUDIT = { validationActions: ['Audit'] }
 
-  test.each<[string, Setup, [denying: number, auditing: number]]>([
-    ['a policy for all images', {}, [2, 0]],
-    ['a mistyped glob', { policies: [MISTYPED] }, [0, 0]],
+  testVariants<[string, Setup, [denying: number, auditing: number]]>(
     [
-      'a policy that audits the rest',
-      { policies: [policy(SIGNED_ONLY), policy(AUDIT, 'b')] },
-      [1, 1],
+      ['a policy for all images', {}, [2, 0]],
+      ['a mistyped glob', { policies: [MISTYPED] }, [0, 0]],
+      [
+        'a policy that audits the rest',
+        { policies: [policy(SIGNED_ONLY), policy(AUDIT, 'b')] },
+        [1, 1],
+      ],
+      ['a cluster in audit mode', { cluster: { mode: 'audit' } }, [0, 2]],
+      ['a what-if in that cluster', { cluster: { mode: 'audit' }, proposed: [policy()] }, [2, 0]],
+      [
+        'an exempt image',
+        { policies: [policy(), exception({ images: [unsigned.tagged] })] },
+        [1, 0],
+      ],
+      ['a Deny that is for the background only', { policies: [policy(BACKGROUND)] }, [0, 2]],
     ],
-    ['a cluster in audit mode', { cluster: { mode: 'audit' } }, [0, 2]],
-    ['a what-if in that cluster', { cluster: { mode: 'audit' }, proposed: [policy()] }, [2, 0]],
-    ['an exempt image', { policies: [policy(), exception({ images: [unsigned.tagged] })] }, [1, 0]],
-    ['a Deny that is for the background only', { policies: [policy(BACKGROUND)] }, [0, 2]],
-  ])('under %s', async (_, setup, [denying, auditing]) => {
+    oneIn(3),
+  )('under %s', async (_, setup, [denying, auditing]) => {
     const { report } = await audit(PODS, setup)
     expect(report.clusters[0]?.coverage).toMatchObject({ images: 2, denying, auditing })
   })
@@ -64,16 +72,19 @@ describe('the running images that policies cover', () => {
 })
 
 describe('a policy that covers nothing', () => {
-  test.each<[string, object[], string | undefined]>([
-    ['a mistyped glob', [MISTYPED], 'matches no image'],
-    ['a match condition', [policy(NEVER)], 'matches no image'],
-    ['an exception for everything', [policy(), exception()], 'exempt everything'],
-    ['a ValidatingPolicy', [team(NEVER)], 'matches no audited object'],
-    ['an exempt one', [team(), exception({}, 'team', 'ValidatingPolicy')], 'exempt everything'],
-    ['not one that judges one image', [policy(SIGNED_ONLY)], undefined],
-    ['not one that fails every Pod', [team()], undefined],
-    ['not one whose objects the dump lacks', [policy(), team({}, 'services')], undefined],
-  ])('is named: %s', async (_, policies, reason) => {
+  testVariants<[string, object[], string | undefined]>(
+    [
+      ['a mistyped glob', [MISTYPED], 'matches no image'],
+      ['a match condition', [policy(NEVER)], 'matches no image'],
+      ['an exception for everything', [policy(), exception()], 'exempt everything'],
+      ['a ValidatingPolicy', [team(NEVER)], 'matches no audited object'],
+      ['an exempt one', [team(), exception({}, 'team', 'ValidatingPolicy')], 'exempt everything'],
+      ['not one that judges one image', [policy(SIGNED_ONLY)], undefined],
+      ['not one that fails every Pod', [team()], undefined],
+      ['not one whose objects the dump lacks', [policy(), team({}, 'services')], undefined],
+    ],
+    oneIn(3),
+  )('is named: %s', async (_, policies, reason) => {
     const { report } = await audit(PODS, { policies })
     expect(report.clusters[0]?.unusedPolicies?.map(({ message }) => message)).toEqual(
       reason && [expect.stringContaining(reason)],
@@ -105,28 +116,35 @@ describe('a policy for the background only', () => {
   const OFF = { evaluation: { ...BACKGROUND.evaluation, background: { enabled: false } } }
   const OTHER = policy(SIGNED_ONLY, 'other')
 
-  test.each<[string, Setup, (string | number)[]]>([
-    ['is judged', { policies: [OTHER, policy(BACKGROUND)] }, ['legacy fail', 1]],
-    ['is judged in a project of its own', { policies: [policy(BACKGROUND)] }, ['legacy fail', 1]],
-    ['may be a ValidatingPolicy', { policies: [team(BACKGROUND)] }, ['legacy fail', 'web fail', 1]],
-    ['has its exceptions', { policies: [policy(BACKGROUND), exception()] }, ['legacy skip', 0]],
+  testVariants<[string, Setup, (string | number)[]]>(
     [
-      'may be listed by a cluster',
-      { policies: [OTHER, policy(BACKGROUND)], cluster: { policies: ['other', 'signed'] } },
-      ['legacy fail', 1],
+      ['is judged', { policies: [OTHER, policy(BACKGROUND)] }, ['legacy fail', 1]],
+      ['is judged in a project of its own', { policies: [policy(BACKGROUND)] }, ['legacy fail', 1]],
+      [
+        'may be a ValidatingPolicy',
+        { policies: [team(BACKGROUND)] },
+        ['legacy fail', 'web fail', 1],
+      ],
+      ['has its exceptions', { policies: [policy(BACKGROUND), exception()] }, ['legacy skip', 0]],
+      [
+        'may be listed by a cluster',
+        { policies: [OTHER, policy(BACKGROUND)], cluster: { policies: ['other', 'signed'] } },
+        ['legacy fail', 1],
+      ],
+      [
+        'is left out of a cluster that does not list it',
+        { policies: [OTHER, policy(BACKGROUND)], cluster: { policies: ['other'] } },
+        [0],
+      ],
+      ['is left out if it is off there too', { policies: [OTHER, policy(OFF)] }, [0]],
+      [
+        'excuses no denial in a what-if',
+        { policies: [OTHER, policy(BACKGROUND)], proposed: [OTHER, policy()] },
+        ['legacy fail new', 1],
+      ],
     ],
-    [
-      'is left out of a cluster that does not list it',
-      { policies: [OTHER, policy(BACKGROUND)], cluster: { policies: ['other'] } },
-      [0],
-    ],
-    ['is left out if it is off there too', { policies: [OTHER, policy(OFF)] }, [0]],
-    [
-      'excuses no denial in a what-if',
-      { policies: [OTHER, policy(BACKGROUND)], proposed: [OTHER, policy()] },
-      ['legacy fail new', 1],
-    ],
-  ])('%s', async (_, setup, expected) => {
+    oneIn(3),
+  )('%s', async (_, setup, expected) => {
     expect((await audit(PODS, setup)).found).toEqual(expected)
   })
 

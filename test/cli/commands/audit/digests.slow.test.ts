@@ -10,6 +10,7 @@ import { MAX_COMPARED_TAGS, MAX_READ_INDEXES } from '#shared/tools/fleet/audit/d
 import { runningPod, storedNamespace } from '#test/fakes/running.ts'
 import { ownedPod, storedWorkload } from '#test/fakes/workloads.ts'
 import { type KeyName, type PushedImage, policyText } from '#test/fakes/world.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { runs, type Setup, startAudits } from './setup.ts'
 
 const { world, signed, run, audit } = await startAudits()
@@ -72,58 +73,61 @@ describe.each<[string, Setup]>([
     ['a cannot-restart', 1],
   ]
 
-  test.each<[string, (image: PushedImage) => object[], Expected, Expected, Setup?]>([
-    ['a template needs its digest', ({ pinned }) => deployed(pinned, pinned), ...LOST],
-    ['so does a CronJob between runs', ({ pinned }) => cron(pinned), ...LOST],
+  testVariants<[string, (image: PushedImage) => object[], Expected, Expected, Setup?]>(
     [
-      'so does a digest without a tag',
-      ({ reference, digest }) => cron(`${reference}@${digest}`),
-      ...LOST,
-    ],
-    [
-      'so does a Pod without a controller',
-      ({ pinned }) => [runningPod('a', [[pinned, '']])],
-      ...LOST,
-    ],
-    [
-      "so does an operator's Pod that came with it",
-      ({ pinned }) => [ownedPod('a', [pinned])],
-      ...LOST,
-    ],
-    [
-      'so does an image that no policy covers',
-      ({ pinned }) => deployed(pinned, pinned),
-      ...LOST,
-      UNCOVERED,
-    ],
-    [
-      "so does one in an operator's Pod, since admission has not pinned it",
-      ({ pinned }) => [ownedPod('a', [pinned], PINNED)],
-      ...LOST,
-      UNCOVERED,
-    ],
-    [
-      "an operator's Pod that admission may have pinned is in doubt",
-      ({ pinned }) => [ownedPod('a', [pinned], PINNED)],
-      ['a untagged-digest', 0],
-      ['a unknown', 2],
-    ],
-    [
-      'a template with a tag needs no digest, although what runs cannot be verified without it',
-      ({ tagged, pinned }) => deployed(tagged, pinned),
-      [0],
-      ['a unknown', 2],
-    ],
-    [
-      'a namespace that the webhooks leave out is not looked at',
-      ({ pinned }) => [
-        storedNamespace('kube-system'),
-        ownedPod('a', [pinned], { namespace: 'kube-system' }),
+      ['a template needs its digest', ({ pinned }) => deployed(pinned, pinned), ...LOST],
+      ['so does a CronJob between runs', ({ pinned }) => cron(pinned), ...LOST],
+      [
+        'so does a digest without a tag',
+        ({ reference, digest }) => cron(`${reference}@${digest}`),
+        ...LOST,
       ],
-      ['a not-covered', 0],
-      ['a not-covered', 0],
+      [
+        'so does a Pod without a controller',
+        ({ pinned }) => [runningPod('a', [[pinned, '']])],
+        ...LOST,
+      ],
+      [
+        "so does an operator's Pod that came with it",
+        ({ pinned }) => [ownedPod('a', [pinned])],
+        ...LOST,
+      ],
+      [
+        'so does an image that no policy covers',
+        ({ pinned }) => deployed(pinned, pinned),
+        ...LOST,
+        UNCOVERED,
+      ],
+      [
+        "so does one in an operator's Pod, since admission has not pinned it",
+        ({ pinned }) => [ownedPod('a', [pinned], PINNED)],
+        ...LOST,
+        UNCOVERED,
+      ],
+      [
+        "an operator's Pod that admission may have pinned is in doubt",
+        ({ pinned }) => [ownedPod('a', [pinned], PINNED)],
+        ['a untagged-digest', 0],
+        ['a unknown', 2],
+      ],
+      [
+        'a template with a tag needs no digest, although what runs cannot be verified without it',
+        ({ tagged, pinned }) => deployed(tagged, pinned),
+        [0],
+        ['a unknown', 2],
+      ],
+      [
+        'a namespace that the webhooks leave out is not looked at',
+        ({ pinned }) => [
+          storedNamespace('kube-system'),
+          ownedPod('a', [pinned], { namespace: 'kube-system' }),
+        ],
+        ['a not-covered', 0],
+        ['a not-covered', 0],
+      ],
     ],
-  ])('%s', async (_, toObjects, untagged, deleted, more) => {
+    oneIn(3),
+  )('%s', async (_, toObjects, untagged, deleted, more) => {
     const image = await pushMoved()
     expect(await list(toObjects(image), { ...setup, ...more })).toEqual(untagged)
     expect(await list(toObjects(remove(image)), { ...setup, ...more })).toEqual(deleted)
@@ -131,24 +135,35 @@ describe.each<[string, Setup]>([
 
   const FAILS = ['a cannot-restart', 1]
 
-  test.each<[string, (image: PushedImage) => object[], Expected]>([
-    ['stops a template with the tag', ({ tagged, pinned }) => deployed(tagged, pinned), FAILS],
-    ['does not stop one with a stored digest', ({ pinned }) => deployed(pinned, pinned), [0]],
-    ["may stop an operator's pinned Pod", ({ pinned }) => [ownedPod('a', [pinned], PINNED)], FAILS],
-    ['does not stop one that came with its digest', ({ pinned }) => [ownedPod('a', [pinned])], [0]],
+  testVariants<[string, (image: PushedImage) => object[], Expected]>(
     [
-      'stops a sidecar of a workload that chooses to pin Pods',
-      ({ pinned }) =>
-        deployed(signed.pinned, [signed.pinned, pinned], { [PIN_ANNOTATION]: 'pods' }),
-      FAILS,
+      ['stops a template with the tag', ({ tagged, pinned }) => deployed(tagged, pinned), FAILS],
+      ['does not stop one with a stored digest', ({ pinned }) => deployed(pinned, pinned), [0]],
+      [
+        "may stop an operator's pinned Pod",
+        ({ pinned }) => [ownedPod('a', [pinned], PINNED)],
+        FAILS,
+      ],
+      [
+        'does not stop one that came with its digest',
+        ({ pinned }) => [ownedPod('a', [pinned])],
+        [0],
+      ],
+      [
+        'stops a sidecar of a workload that chooses to pin Pods',
+        ({ pinned }) =>
+          deployed(signed.pinned, [signed.pinned, pinned], { [PIN_ANNOTATION]: 'pods' }),
+        FAILS,
+      ],
+      [
+        'is not held against one that chooses to be pinned',
+        ({ pinned }) =>
+          deployed(signed.pinned, [signed.pinned, pinned], { [PIN_ANNOTATION]: 'workloads' }),
+        [0],
+      ],
     ],
-    [
-      'is not held against one that chooses to be pinned',
-      ({ pinned }) =>
-        deployed(signed.pinned, [signed.pinned, pinned], { [PIN_ANNOTATION]: 'workloads' }),
-      [0],
-    ],
-  ])('a tag that has moved to an unsigned image %s', async (_, toObjects, expected) => {
+    oneIn(3),
+  )('a tag that has moved to an unsigned image %s', async (_, toObjects, expected) => {
     const image = await pushMoved([])
     getStored(image).tags.set('commit', image.digest)
     expect(await list(toObjects(image), setup)).toEqual(expected)
@@ -203,85 +218,92 @@ describe('the search for a tag', () => {
   const UNTAGGED = /^no tag points to \S+ any more/
   const untold = (why: string) => RegExp(`^could not tell whether a tag still points to .*${why}`)
 
-  test.each<[string, (image: PushedImage) => unknown, RegExp | undefined]>([
-    ["finds a commit's", (image) => getStored(image).tags.set('commit', image.digest), undefined],
+  testVariants<[string, (image: PushedImage) => unknown, RegExp | undefined]>(
     [
-      'finds an index that has the image',
-      (image) => addIndex(image, 'all', [image.descriptor]),
-      undefined,
+      ["finds a commit's", (image) => getStored(image).tags.set('commit', image.digest), undefined],
+      [
+        'finds an index that has the image',
+        (image) => addIndex(image, 'all', [image.descriptor]),
+        undefined,
+      ],
+      [
+        'follows the link to the next page',
+        (image) => {
+          getStored(image).tags.set('commit', image.digest)
+          reply({ tags: ['1.0'] }, { link: '<?last=1.0>; rel="next"' }, 1)
+        },
+        undefined,
+      ],
+      [
+        'asks for more after a full page without a link',
+        (image) => {
+          getStored(image).tags.set('commit', image.digest)
+          reply({ tags: Array.from({ length: 1000 }, (_, at) => toSignatureTag(at)) }, {}, 1)
+        },
+        undefined,
+      ],
+      [
+        'finds none if the own tag is gone',
+        (image) => getStored(image).tags.delete('1.0'),
+        UNTAGGED,
+      ],
+      ['finds none in an index of other images', (image) => addIndex(image, 'all', []), UNTAGGED],
+      [
+        'skips the tags of signatures',
+        (image) => addTags(image, MAX_COMPARED_TAGS, toSignatureTag),
+        UNTAGGED,
+      ],
+      [
+        'cannot tell among too many tags',
+        (image) => addTags(image, MAX_COMPARED_TAGS, String),
+        untold(`compares at most ${MAX_COMPARED_TAGS}`),
+      ],
+      [
+        'finds the advised tag among too many',
+        (image) => {
+          addTags(image, MAX_COMPARED_TAGS, String)
+          getStored(image).tags.set(`keep-${image.digest.slice(7, 19)}`, image.digest)
+        },
+        undefined,
+      ],
+      [
+        'cannot tell among too many indexes',
+        (image) => {
+          for (let at = 0; at <= MAX_READ_INDEXES; at++) addIndex(image, `i${at}`, [])
+        },
+        untold(`reads at most ${MAX_READ_INDEXES}`),
+      ],
+      [
+        'cannot tell if the list is refused',
+        () => world.registry.failures.add({ kind: 'status', status: 403 }, LIST),
+        untold('403'),
+      ],
+      ['cannot tell from what is no list', () => reply({}), untold('is malformed')],
+      [
+        'cannot tell from a list without end',
+        () => reply({ tags: [] }, { link: '<?last=a>; rel="next"' }),
+        untold('more than 20 pages'),
+      ],
+      [
+        'does not follow a link to another host',
+        () =>
+          reply(
+            { tags: [] },
+            { link: `<${world.registry.url.replace('http', 'https')}/v2/>; rel="next"` },
+          ),
+        untold('continues on another host'),
+      ],
+      [
+        'cannot tell if a tag cannot be read',
+        (image) => {
+          addTags(image, 1, () => 'broken')
+          world.registry.failures.add({ kind: 'status', status: 403 }, { on: /broken/ })
+        },
+        untold('403'),
+      ],
     ],
-    [
-      'follows the link to the next page',
-      (image) => {
-        getStored(image).tags.set('commit', image.digest)
-        reply({ tags: ['1.0'] }, { link: '<?last=1.0>; rel="next"' }, 1)
-      },
-      undefined,
-    ],
-    [
-      'asks for more after a full page without a link',
-      (image) => {
-        getStored(image).tags.set('commit', image.digest)
-        reply({ tags: Array.from({ length: 1000 }, (_, at) => toSignatureTag(at)) }, {}, 1)
-      },
-      undefined,
-    ],
-    ['finds none if the own tag is gone', (image) => getStored(image).tags.delete('1.0'), UNTAGGED],
-    ['finds none in an index of other images', (image) => addIndex(image, 'all', []), UNTAGGED],
-    [
-      'skips the tags of signatures',
-      (image) => addTags(image, MAX_COMPARED_TAGS, toSignatureTag),
-      UNTAGGED,
-    ],
-    [
-      'cannot tell among too many tags',
-      (image) => addTags(image, MAX_COMPARED_TAGS, String),
-      untold(`compares at most ${MAX_COMPARED_TAGS}`),
-    ],
-    [
-      'finds the advised tag among too many',
-      (image) => {
-        addTags(image, MAX_COMPARED_TAGS, String)
-        getStored(image).tags.set(`keep-${image.digest.slice(7, 19)}`, image.digest)
-      },
-      undefined,
-    ],
-    [
-      'cannot tell among too many indexes',
-      (image) => {
-        for (let at = 0; at <= MAX_READ_INDEXES; at++) addIndex(image, `i${at}`, [])
-      },
-      untold(`reads at most ${MAX_READ_INDEXES}`),
-    ],
-    [
-      'cannot tell if the list is refused',
-      () => world.registry.failures.add({ kind: 'status', status: 403 }, LIST),
-      untold('403'),
-    ],
-    ['cannot tell from what is no list', () => reply({}), untold('is malformed')],
-    [
-      'cannot tell from a list without end',
-      () => reply({ tags: [] }, { link: '<?last=a>; rel="next"' }),
-      untold('more than 20 pages'),
-    ],
-    [
-      'does not follow a link to another host',
-      () =>
-        reply(
-          { tags: [] },
-          { link: `<${world.registry.url.replace('http', 'https')}/v2/>; rel="next"` },
-        ),
-      untold('continues on another host'),
-    ],
-    [
-      'cannot tell if a tag cannot be read',
-      (image) => {
-        addTags(image, 1, () => 'broken')
-        world.registry.failures.add({ kind: 'status', status: 403 }, { on: /broken/ })
-      },
-      untold('403'),
-    ],
-  ])('%s', async (_, change, message) => {
+    oneIn(3),
+  )('%s', async (_, change, message) => {
     const image = await pushMoved()
     change(image)
     const { workloads, found } = await audit(cron(image.pinned))

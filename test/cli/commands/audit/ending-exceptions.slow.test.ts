@@ -9,9 +9,9 @@ import { hashOf } from '#test/fakes/review.ts'
 import { runningPod, storedMetadata } from '#test/fakes/running.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
 import { policyText } from '#test/fakes/world.ts'
-import { runs, startAudits } from './setup.ts'
+import { runs, startAudits, WIDE_EXCEPTIONS } from './setup.ts'
 
-const { world, signed, unsigned, run, audit } = await startAudits()
+const { world, signed, unsigned, run, audit } = await startAudits(WIDE_EXCEPTIONS)
 const other = await world.push('other', [])
 
 const NOW = Date.now()

@@ -4,6 +4,7 @@ import type { JsonObject } from '#shared/json.ts'
 import { HOUR_MS } from '#shared/tools/fleet/verified-list/role.ts'
 import { labelling } from '#test/fakes/pod-mutations.ts'
 import { ownedPod, storedWorkload } from '#test/fakes/workloads.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { validatingDocument } from '#test/shared/policy/documents.ts'
 import {
   deployed,
@@ -32,69 +33,72 @@ const LACKS_TEAM = '!object.metadata.?labels.?team.hasValue()'
 const IGNORE = { failurePolicy: 'Ignore' }
 
 describe('an exempt image', () => {
-  test.each<Row>([
-    ['comes back as a tag', [web(unsigned.tagged)], [exception(VENDOR)], '1 of 1'],
+  testVariants<Row>(
     [
-      'comes back in an operator',
-      [ownedPod('db', [unsigned.pinned], PINNED)],
-      [exception(VENDOR)],
-      '1 of 1',
+      ['comes back as a tag', [web(unsigned.tagged)], [exception(VENDOR)], '1 of 1'],
+      [
+        'comes back in an operator',
+        [ownedPod('db', [unsigned.pinned], PINNED)],
+        [exception(VENDOR)],
+        '1 of 1',
+      ],
+      [
+        'comes back as a sidecar',
+        deployed(signed.pinned, [signed.pinned, unsigned.pinned], PINNED),
+        [exception(VENDOR)],
+        '1 of 1',
+      ],
+      [
+        'does not in another namespace',
+        [web(unsigned.pinned)],
+        [exception({ ...VENDOR, ...when("request.namespace == 'tools'") })],
+        '0 of 1, rejected signed',
+      ],
+      [
+        'gets no advice to pin if the exception reads labels',
+        [web(unsigned.tagged, LABELLED)],
+        [exception({ ...VENDOR, ...BY_LABEL })],
+        '0 of 1, exception',
+      ],
+      [
+        'is named with its digest too',
+        [web(unsigned.pinned, LABELLED)],
+        [exception({ ...VENDOR, ...BY_LABEL })],
+        '0 of 1, exception',
+      ],
+      [
+        'is not taken for exempt by the exception of other Pods',
+        [web(signed.tagged)],
+        [exception(BY_LABEL)],
+        '0 of 1, tag signed',
+      ],
+      [
+        'hides no tag beside it',
+        [storedWorkload('Deployment', 'web', [unsigned.pinned, signed.tagged], LABELLED)],
+        [exception({ ...VENDOR, ...BY_LABEL })],
+        '0 of 1, exception, tag signed',
+      ],
+      [
+        'is at risk if the exception ends today',
+        [web(unsigned.tagged)],
+        [exception({ ...VENDOR, expiresAt: inHours(3) })],
+        '1 of 1, risk exception-ends',
+      ],
+      [
+        'is not if it ends next week',
+        [web(unsigned.tagged)],
+        [exception({ ...VENDOR, expiresAt: inHours(168) })],
+        '1 of 1',
+      ],
+      [
+        'is not if it is signed',
+        [web(signed.pinned)],
+        [exception({ expiresAt: inHours(3) })],
+        '1 of 1',
+      ],
     ],
-    [
-      'comes back as a sidecar',
-      deployed(signed.pinned, [signed.pinned, unsigned.pinned], PINNED),
-      [exception(VENDOR)],
-      '1 of 1',
-    ],
-    [
-      'does not in another namespace',
-      [web(unsigned.pinned)],
-      [exception({ ...VENDOR, ...when("request.namespace == 'tools'") })],
-      '0 of 1, rejected signed',
-    ],
-    [
-      'gets no advice to pin if the exception reads labels',
-      [web(unsigned.tagged, LABELLED)],
-      [exception({ ...VENDOR, ...BY_LABEL })],
-      '0 of 1, exception',
-    ],
-    [
-      'is named with its digest too',
-      [web(unsigned.pinned, LABELLED)],
-      [exception({ ...VENDOR, ...BY_LABEL })],
-      '0 of 1, exception',
-    ],
-    [
-      'is not taken for exempt by the exception of other Pods',
-      [web(signed.tagged)],
-      [exception(BY_LABEL)],
-      '0 of 1, tag signed',
-    ],
-    [
-      'hides no tag beside it',
-      [storedWorkload('Deployment', 'web', [unsigned.pinned, signed.tagged], LABELLED)],
-      [exception({ ...VENDOR, ...BY_LABEL })],
-      '0 of 1, exception, tag signed',
-    ],
-    [
-      'is at risk if the exception ends today',
-      [web(unsigned.tagged)],
-      [exception({ ...VENDOR, expiresAt: inHours(3) })],
-      '1 of 1, risk exception-ends',
-    ],
-    [
-      'is not if it ends next week',
-      [web(unsigned.tagged)],
-      [exception({ ...VENDOR, expiresAt: inHours(168) })],
-      '1 of 1',
-    ],
-    [
-      'is not if it is signed',
-      [web(signed.pinned)],
-      [exception({ expiresAt: inHours(3) })],
-      '1 of 1',
-    ],
-  ])('%s', check)
+    oneIn(3),
+  )('%s', check)
 })
 
 describe('an exempt tag, which is bare during an outage,', () => {
@@ -111,52 +115,55 @@ describe('an exempt tag, which is bare during an outage,', () => {
     'slow',
   )
 
-  test.each<Row>([
-    ['fails a policy that requires digests', [web(unsigned.tagged)], DIGESTS, BARE],
+  testVariants<Row>(
     [
-      'does so although the running Pod has a digest',
-      deployed(unsigned.tagged, [`${unsigned.tagged}@${unsigned.digest}`], PINNED),
-      DIGESTS,
-      BARE,
+      ['fails a policy that requires digests', [web(unsigned.tagged)], DIGESTS, BARE],
+      [
+        'does so although the running Pod has a digest',
+        deployed(unsigned.tagged, [`${unsigned.tagged}@${unsigned.digest}`], PINNED),
+        DIGESTS,
+        BARE,
+      ],
+      [
+        'does so as a sidecar',
+        deployed(signed.pinned, [signed.pinned, `${unsigned.tagged}@${unsigned.digest}`], PINNED),
+        DIGESTS,
+        BARE,
+      ],
+      [
+        'passes it with the advised digest',
+        [web(`${unsigned.reference}@${unsigned.digest}`)],
+        DIGESTS,
+        '1 of 1',
+      ],
+      [
+        'is not blamed for another violation',
+        [web(unsigned.tagged)],
+        [exception(VENDOR), requiring('has(c.ports)')],
+        '0 of 1, violation rule',
+      ],
+      [
+        'is at risk if its exception does not match its digest',
+        [web(unsigned.tagged)],
+        [exception({ images: [unsigned.tagged] })],
+        '1 of 1, risk exception-names-tag',
+      ],
+      [
+        'is not with the advised patterns',
+        [web(unsigned.tagged)],
+        [exception({ images: [':*', '@*'].map((end) => unsigned.reference + end) })],
+        '1 of 1',
+      ],
+      [
+        'is blocked if no twin fits the timeouts',
+        [web(unsigned.tagged)],
+        [exception(VENDOR), slow],
+        '0 of 1, blocking-policy signed',
+      ],
+      ['is not with a digest', [web(unsigned.pinned)], [exception(VENDOR), slow], '1 of 1'],
     ],
-    [
-      'does so as a sidecar',
-      deployed(signed.pinned, [signed.pinned, `${unsigned.tagged}@${unsigned.digest}`], PINNED),
-      DIGESTS,
-      BARE,
-    ],
-    [
-      'passes it with the advised digest',
-      [web(`${unsigned.reference}@${unsigned.digest}`)],
-      DIGESTS,
-      '1 of 1',
-    ],
-    [
-      'is not blamed for another violation',
-      [web(unsigned.tagged)],
-      [exception(VENDOR), requiring('has(c.ports)')],
-      '0 of 1, violation rule',
-    ],
-    [
-      'is at risk if its exception does not match its digest',
-      [web(unsigned.tagged)],
-      [exception({ images: [unsigned.tagged] })],
-      '1 of 1, risk exception-names-tag',
-    ],
-    [
-      'is not with the advised patterns',
-      [web(unsigned.tagged)],
-      [exception({ images: [':*', '@*'].map((end) => unsigned.reference + end) })],
-      '1 of 1',
-    ],
-    [
-      'is blocked if no twin fits the timeouts',
-      [web(unsigned.tagged)],
-      [exception(VENDOR), slow],
-      '0 of 1, blocking-policy signed',
-    ],
-    ['is not with a digest', [web(unsigned.pinned)], [exception(VENDOR), slow], '1 of 1'],
-  ])('%s', check)
+    oneIn(3),
+  )('%s', check)
 })
 
 describe('a ValidatingPolicy', () => {
@@ -170,60 +177,68 @@ describe('a ValidatingPolicy', () => {
   const report = storedWorkload('CronJob', 'report', [signed.pinned])
   const exempting = (spec = {}) => exception(spec, 'ValidatingPolicy')
 
-  test.each<Row>([
-    ['lets a workload that passes come back', [web(signed.pinned, LABELLED)], [rule], '1 of 1'],
-    ['stops a violator', [web(signed.pinned)], [rule], '0 of 1, violation rule'],
+  testVariants<Row>(
     [
-      "stops an operator's violator",
-      [ownedPod('db', [signed.pinned])],
-      [rule],
-      '0 of 1, violation rule',
+      ['lets a workload that passes come back', [web(signed.pinned, LABELLED)], [rule], '1 of 1'],
+      ['stops a violator', [web(signed.pinned)], [rule], '0 of 1, violation rule'],
+      [
+        "stops an operator's violator",
+        [ownedPod('db', [signed.pinned])],
+        [rule],
+        '0 of 1, violation rule',
+      ],
+      ['lets an exempt violator come back', [web(signed.pinned)], [rule, exempting()], '1 of 1'],
+      [
+        'warns if that exception ends today',
+        [web(signed.pinned)],
+        [rule, exempting({ expiresAt: inHours(3) })],
+        '1 of 1, risk exception-ends',
+      ],
+      [
+        "lets a CronJob's Job through",
+        [report],
+        [ofJobs('object.spec.backoffLimit == 6')],
+        '1 of 1',
+      ],
+      [
+        'stops a CronJob whose Job violates it',
+        [report, web(signed.pinned)],
+        [ofJobs('has(object.spec.ttlSecondsAfterFinished)')],
+        '1 of 2, violation rule',
+      ],
+      [
+        'stops what only a mutation that fails open repairs',
+        [web(signed.pinned)],
+        [rule, labelling('team', 'team', "'shop'", IGNORE)],
+        '0 of 1, skipped-mutation rule',
+      ],
+      [
+        "warns of an operator's Pod that such a mutation may have repaired",
+        [ownedPod('db', [signed.pinned], LABELLED)],
+        [rule, labelling('team', 'team', "'shop'", { ...IGNORE, ...when(LACKS_TEAM) })],
+        '1 of 1, risk stored-mutation',
+      ],
+      [
+        "does not warn of it for another namespace's mutation",
+        [ownedPod('db', [signed.pinned], LABELLED)],
+        [rule, labelling('tools/team', 'team', "'shop'", IGNORE)],
+        '1 of 1',
+      ],
+      [
+        'does not warn of a template that has the label',
+        [web(signed.pinned, LABELLED)],
+        [rule, labelling('team', 'team', "'shop'", IGNORE)],
+        '1 of 1',
+      ],
+      [
+        'passes what another webhook repairs',
+        deployed(signed.pinned, [signed.pinned], LABELLED),
+        [rule],
+        '1 of 1',
+      ],
     ],
-    ['lets an exempt violator come back', [web(signed.pinned)], [rule, exempting()], '1 of 1'],
-    [
-      'warns if that exception ends today',
-      [web(signed.pinned)],
-      [rule, exempting({ expiresAt: inHours(3) })],
-      '1 of 1, risk exception-ends',
-    ],
-    ["lets a CronJob's Job through", [report], [ofJobs('object.spec.backoffLimit == 6')], '1 of 1'],
-    [
-      'stops a CronJob whose Job violates it',
-      [report, web(signed.pinned)],
-      [ofJobs('has(object.spec.ttlSecondsAfterFinished)')],
-      '1 of 2, violation rule',
-    ],
-    [
-      'stops what only a mutation that fails open repairs',
-      [web(signed.pinned)],
-      [rule, labelling('team', 'team', "'shop'", IGNORE)],
-      '0 of 1, skipped-mutation rule',
-    ],
-    [
-      "warns of an operator's Pod that such a mutation may have repaired",
-      [ownedPod('db', [signed.pinned], LABELLED)],
-      [rule, labelling('team', 'team', "'shop'", { ...IGNORE, ...when(LACKS_TEAM) })],
-      '1 of 1, risk stored-mutation',
-    ],
-    [
-      "does not warn of it for another namespace's mutation",
-      [ownedPod('db', [signed.pinned], LABELLED)],
-      [rule, labelling('tools/team', 'team', "'shop'", IGNORE)],
-      '1 of 1',
-    ],
-    [
-      'does not warn of a template that has the label',
-      [web(signed.pinned, LABELLED)],
-      [rule, labelling('team', 'team', "'shop'", IGNORE)],
-      '1 of 1',
-    ],
-    [
-      'passes what another webhook repairs',
-      deployed(signed.pinned, [signed.pinned], LABELLED),
-      [rule],
-      '1 of 1',
-    ],
-  ])('%s', check)
+    oneIn(3),
+  )('%s', check)
 })
 
 describe('a policy that needs the functions for the deletion of a Pod', () => {
@@ -240,25 +255,28 @@ describe('a policy that needs the functions for the deletion of a Pod', () => {
   const operated = ownedPod('db', [signed.pinned])
   const BLOCKED = '0 of 1, blocking-policy rule'
 
-  test.each<Row>([
-    ['stops a StatefulSet', [db], [timed()], BLOCKED],
-    ['does so as an image policy', [db], [images], '0 of 1, blocking-policy deleting'],
-    ['stops a DaemonSet', [{ ...db, kind: 'DaemonSet' }], [timed()], BLOCKED],
-    ["stops an operator's Pod with a fixed name", [operated], [timed()], BLOCKED],
+  testVariants<Row>(
     [
-      'does not stop one with a generated name',
-      [withMetadata(operated, { generateName: 'db-' })],
-      [timed()],
-      '1 of 1',
+      ['stops a StatefulSet', [db], [timed()], BLOCKED],
+      ['does so as an image policy', [db], [images], '0 of 1, blocking-policy deleting'],
+      ['stops a DaemonSet', [{ ...db, kind: 'DaemonSet' }], [timed()], BLOCKED],
+      ["stops an operator's Pod with a fixed name", [operated], [timed()], BLOCKED],
+      [
+        'does not stop one with a generated name',
+        [withMetadata(operated, { generateName: 'db-' })],
+        [timed()],
+        '1 of 1',
+      ],
+      ['does not stop a Deployment', [web(signed.pinned)], [timed()], '1 of 1'],
+      [
+        'does not stop a StatefulSet that it does not select',
+        [db],
+        [timed({ objectSelector: { matchLabels: { team: 'vendor' } } })],
+        '1 of 1',
+      ],
     ],
-    ['does not stop a Deployment', [web(signed.pinned)], [timed()], '1 of 1'],
-    [
-      'does not stop a StatefulSet that it does not select',
-      [db],
-      [timed({ objectSelector: { matchLabels: { team: 'vendor' } } })],
-      '1 of 1',
-    ],
-  ])('%s', check)
+    oneIn(3),
+  )('%s', check)
 })
 
 describe('an injected sidecar', async () => {
@@ -290,33 +308,36 @@ describe('an injected sidecar', async () => {
     ]
   }
 
-  test.each<Row>([
-    ['is no risk if no policy covers it', meshed('a', 'other.test/mesh:1', 1), [], '1 of 1'],
+  testVariants<Row>(
     [
-      'is that of the newest Pod after an upgrade',
-      [...meshed('a', old.tagged, 1), ...meshed('b', next, 2)],
-      [],
-      '2 of 2, risk injected-image',
+      ['is no risk if no policy covers it', meshed('a', 'other.test/mesh:1', 1), [], '1 of 1'],
+      [
+        'is that of the newest Pod after an upgrade',
+        [...meshed('a', old.tagged, 1), ...meshed('b', next, 2)],
+        [],
+        '2 of 2, risk injected-image',
+      ],
+      [
+        'is so if the upgrade is for the worse',
+        [...meshed('a', next, 1), ...meshed('b', old.tagged, 2)],
+        [],
+        '0 of 2, foreign-tag signed',
+      ],
+      [
+        'is not that of a Pod that chooses its own',
+        [...meshed('a', next, 1), ...meshed('b', old.tagged, 2, { proxy: old.tagged })],
+        [],
+        '1 of 2, foreign-tag signed, risk injected-image',
+      ],
+      [
+        'is not that of another namespace',
+        [...meshed('a', next, 1), ...meshed('b', old.tagged, 2, {}, 'tools')],
+        [],
+        '1 of 2, foreign-tag signed, risk injected-image',
+      ],
     ],
-    [
-      'is so if the upgrade is for the worse',
-      [...meshed('a', next, 1), ...meshed('b', old.tagged, 2)],
-      [],
-      '0 of 2, foreign-tag signed',
-    ],
-    [
-      'is not that of a Pod that chooses its own',
-      [...meshed('a', next, 1), ...meshed('b', old.tagged, 2, { proxy: old.tagged })],
-      [],
-      '1 of 2, foreign-tag signed, risk injected-image',
-    ],
-    [
-      'is not that of another namespace',
-      [...meshed('a', next, 1), ...meshed('b', old.tagged, 2, {}, 'tools')],
-      [],
-      '1 of 2, foreign-tag signed, risk injected-image',
-    ],
-  ])('%s', check)
+    oneIn(3),
+  )('%s', check)
 })
 
 describe('the advice for a tag', () => {

@@ -13,6 +13,7 @@ import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
 import { repushManifest } from '#test/fakes/repushed.ts'
 import { runningPod, storedMetadata, writeAuditProject } from '#test/fakes/running.ts'
 import { ownedPod, storedRun, storedWorkload, toSpec } from '#test/fakes/workloads.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { runs, type Setup } from './setup.ts'
 import { deployed, exception, startForecasts, web } from './verified-list-setup.ts'
 
@@ -101,153 +102,156 @@ async function find(image: string, objects: readonly object[], setup: Setup = {}
 
 describe('the search', () => {
   const RUNS = ['a runs', 1]
-  test.each<[string, string, object[], unknown[]]>([
-    ['passes another image of the repository', TAG, [pod(...runs(good))], [0]],
-    ['finds a digest under a tag that has moved on', index.digest, [pod(good.tagged, BAD)], RUNS],
+  testVariants<[string, string, object[], unknown[]]>(
     [
-      'finds a tag under another name',
-      TAG,
-      [pod(RENAMED, `${other.reference}@${index.digest}`)],
-      RUNS,
-    ],
-    ['finds a glob', '*/agent:b*', [pod(TAG, BAD), runningPod('b', [runs(good)])], RUNS],
-    ["finds an index's platform", BAD, [pod(good.tagged, at(arm64))], RUNS],
-    ['finds the platform of a bare digest', index.digest, [pod(good.tagged, at(arm64))], RUNS],
-    ["finds a platform's index", amd64.digest, [pod(BAD, BAD)], RUNS],
-    ["passes the index's other platform", at(amd64), [pod(at(arm64), at(arm64))], [0]],
-    ['finds a nested index', at(amd64), [pod(`${other.reference}@${outer.digest}`, '')], RUNS],
-    ['finds an image that the node knows by its config', TAG, [pod(good.tagged, CONFIG)], RUNS],
-    ['goes by the node if the spec has another digest', TAG, [pod(good.pinned, BAD)], RUNS],
-    ['finds a copy with another manifest', TAG, [pod(COPY, inCopy(copy))], RUNS],
-    [
-      'finds a copy by a glob',
-      '*/agent:b*',
-      [web(TAG), pod(COPY, inCopy(copy))],
-      ['web would-start', ...RUNS],
-    ],
-    ['finds the original of a copy', COPY, [pod(BAD, BAD)], RUNS],
-    ['finds a copy in another index', TAG, [pod(inCopy(copyIndex), '')], RUNS],
-    [
-      "finds a copy's digest under a tag that has moved on",
-      TAG,
-      [pod(good.tagged, inCopy(copy))],
-      RUNS,
-    ],
-    ['finds a template with the tag of a copy', TAG, [web(COPY)], ['web would-start', 1]],
-    ["passes the copy of the index's other platform", at(arm64), [pod(COPY, inCopy(copy))], [0]],
-    ["passes an index's attestation manifest", TAG, [pod(inCopy(attested), '')], [0]],
-    ['finds an imported image by its tag', BAD, [pod(TAG, IMPORTED)], RUNS],
-    ['finds an imported image that is named', TAG, [pod(TAG, IMPORTED)], RUNS],
-    [
-      'finds an imported image whose digest the registry has',
-      BAD,
-      [pod(good.tagged, IMPORTED.replace(GONE.digest, amd64.digest))],
-      RUNS,
-    ],
-    ['passes an imported image of another repository', TAG, [pod(copied.tagged, IMPORTED)], [0]],
-    [
-      'passes an imported image whose tag no registry has',
-      TAG,
-      [web(`${COPY}-local`), pod(`${COPY}-local`, IMPORTED)],
-      [0],
-    ],
-    [
-      "cannot tell for an imported image of the image's repository",
-      TAG,
-      [pod(good.tagged, IMPORTED)],
-      [2],
-    ],
-    [
-      'cannot tell the copies of an imported digest',
-      GONE.digest,
-      [pod(TAG, IMPORTED)],
-      ['a runs', 2],
-    ],
-    ['looks into excluded namespaces', TAG, [pod(TAG, BAD, { namespace: 'kube-system' })], RUNS],
-    [
-      'finds an init container',
-      TAG,
+      ['passes another image of the repository', TAG, [pod(...runs(good))], [0]],
+      ['finds a digest under a tag that has moved on', index.digest, [pod(good.tagged, BAD)], RUNS],
       [
-        withExtra(
-          { initContainers: extra },
-          { initContainerStatuses: [{ name: 'x', imageID: BAD }] },
-        ),
+        'finds a tag under another name',
+        TAG,
+        [pod(RENAMED, `${other.reference}@${index.digest}`)],
+        RUNS,
       ],
-      RUNS,
-    ],
-    [
-      'finds a debug container',
-      TAG,
+      ['finds a glob', '*/agent:b*', [pod(TAG, BAD), runningPod('b', [runs(good)])], RUNS],
+      ["finds an index's platform", BAD, [pod(good.tagged, at(arm64))], RUNS],
+      ['finds the platform of a bare digest', index.digest, [pod(good.tagged, at(arm64))], RUNS],
+      ["finds a platform's index", amd64.digest, [pod(BAD, BAD)], RUNS],
+      ["passes the index's other platform", at(amd64), [pod(at(arm64), at(arm64))], [0]],
+      ['finds a nested index', at(amd64), [pod(`${other.reference}@${outer.digest}`, '')], RUNS],
+      ['finds an image that the node knows by its config', TAG, [pod(good.tagged, CONFIG)], RUNS],
+      ['goes by the node if the spec has another digest', TAG, [pod(good.pinned, BAD)], RUNS],
+      ['finds a copy with another manifest', TAG, [pod(COPY, inCopy(copy))], RUNS],
       [
-        withExtra(
-          { ephemeralContainers: extra },
-          { ephemeralContainerStatuses: [{ name: 'x', imageID: BAD }] },
-        ),
+        'finds a copy by a glob',
+        '*/agent:b*',
+        [web(TAG), pod(COPY, inCopy(copy))],
+        ['web would-start', ...RUNS],
       ],
-      RUNS,
-    ],
-    ['finds a pinned volume', TAG, [withExtra(volume(BAD))], RUNS],
-    [
-      'finds a volume by its status',
-      TAG,
+      ['finds the original of a copy', COPY, [pod(BAD, BAD)], RUNS],
+      ['finds a copy in another index', TAG, [pod(inCopy(copyIndex), '')], RUNS],
       [
-        withExtra(volume(good.tagged), {
-          containerStatuses: [
-            { volumeMounts: [{ name: 'v', volumeStatus: { image: { imageRef: BAD } } }] },
-          ],
-        }),
+        "finds a copy's digest under a tag that has moved on",
+        TAG,
+        [pod(good.tagged, inCopy(copy))],
+        RUNS,
       ],
-      RUNS,
+      ['finds a template with the tag of a copy', TAG, [web(COPY)], ['web would-start', 1]],
+      ["passes the copy of the index's other platform", at(arm64), [pod(COPY, inCopy(copy))], [0]],
+      ["passes an index's attestation manifest", TAG, [pod(inCopy(attested), '')], [0]],
+      ['finds an imported image by its tag', BAD, [pod(TAG, IMPORTED)], RUNS],
+      ['finds an imported image that is named', TAG, [pod(TAG, IMPORTED)], RUNS],
+      [
+        'finds an imported image whose digest the registry has',
+        BAD,
+        [pod(good.tagged, IMPORTED.replace(GONE.digest, amd64.digest))],
+        RUNS,
+      ],
+      ['passes an imported image of another repository', TAG, [pod(copied.tagged, IMPORTED)], [0]],
+      [
+        'passes an imported image whose tag no registry has',
+        TAG,
+        [web(`${COPY}-local`), pod(`${COPY}-local`, IMPORTED)],
+        [0],
+      ],
+      [
+        "cannot tell for an imported image of the image's repository",
+        TAG,
+        [pod(good.tagged, IMPORTED)],
+        [2],
+      ],
+      [
+        'cannot tell the copies of an imported digest',
+        GONE.digest,
+        [pod(TAG, IMPORTED)],
+        ['a runs', 2],
+      ],
+      ['looks into excluded namespaces', TAG, [pod(TAG, BAD, { namespace: 'kube-system' })], RUNS],
+      [
+        'finds an init container',
+        TAG,
+        [
+          withExtra(
+            { initContainers: extra },
+            { initContainerStatuses: [{ name: 'x', imageID: BAD }] },
+          ),
+        ],
+        RUNS,
+      ],
+      [
+        'finds a debug container',
+        TAG,
+        [
+          withExtra(
+            { ephemeralContainers: extra },
+            { ephemeralContainerStatuses: [{ name: 'x', imageID: BAD }] },
+          ),
+        ],
+        RUNS,
+      ],
+      ['finds a pinned volume', TAG, [withExtra(volume(BAD))], RUNS],
+      [
+        'finds a volume by its status',
+        TAG,
+        [
+          withExtra(volume(good.tagged), {
+            containerStatuses: [
+              { volumeMounts: [{ name: 'v', volumeStatus: { image: { imageRef: BAD } } }] },
+            ],
+          }),
+        ],
+        RUNS,
+      ],
+      ['cannot tell for a volume without a digest', TAG, [withExtra(volume(good.tagged))], [2]],
+      [
+        'finds a Pod whose tag has moved to the image',
+        BAD,
+        [pod(TAG, at(good))],
+        ['a would-start', 1],
+      ],
+      [
+        'finds a CronJob between its runs',
+        BAD,
+        storedRun('a', [RENAMED], [RENAMED]),
+        ['a would-start', 1],
+      ],
+      [
+        'lists a workload once for each state',
+        BAD,
+        [...deployed(TAG, [BAD]), emptySet(TAG)],
+        ['web runs', 'web would-start', 1],
+      ],
+      ['lists an old ReplicaSet', BAD, [web(good.tagged), emptySet(TAG)], ['web rollback', 0]],
+      [
+        'lists an old revision',
+        BAD,
+        [{ ...web(good.tagged), kind: 'StatefulSet' }, revision],
+        ['web rollback', 0],
+      ],
+      [
+        'counts an idle Rollout',
+        BAD,
+        [emptySet(TAG, ['argoproj.io/v1', 'Rollout', 'a'])],
+        ['a would-start', 1],
+      ],
+      [
+        'passes an old ReplicaSet whose image is deleted',
+        BAD,
+        [web(good.tagged), emptySet(at(GONE))],
+        [0],
+      ],
+      ['finds a deleted digest', at(GONE), [pod(good.tagged, at(GONE))], ['a runs', 2]],
+      ['finds a deleted tag', `${TAG}-gone`, [pod(`${TAG}-gone`, at(GONE))], ['a runs', 2]],
+      ['cannot tell the platforms of a deleted digest', GONE.digest, [], [2]],
+      ['cannot tell what a deleted index holds', BAD, [pod(at(GONE), '')], [2]],
+      [
+        'cannot tell from a dump without the workloads',
+        BAD,
+        deployed(TAG, [good.pinned]).slice(2),
+        [2],
+      ],
     ],
-    ['cannot tell for a volume without a digest', TAG, [withExtra(volume(good.tagged))], [2]],
-    [
-      'finds a Pod whose tag has moved to the image',
-      BAD,
-      [pod(TAG, at(good))],
-      ['a would-start', 1],
-    ],
-    [
-      'finds a CronJob between its runs',
-      BAD,
-      storedRun('a', [RENAMED], [RENAMED]),
-      ['a would-start', 1],
-    ],
-    [
-      'lists a workload once for each state',
-      BAD,
-      [...deployed(TAG, [BAD]), emptySet(TAG)],
-      ['web runs', 'web would-start', 1],
-    ],
-    ['lists an old ReplicaSet', BAD, [web(good.tagged), emptySet(TAG)], ['web rollback', 0]],
-    [
-      'lists an old revision',
-      BAD,
-      [{ ...web(good.tagged), kind: 'StatefulSet' }, revision],
-      ['web rollback', 0],
-    ],
-    [
-      'counts an idle Rollout',
-      BAD,
-      [emptySet(TAG, ['argoproj.io/v1', 'Rollout', 'a'])],
-      ['a would-start', 1],
-    ],
-    [
-      'passes an old ReplicaSet whose image is deleted',
-      BAD,
-      [web(good.tagged), emptySet(at(GONE))],
-      [0],
-    ],
-    ['finds a deleted digest', at(GONE), [pod(good.tagged, at(GONE))], ['a runs', 2]],
-    ['finds a deleted tag', `${TAG}-gone`, [pod(`${TAG}-gone`, at(GONE))], ['a runs', 2]],
-    ['cannot tell the platforms of a deleted digest', GONE.digest, [], [2]],
-    ['cannot tell what a deleted index holds', BAD, [pod(at(GONE), '')], [2]],
-    [
-      'cannot tell from a dump without the workloads',
-      BAD,
-      deployed(TAG, [good.pinned]).slice(2),
-      [2],
-    ],
-  ])('%s', async (_, image, objects, expected) => {
+    oneIn(3),
+  )('%s', async (_, image, objects, expected) => {
     expect(await find(image, objects)).toEqual(expected)
   })
 
@@ -265,13 +269,16 @@ describe('the search', () => {
   })
 
   const inIndex = [pod(inCopy(harmless.index), '')]
-  test.each<[string, { digest: string }, typeof ABSENT | typeof BROKEN, object[], number]>([
-    ['lacks a platform of another index', harmless.platforms.arm64, ABSENT, inIndex, 0],
-    ['fails on a platform of another index', harmless.platforms.arm64, BROKEN, inIndex, 2],
-    ['lacks a platform of the image', arm64, ABSENT, [], 0],
-    ['fails on a platform of the image', arm64, BROKEN, [], 2],
-    ['fails on an imported digest', GONE, BROKEN, [pod(copied.tagged, IMPORTED)], 2],
-  ])('a registry that %s', async (_, { digest }, failure, objects, code) => {
+  testVariants<[string, { digest: string }, typeof ABSENT | typeof BROKEN, object[], number]>(
+    [
+      ['lacks a platform of another index', harmless.platforms.arm64, ABSENT, inIndex, 0],
+      ['fails on a platform of another index', harmless.platforms.arm64, BROKEN, inIndex, 2],
+      ['lacks a platform of the image', arm64, ABSENT, [], 0],
+      ['fails on a platform of the image', arm64, BROKEN, [], 2],
+      ['fails on an imported digest', GONE, BROKEN, [pod(copied.tagged, IMPORTED)], 2],
+    ],
+    oneIn(3),
+  )('a registry that %s', async (_, { digest }, failure, objects, code) => {
     world.registry.failures.add(failure, { on: new RegExp(digest) })
     expect(await find(TAG, objects)).toEqual([code])
   })
@@ -347,15 +354,18 @@ describe('the search', () => {
     },
   )
 
-  test.each([
-    ['a short digest', '--image sha256:abc', 'audit: --image: sha256:abc: a digest is sha256:'],
-    ['a repository alone', `--image ${good.reference}`, 'add a tag or a digest'],
-    ['a broken glob', '--image a{b', '--image: '],
-    ['CSV', `--image ${TAG} -o csv`, 'use -o text, json or yaml'],
-    ['another mode', `--image ${TAG} --signers`, 'cannot be used with'],
-    ['a block without an image', '--print-block', 'add --image'],
-    ['a block without a digest', '--image */nothing:* --print-block', 'no digest is known'],
-  ])('%s is refused', async (_, flags, message) => {
+  testVariants(
+    [
+      ['a short digest', '--image sha256:abc', 'audit: --image: sha256:abc: a digest is sha256:'],
+      ['a repository alone', `--image ${good.reference}`, 'add a tag or a digest'],
+      ['a broken glob', '--image a{b', '--image: '],
+      ['CSV', `--image ${TAG} -o csv`, 'use -o text, json or yaml'],
+      ['another mode', `--image ${TAG} --signers`, 'cannot be used with'],
+      ['a block without an image', '--print-block', 'add --image'],
+      ['a block without a digest', '--image */nothing:* --print-block', 'no digest is known'],
+    ],
+    oneIn(3),
+  )('%s is refused', async (_, flags, message) => {
     const result = await run([BARE], {}, ...flags.split(' '))
     expect(result).toMatchObject({ code: 2, out: '', err: expect.stringContaining(message) })
   })
@@ -367,58 +377,61 @@ describe('the block', () => {
     run([BARE, ...objects], { policies, ...setup }, '--print-block', '--image', ...image.split(' '))
   const copies = [{ prefix: `${host}/kept`, origin: good.reference }]
 
-  test.each<[string, string, object[], { digest: string }[], string[], number, Setup?]>([
+  testVariants<[string, string, object[], { digest: string }[], string[], number, Setup?]>(
     [
-      'an index and its platforms, although nothing runs them',
-      TAG,
-      [],
-      [index, amd64, arm64],
-      [good.reference],
-      0,
+      [
+        'an index and its platforms, although nothing runs them',
+        TAG,
+        [],
+        [index, amd64, arm64],
+        [good.reference],
+        0,
+      ],
+      [
+        'a platform and the indexes that were seen',
+        at(amd64),
+        [web(RENAMED)],
+        [amd64, index],
+        [good.reference, other.reference],
+        0,
+      ],
+      [
+        'the copies of its repositories',
+        at(amd64),
+        [],
+        [amd64],
+        [good.reference, `${host}/kept`],
+        0,
+        { registries: { copies } },
+      ],
+      [
+        'a copy with another manifest, and its index',
+        at(amd64),
+        [web(inCopy(copyIndex))],
+        [amd64, copy, copyIndex],
+        [good.reference, copied.reference],
+        0,
+      ],
+      [
+        'no made-up name of an imported image',
+        TAG,
+        [pod(TAG, IMPORTED)],
+        [index, GONE, amd64, arm64],
+        [good.reference],
+        0,
+      ],
+      ['a digest that no registry has', GONE.digest, [], [GONE], [], 2],
+      [
+        'only the values that have a digest',
+        `${at(amd64)} --image */nothing:*`,
+        [],
+        [amd64],
+        [good.reference],
+        2,
+      ],
     ],
-    [
-      'a platform and the indexes that were seen',
-      at(amd64),
-      [web(RENAMED)],
-      [amd64, index],
-      [good.reference, other.reference],
-      0,
-    ],
-    [
-      'the copies of its repositories',
-      at(amd64),
-      [],
-      [amd64],
-      [good.reference, `${host}/kept`],
-      0,
-      { registries: { copies } },
-    ],
-    [
-      'a copy with another manifest, and its index',
-      at(amd64),
-      [web(inCopy(copyIndex))],
-      [amd64, copy, copyIndex],
-      [good.reference, copied.reference],
-      0,
-    ],
-    [
-      'no made-up name of an imported image',
-      TAG,
-      [pod(TAG, IMPORTED)],
-      [index, GONE, amd64, arm64],
-      [good.reference],
-      0,
-    ],
-    ['a digest that no registry has', GONE.digest, [], [GONE], [], 2],
-    [
-      'only the values that have a digest',
-      `${at(amd64)} --image */nothing:*`,
-      [],
-      [amd64],
-      [good.reference],
-      2,
-    ],
-  ])('has %s', async (_, image, objects, digests, repositories, exitCode, setup = {}) => {
+    oneIn(3),
+  )('has %s', async (_, image, objects, digests, repositories, exitCode, setup = {}) => {
     const { code, out, err } = await print(image, objects, setup)
     expect(code, err).toBe(exitCode)
     const globs = [
@@ -437,43 +450,46 @@ describe('the block', () => {
 
   const replacements = { validHours: 24 }
   const LOST = `Deployment shop/web with ${good.tagged}: would`
-  test.each<[string, object[], object, string]>([
-    ['a good tag without the list', [web(good.tagged)], {}, `${LOST} not come back`],
+  testVariants<[string, object[], object, string]>(
     [
-      'a good tag without the map',
-      [web(good.tagged)],
-      { replacements },
-      `${LOST} no longer come back`,
+      ['a good tag without the list', [web(good.tagged)], {}, `${LOST} not come back`],
+      [
+        'a good tag without the map',
+        [web(good.tagged)],
+        { replacements },
+        `${LOST} no longer come back`,
+      ],
+      [
+        'that tag in a cluster that lists its policies',
+        [web(good.tagged)],
+        { replacements, policies: ['signed'] },
+        `${LOST} no longer come back`,
+      ],
+      ['a good tag that cannot be pinned', [web(`${TAG}-gone`)], {}, '-gone: may get no new Pod'],
+      [
+        'an operator whose tag gets pinned',
+        [pod(...runs(good), { owner: ['example.com/v1', 'Database', 'a'] })],
+        {},
+        'operator',
+      ],
+      [
+        'a Pod that the webhooks leave out',
+        [pod(TAG, BAD, { namespace: 'kube-system' })],
+        {},
+        'Pod kube-system/a is not stopped',
+      ],
+      ['a tag with several digests', [pod(TAG, at(good))], {}, 'stands for 2 digests'],
+      [
+        'a cluster that would lack it',
+        [],
+        { policies: ['signed'] },
+        'lists its policies: add block-',
+      ],
+      ['ImagePolicyWebhook', [], { imageReview: {} }, 'cannot apply a block'],
+      ['a cluster that only audits', [], { mode: 'audit' }, 'denies nothing there'],
     ],
-    [
-      'that tag in a cluster that lists its policies',
-      [web(good.tagged)],
-      { replacements, policies: ['signed'] },
-      `${LOST} no longer come back`,
-    ],
-    ['a good tag that cannot be pinned', [web(`${TAG}-gone`)], {}, '-gone: may get no new Pod'],
-    [
-      'an operator whose tag gets pinned',
-      [pod(...runs(good), { owner: ['example.com/v1', 'Database', 'a'] })],
-      {},
-      'operator',
-    ],
-    [
-      'a Pod that the webhooks leave out',
-      [pod(TAG, BAD, { namespace: 'kube-system' })],
-      {},
-      'Pod kube-system/a is not stopped',
-    ],
-    ['a tag with several digests', [pod(TAG, at(good))], {}, 'stands for 2 digests'],
-    [
-      'a cluster that would lack it',
-      [],
-      { policies: ['signed'] },
-      'lists its policies: add block-',
-    ],
-    ['ImagePolicyWebhook', [], { imageReview: {} }, 'cannot apply a block'],
-    ['a cluster that only audits', [], { mode: 'audit' }, 'denies nothing there'],
-  ])('comes with a line about %s', async (_, objects, cluster, line) => {
+    oneIn(3),
+  )('comes with a line about %s', async (_, objects, cluster, line) => {
     expect((await print(TAG, objects, { cluster })).err).toContain(line)
   })
 

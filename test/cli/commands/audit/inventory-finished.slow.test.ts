@@ -8,9 +8,9 @@ import { recordsOf } from '#test/fakes/served.ts'
 import { storedWorkload } from '#test/fakes/workloads.ts'
 import { type PushedImage, policyText } from '#test/fakes/world.ts'
 import { exception } from '#test/functions/default-deny/setup.ts'
-import { runs, type Setup, startAudits } from './setup.ts'
+import { runs, type Setup, startAudits, WIDE_EXCEPTIONS } from './setup.ts'
 
-const { world, run, signed, unsigned } = await startAudits()
+const { world, run, signed, unsigned } = await startAudits(WIDE_EXCEPTIONS)
 const rebuilt = await world.push('rebuilt', [])
 await pushImage(rebuilt.target, { text: 'a newer build', tag: '1.0' })
 

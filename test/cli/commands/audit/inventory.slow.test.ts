@@ -6,9 +6,9 @@ import { runningPod, storedNamespace } from '#test/fakes/running.ts'
 import { recordsOf } from '#test/fakes/served.ts'
 import { type PushedImage, policyText } from '#test/fakes/world.ts'
 import { streamOf } from '../report-logs.ts'
-import { runs, type Setup, startAudits } from './setup.ts'
+import { runs, type Setup, startAudits, WIDE_EXCEPTIONS } from './setup.ts'
 
-const { world, run, signed, unsigned } = await startAudits()
+const { world, run, signed, unsigned } = await startAudits(WIDE_EXCEPTIONS)
 const legacy = await world.push('legacy', [])
 
 const pod = (...images: PushedImage[]) => runningPod('web', images.map(runs))

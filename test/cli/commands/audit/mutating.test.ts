@@ -91,10 +91,10 @@ test.each<[string, object[], Setup, (string | number)[]]>([
     ['web cannot-restart new', 1],
   ],
   [
-    'such a rewrite is new even if it is in force, since older functions admit it',
+    'such a rewrite is not new if it is in force',
     running(signed),
     { policies: [verifyOnly, moveOut], proposed: [verifyOnly, moveOut] },
-    ['web cannot-restart new', 1],
+    ['web cannot-restart', 0],
   ],
   [
     'the Job of a CronJob is mutated before it is validated',

@@ -7,6 +7,7 @@ import { changing, replacing, requiring } from '#test/fakes/native-policies.ts'
 import { labelling, rewriting } from '#test/fakes/pod-mutations.ts'
 import { storedNamespace } from '#test/fakes/running.ts'
 import { ownedPod, storedWorkload } from '#test/fakes/workloads.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import type { Setup } from './setup.ts'
 import {
   cluster,
@@ -76,7 +77,7 @@ const REFUSED = '1 cannot-restart; 0 of 1, native-refusal native'
 const UNDECIDED = '0 undecided; 0 of 1, native-unknown native'
 
 // biome-ignore format: one row per line
-test.each<[string, JsonObject[], string, Setup?]>([
+testVariants<[string, JsonObject[], string, Setup?]>([
   ['a policy that the Pod passes', [web(signed.pinned, TEAM), ...requiring(HAS_TEAM)], PASSES],
   ['a policy that refuses it', [WEB, ...requiring(HAS_TEAM)], REFUSED],
   ['that policy in a cluster without a list', [WEB, ...requiring(HAS_TEAM)], '1 cannot-restart', { cluster: { replacements: undefined } }],
@@ -96,7 +97,7 @@ test.each<[string, JsonObject[], string, Setup?]>([
   ['a digest that no policy adds', [web(OTHER), ...PINNED_ONLY], REFUSED],
   ['a digest that admission adds', [web(signed.tagged), ...PINNED_ONLY], '0', NO_LIST],
   ['a digest that another webhook adds', [...deployed(OTHER, [`${OTHER}@${signed.digest}`], PINNED), ...PINNED_ONLY], '0', NO_LIST],
-  ['a digest that an operator writes during a trial', [ownedPod('db', [signed.pinned], PINNED), ...PINNED_ONLY], '0', { ...NO_LIST, config: { defaults: '0.10' }, policies: [policy({ validationActions: ['Audit'] })] }],
+  ['a digest that an operator writes during a trial', [ownedPod('db', [signed.pinned], PINNED), ...PINNED_ONLY], '0', { ...NO_LIST, policies: [policy({ validationActions: ['Audit'] })] }],
   ['no digest where the webhooks are left out', [storedNamespace('kube-system'), web(signed.tagged, { namespace: 'kube-system' }), ...PINNED_ONLY], '1 not-covered cannot-restart', NO_LIST],
   ['a rewrite to a signed image', [web(unsigned.pinned), ...replacing(unsigned.pinned, signed.pinned)], PASSES],
   ['a rewrite to an unsigned image', [NIGHTLY, ...replacing(signed.pinned, unsigned.pinned)], '1 fail; 0 of 1, rejected signed'],
@@ -116,7 +117,7 @@ test.each<[string, JsonObject[], string, Setup?]>([
   ['a refusal that a what-if does not bring', [WEB, ...requiring(HAS_TEAM)], '0 cannot-restart', { proposed: [policy()] }],
   ['one that it brings, although the running Pod passes', [...deployed(signed.pinned, [signed.pinned], TEAM), ...requiring(HAS_TEAM)], '1 cannot-restart new', { policies: [policy(), ADDS_TEAM], proposed: [policy()] }],
   ['a what-if of a rewritten image', [web(OTHER), ...replacing(OTHER, unsigned.pinned)], '1 fail new', { policies: [policy({ validationActions: ['Audit'] })], proposed: [policy()] }],
-])('the audit applies %s', async (...[, objects, expected, setup]) => {
+], oneIn(3))('the audit applies %s', async (...[, objects, expected, setup]) => {
   expect(await audit(objects, setup)).toBe(expected)
 })
 

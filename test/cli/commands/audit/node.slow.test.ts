@@ -7,11 +7,12 @@ import type { JsonObject } from '#shared/json.ts'
 import { runningPod } from '#test/fakes/running.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
 import { type PushedImage, policyText } from '#test/fakes/world.ts'
-import { startAudits } from './setup.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
+import { startAudits, WIDE_EXCEPTIONS } from './setup.ts'
 
 useHeldTimers()
 
-const { world, signed, unsigned, ...audits } = await startAudits()
+const { world, signed, unsigned, ...audits } = await startAudits(WIDE_EXCEPTIONS)
 beforeEach(() => world.reset())
 
 async function audit(pod: JsonObject, policies = [policyText(world.keys)], registries = {}) {
@@ -64,71 +65,74 @@ describe('a node that reports the digest of another tag', () => {
   const both = { amd64: 'a', arm64: 'b' }
   const rebuilt = { amd64: 'a', arm64: 'c' }
 
-  test.each<Row>([
-    { name: 'the same images pass', tag: both, reported: both, types: [] },
-    {
-      name: 'attestations in the index do not count',
-      tag: { ...both, unknown: '1' },
-      reported: { ...both, unknown: '2' },
-      types: [],
-    },
-    {
-      name: 'an image that was promoted passes',
-      tag: 'a',
-      reported: both,
-      isElsewhere: true,
-      types: [],
-    },
-    {
-      name: 'a shared image passes if the index is that of the reported tag',
-      tag: both,
-      reported: rebuilt,
-      namesIt: true,
-      types: [],
-    },
-    {
-      name: 'a shared image is unknown if the tag may have had that index',
-      tag: both,
-      reported: rebuilt,
-      types: ['unknown'],
-    },
-    {
-      name: "a shared image of the Pod's architecture passes",
-      tag: both,
-      reported: rebuilt,
-      architecture: 'amd64',
-      types: [],
-    },
-    {
-      name: 'a shared image of another architecture fails',
-      tag: both,
-      reported: rebuilt,
-      namesIt: true,
-      architecture: 'arm64',
-      types: ['fail'],
-    },
-    {
-      name: 'other images fail',
-      tag: both,
-      reported: { amd64: 'x' },
-      namesIt: true,
-      types: ['fail'],
-    },
-    {
-      name: 'shared attestations alone fail',
-      tag: { ...both, unknown: '1' },
-      reported: { amd64: 'x', unknown: '1' },
-      namesIt: true,
-      types: ['fail'],
-    },
-    {
-      name: 'other images in another repository are unknown',
-      tag: both,
-      reported: 'x',
-      isElsewhere: true,
-      types: ['unknown'],
-    },
-  ])('$name', async ({ name, tag, reported, isElsewhere, namesIt, architecture, types }) => {
+  testVariants<Row>(
+    [
+      { name: 'the same images pass', tag: both, reported: both, types: [] },
+      {
+        name: 'attestations in the index do not count',
+        tag: { ...both, unknown: '1' },
+        reported: { ...both, unknown: '2' },
+        types: [],
+      },
+      {
+        name: 'an image that was promoted passes',
+        tag: 'a',
+        reported: both,
+        isElsewhere: true,
+        types: [],
+      },
+      {
+        name: 'a shared image passes if the index is that of the reported tag',
+        tag: both,
+        reported: rebuilt,
+        namesIt: true,
+        types: [],
+      },
+      {
+        name: 'a shared image is unknown if the tag may have had that index',
+        tag: both,
+        reported: rebuilt,
+        types: ['unknown'],
+      },
+      {
+        name: "a shared image of the Pod's architecture passes",
+        tag: both,
+        reported: rebuilt,
+        architecture: 'amd64',
+        types: [],
+      },
+      {
+        name: 'a shared image of another architecture fails',
+        tag: both,
+        reported: rebuilt,
+        namesIt: true,
+        architecture: 'arm64',
+        types: ['fail'],
+      },
+      {
+        name: 'other images fail',
+        tag: both,
+        reported: { amd64: 'x' },
+        namesIt: true,
+        types: ['fail'],
+      },
+      {
+        name: 'shared attestations alone fail',
+        tag: { ...both, unknown: '1' },
+        reported: { amd64: 'x', unknown: '1' },
+        namesIt: true,
+        types: ['fail'],
+      },
+      {
+        name: 'other images in another repository are unknown',
+        tag: both,
+        reported: 'x',
+        isElsewhere: true,
+        types: ['unknown'],
+      },
+    ],
+    oneIn(3),
+  )('$name', async ({ name, tag, reported, isElsewhere, namesIt, architecture, types }) => {
     const repository = name.toLowerCase().replace(/\W+/g, '-')
     const own = await push(`${repository}:2`, tag, true)
     const other = await push(`${isElsewhere ? 'dev/' : ''}${repository}:1`, reported)
@@ -204,36 +208,39 @@ spec:
     status: { ephemeralContainerStatuses: [{ name: 'debugger', state: { [state]: {} } }] },
   })
 
-  test.each<[string, string, () => string[], string[]]>([
-    ['fails a policy that matches kubectl debug', 'running', () => [matching(ALL)], ['fail']],
-    ['fails before it has started', 'waiting', () => [matching(ALL)], ['fail']],
-    ['is left out once it has exited', 'terminated', () => [matching(ALL)], []],
-    ['is not judged by a policy for Pods alone', 'running', () => [matching('pods')], []],
+  testVariants<[string, string, () => string[], string[]]>(
     [
-      'fails a policy for kubectl debug alone',
-      'running',
-      () => [matching('pods'), matching('pods/ephemeralcontainers', 'debug')],
-      ['fail'],
+      ['fails a policy that matches kubectl debug', 'running', () => [matching(ALL)], ['fail']],
+      ['fails before it has started', 'waiting', () => [matching(ALL)], ['fail']],
+      ['is left out once it has exited', 'terminated', () => [matching(ALL)], []],
+      ['is not judged by a policy for Pods alone', 'running', () => [matching('pods')], []],
+      [
+        'fails a policy for kubectl debug alone',
+        'running',
+        () => [matching('pods'), matching('pods/ephemeralcontainers', 'debug')],
+        ['fail'],
+      ],
+      [
+        'fails a ValidatingPolicy that matches kubectl debug',
+        'running',
+        () => [forbidding(ALL)],
+        ['fail'],
+      ],
+      [
+        'is left out of a ValidatingPolicy once it has exited',
+        'terminated',
+        () => [forbidding(ALL)],
+        [],
+      ],
+      [
+        'is not judged by a ValidatingPolicy for Pods alone',
+        'running',
+        () => [forbidding('pods')],
+        [],
+      ],
     ],
-    [
-      'fails a ValidatingPolicy that matches kubectl debug',
-      'running',
-      () => [forbidding(ALL)],
-      ['fail'],
-    ],
-    [
-      'is left out of a ValidatingPolicy once it has exited',
-      'terminated',
-      () => [forbidding(ALL)],
-      [],
-    ],
-    [
-      'is not judged by a ValidatingPolicy for Pods alone',
-      'running',
-      () => [forbidding('pods')],
-      [],
-    ],
-  ])('an unsigned one %s', async (_, state, policies, types) => {
+    oneIn(3),
+  )('an unsigned one %s', async (_, state, policies, types) => {
     expect((await audit(debugged(signed, unsigned, state), policies())).types).toEqual(types)
   })
 

@@ -9,9 +9,10 @@ import {
 } from '#test/fakes/running.ts'
 import { ownedPod } from '#test/fakes/workloads.ts'
 import { admit, podWith, policyText } from '#test/fakes/world.ts'
-import { runs, type Setup, startAudits } from './setup.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
+import { runs, type Setup, startAudits, WIDE_EXCEPTIONS } from './setup.ts'
 
-const { world, signed, unsigned, run, audit } = await startAudits()
+const { world, signed, unsigned, run, audit } = await startAudits(WIDE_EXCEPTIONS)
 
 const OPERATED: PodOptions = { owner: ['postgresql.cnpg.io/v1', 'Cluster', 'db'] }
 const DENY = policyText(world.keys)
@@ -28,7 +29,6 @@ const exception = (spec: object) =>
 const whatIf = (...proposed: string[]): Setup => ({
   policies: [AUDIT],
   proposed,
-  config: { trialUntilDeny: true },
 })
 const db = (image = signed, options = OPERATED) => runningPod('db-1', [runs(image)], options)
 const pinnedDb = runningPod('db-2', [[signed.pinned, '']], OPERATED)
@@ -41,85 +41,87 @@ async function listWarned(objects: object[], setup: Setup) {
   return [...warned, found.at(-1)]
 }
 
-test.each<[string, object[], Setup, (string | number)[]]>([
-  ['a signed tag is named', [db()], whatIf(DENY), ['db operator-tag', 0]],
+testVariants<[string, object[], Setup, (string | number)[]]>(
   [
-    'it is named once for all Pods, under pin: pods too',
-    [db(), runningPod('db-2', [runs(signed), runs(signed)], OPERATED)],
-    { ...whatIf(DENY), cluster: { pin: 'pods' } },
-    ['db operator-tag', 0],
-  ],
-  [
-    'it is named in a cluster that is in audit mode today',
-    [db()],
-    { proposed: [DENY], cluster: { mode: 'audit' } },
-    ['db operator-tag', 0],
-  ],
-  [
-    'it is named under a policy that only audits, where that is no trial',
-    [db()],
-    { proposed: [AUDIT] },
-    ['db operator-tag', 0],
-  ],
-  ['a policy on trial pins nothing there', [db()], whatIf(AUDIT), [0]],
-  [
-    'it is named in a namespace under break-glass',
+    ['a signed tag is named', [db()], whatIf(DENY), ['db operator-tag', 0]],
     [
-      storedNamespace('glass', { 'countersign.dev/break-glass': 'true' }),
-      db(signed, { ...OPERATED, namespace: 'glass' }),
+      'it is named once for all Pods, under pin: pods too',
+      [db(), runningPod('db-2', [runs(signed), runs(signed)], OPERATED)],
+      { ...whatIf(DENY), cluster: { pin: 'pods' } },
+      ['db operator-tag', 0],
     ],
-    whatIf(DENY),
-    ['db operator-tag', 0],
+    [
+      'it is named in a cluster that is in audit mode today',
+      [db()],
+      { proposed: [DENY], cluster: { mode: 'audit' } },
+      ['db operator-tag', 0],
+    ],
+    ['a policy on trial pins nothing there', [db()], whatIf(AUDIT), [0]],
+    [
+      'it is named in a namespace under break-glass',
+      [
+        storedNamespace('glass', { 'countersign.dev/break-glass': 'true' }),
+        db(signed, { ...OPERATED, namespace: 'glass' }),
+      ],
+      whatIf(DENY),
+      ['db operator-tag', 0],
+    ],
+    [
+      'a tag that an exception names is named with that exception',
+      [db(unsigned)],
+      whatIf(DENY, exception({ images: [unsigned.tagged] })),
+      ['db operator-tag shop/vendors', 0],
+    ],
+    [
+      'an exception for the whole repository needs no change',
+      [db(unsigned)],
+      whatIf(DENY, exception({ images: [`${unsigned.reference}*`] })),
+      ['db operator-tag', 0],
+    ],
+    [
+      'an exception for the whole Pod pins nothing',
+      [db(unsigned)],
+      whatIf(DENY, exception({})),
+      [0],
+    ],
+    ['a tag that would be denied has only its finding', [db(unsigned)], whatIf(DENY), [1]],
+    ['Pods that are pinned already are not named', [pinnedDb], whatIf(DENY), [0]],
+    ['nor is an older Pod beside a pinned one', [db(), pinnedDb], whatIf(DENY), [0]],
+    ['a Pod without a controller is not named', [db(signed, {})], whatIf(DENY), [0]],
+    [
+      'nor is one of a built-in controller, beside an equal one of an operator',
+      [runningPod('web', [runs(signed)], { owner: ['apps/v1', 'StatefulSet', 'web'] }), db()],
+      whatIf(DENY),
+      ['db operator-tag', 0],
+    ],
+    [
+      'nor is one in a namespace that the webhooks leave out',
+      [storedNamespace('kube-system'), db(signed, { ...OPERATED, namespace: 'kube-system' })],
+      whatIf(DENY),
+      [0],
+    ],
+    [
+      'an image that no policy covers is not named',
+      [db()],
+      whatIf(withSpec('matchImageReferences: [{glob: "*/other*"}]')),
+      [0],
+    ],
+    [
+      'a policy that pins nothing names nothing',
+      [db()],
+      whatIf(withSpec('validationConfigurations: {mutateDigest: false, verifyDigest: false}')),
+      [0],
+    ],
+    [
+      'nor does one for the background only',
+      [db()],
+      whatIf(withSpec('evaluation: {admission: {enabled: false}}')),
+      [0],
+    ],
+    ['an audit without --policies names nothing', [db()], {}, [0]],
   ],
-  [
-    'a tag that an exception names is named with that exception',
-    [db(unsigned)],
-    whatIf(DENY, exception({ images: [unsigned.tagged] })),
-    ['db operator-tag shop/vendors', 0],
-  ],
-  [
-    'an exception for the whole repository needs no change',
-    [db(unsigned)],
-    whatIf(DENY, exception({ images: [`${unsigned.reference}*`] })),
-    ['db operator-tag', 0],
-  ],
-  ['an exception for the whole Pod pins nothing', [db(unsigned)], whatIf(DENY, exception({})), [0]],
-  ['a tag that would be denied has only its finding', [db(unsigned)], whatIf(DENY), [1]],
-  ['Pods that are pinned already are not named', [pinnedDb], whatIf(DENY), [0]],
-  ['nor is an older Pod beside a pinned one', [db(), pinnedDb], whatIf(DENY), [0]],
-  ['a Pod without a controller is not named', [db(signed, {})], whatIf(DENY), [0]],
-  [
-    'nor is one of a built-in controller, beside an equal one of an operator',
-    [runningPod('web', [runs(signed)], { owner: ['apps/v1', 'StatefulSet', 'web'] }), db()],
-    whatIf(DENY),
-    ['db operator-tag', 0],
-  ],
-  [
-    'nor is one in a namespace that the webhooks leave out',
-    [storedNamespace('kube-system'), db(signed, { ...OPERATED, namespace: 'kube-system' })],
-    whatIf(DENY),
-    [0],
-  ],
-  [
-    'an image that no policy covers is not named',
-    [db()],
-    whatIf(withSpec('matchImageReferences: [{glob: "*/other*"}]')),
-    [0],
-  ],
-  [
-    'a policy that pins nothing names nothing',
-    [db()],
-    whatIf(withSpec('validationConfigurations: {mutateDigest: false, verifyDigest: false}')),
-    [0],
-  ],
-  [
-    'nor does one for the background only',
-    [db()],
-    whatIf(withSpec('evaluation: {admission: {enabled: false}}')),
-    [0],
-  ],
-  ['an audit without --policies names nothing', [db()], {}, [0]],
-])('%s', async (_, objects, setup, expected) => {
+  oneIn(3),
+)('%s', async (_, objects, setup, expected) => {
   expect(await listWarned(objects, setup)).toEqual(expected)
 })
 

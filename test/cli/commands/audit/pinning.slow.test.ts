@@ -9,7 +9,6 @@ import { runs, startAudits } from './setup.ts'
 const { world, signed, unsigned, run, audit } = await startAudits()
 
 const VERSION_AT_END = "c.image.matches(':[0-9.]+$')"
-const config = { defaults: '0.10', validatingPolicies: true }
 const owner = ['apps/v1', 'ReplicaSet', 'web'] as const
 
 const rule = (test: string) =>
@@ -36,7 +35,7 @@ test.each([
 ])('a ValidatingPolicy gets %s as it will be pinned', async (_, stored, type) => {
   const pod = type === 'fail' ? { ...stored, metadata: { name: 'web', namespace: 'shop' } } : stored
   const policies = [policyText(world.keys), rule(VERSION_AT_END)]
-  const { found, workloads } = await audit([pod], { policies, config })
+  const { found, workloads } = await audit([pod], { policies })
   expect(found).toEqual([`web ${type}`, 1])
   expect(workloads[0]?.findings[0]?.message).toContain(`${DIGEST_SAYS.added} ${signed.tagged}`)
 })
@@ -50,7 +49,7 @@ test.each([
     const sidecar = `mesh.test/proxy:1@sha256:${'a'.repeat(64)}`
     const objects = [storedWorkload('CronJob', 'nightly', [signed.tagged, sidecar])]
     const policies = [policyText(world.keys), rule(test)]
-    const { workloads } = await audit(objects, { policies, config })
+    const { workloads } = await audit(objects, { policies })
     const finding = workloads[0]?.findings.find(({ policy }) => policy === 'names')
     expect(finding?.message.includes(`${DIGEST_SAYS.added} ${signed.tagged}`)).toBe(is)
   },
@@ -62,7 +61,7 @@ test('a cluster in audit mode pins nothing, but its what-if does', async () => {
     storedWorkload('CronJob', 'nightly', [signed.tagged]),
     runningPod('bare', [runs(signed)]),
   ]
-  const setup = { policies, config, cluster: { mode: 'audit' } }
+  const setup = { policies, cluster: { mode: 'audit' } }
   expect((await audit(objects, setup)).found).toEqual([0])
   expect((await audit(objects, { ...setup, proposed: policies })).found).toEqual([
     'nightly fail new',
@@ -78,7 +77,7 @@ test('a running image is verified by a policy whose condition selects its tag', 
     policyText(world.keys, { spec: `  matchConditions: ${JSON.stringify(matchConditions)}` }),
   ]
   const pods = [signed, unsigned].map((image, at) => runningPod(`web-${at}`, [runs(image)]))
-  const { found, report } = await audit(pods, { policies, config })
+  const { found, report } = await audit(pods, { policies })
   expect(found).toEqual(['web-1 fail', 1])
   expect(report.clusters[0]?.coverage).toMatchObject({ verified: 1, failing: 1, unchecked: 0 })
 })
@@ -96,7 +95,7 @@ test.each([
     storedWorkload('CronJob', 'nightly', [image.tagged]),
     runningPod('web-0', [runs(image)], { owner: ['example.com/v1', 'Database', 'web'] }),
   ]
-  expect((await audit(objects, { policies: [policy], config })).found).toEqual(found)
+  expect((await audit(objects, { policies: [policy] })).found).toEqual(found)
 })
 
 test('a rule about names makes the audit ask the registry nothing more', async () => {
@@ -106,7 +105,7 @@ test('a rule about names makes the audit ask the registry nothing more', async (
   ]
   const count = async (test: string) => {
     world.reset()
-    await audit(objects, { policies: [policyText(world.keys), rule(test)], config })
+    await audit(objects, { policies: [policyText(world.keys), rule(test)] })
     return world.registry.requests.length
   }
   expect(await count(VERSION_AT_END)).toBe(await count("c.name != ''"))
@@ -118,7 +117,7 @@ test.each([
   ['beside an unsigned image', [' ', unsigned.tagged], ['web fail', 1]],
 ])("a template's blank image is no image %s", async (_, images, expected) => {
   const objects = [storedWorkload('Deployment', 'web', images)]
-  expect((await audit(objects, { config })).found).toEqual(expected)
+  expect((await audit(objects)).found).toEqual(expected)
   for (const flags of [['--signers'], ['--image', signed.tagged]])
-    expect((await run(objects, { config }, ...flags)).code, flags.join(' ')).not.toBe(2)
+    expect((await run(objects, {}, ...flags)).code, flags.join(' ')).not.toBe(2)
 })

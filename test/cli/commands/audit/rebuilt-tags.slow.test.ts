@@ -6,9 +6,9 @@ import { runningPod, storedMetadata } from '#test/fakes/running.ts'
 import { recordsOf } from '#test/fakes/served.ts'
 import type { PushedImage } from '#test/fakes/world.ts'
 import { createDocuments, exception } from '#test/functions/default-deny/setup.ts'
-import { runs, type Setup, startAudits } from './setup.ts'
+import { runs, type Setup, startAudits, WIDE_EXCEPTIONS } from './setup.ts'
 
-const { world, run, audit } = await startAudits()
+const { world, run, audit } = await startAudits(WIDE_EXCEPTIONS)
 const { signer, defaultDeny, byName } = createDocuments(world)
 
 /** An image whose tag has since moved to an unsigned build. */
@@ -25,7 +25,6 @@ const good = await world.push('shop/good', ['release'])
 
 const soon = new Date(Date.now() + 3 * 24 * 60 * 60 * 1000).toISOString()
 const exempting = (images: string[], more: object[] = [], spec = {}): Setup => ({
-  config: { defaults: '0.9' },
   policies: [
     signer('shop', 'release'),
     defaultDeny(),

@@ -27,8 +27,11 @@ const toTexts = (policies: Policies) =>
 export const runs = ({ tagged, reference, digest }: PushedImage) =>
   [tagged, `${reference}@${digest}`] as const
 
-/** A registry with two images, and the functions that audit a dump. */
-export async function startAudits() {
+/** The config of tests whose exceptions have conditions of every kind, or none. */
+export const WIDE_EXCEPTIONS = { exceptions: { clusterWide: ['shop'] } }
+
+/** A registry with two images, and the functions that audit a dump. Each config starts from `base`. */
+export async function startAudits(base: object = {}) {
   const world = await createWorld()
   const folder = await mkdtemp(path.join(tmpdir(), 'audit-'))
   afterAll(async () => {
@@ -45,7 +48,7 @@ export async function startAudits() {
       toTexts(policies),
       clusters,
       registries,
-      setup.config,
+      { ...base, ...setup.config },
     )
     const [dump, next] = [path.join(folder, 'dump.json'), path.join(folder, 'next')]
     const items = [storedNamespace('shop'), ...objects]

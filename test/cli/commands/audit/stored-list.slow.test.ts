@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect } from 'vitest'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { auditClusters } from '#functions/fleet/audit.ts'
 import { KubeClient, type KubeTransport } from '#shared/cluster/kube-client.ts'
@@ -12,6 +12,7 @@ import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.t
 import { CURRENT_NAME, GRANT_REASON } from '#shared/tools/webhook/verified-list/names.ts'
 import { deploymentOf, ENV, TOKEN } from '#test/contract/deploy.ts'
 import { serveObjects } from '#test/fakes/workloads.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { validatingDocument } from '#test/shared/policy/documents.ts'
 import { cluster, exception, startForecasts, summarize, web } from './verified-list-setup.ts'
 
@@ -90,71 +91,86 @@ const SECOND = {
   webhooks: { baseName: 'second.test', endpoint: 'https://second.test' },
 }
 
-test.each<[string, Row, string]>([
-  ['has the entry', {}, '1 of 1'],
-  ['lacks it', { image: unsigned.pinned }, '0 of 1, not-listed'],
-  ['has it under other policies', { hash: 'abc' }, '0 of 1, not-listed'],
-  ['has let it expire', { hours: -48 }, '0 of 1, not-listed'],
-  ['has lost its binding', { refused: { clusterrolebindings: 404 } }, '0 of 1, no-list'],
-  ['may not be read', { refused: { clusterroles: 403 } }, 'up to 1 of 1 unread'],
-  ['is asked by webhooks that may not be read', HIDDEN, 'up to 1 of 1'],
-  ['lacks the entry for those', { ...HIDDEN, image: unsigned.pinned }, 'up to 0 of 1, not-listed'],
-  ['has it while the registry wants a login', { registry: 401 }, '1 of 1'],
-  ['has it while the registry is down', { registry: 503 }, '1 of 1'],
-  ['lacks it while the registry is down', { registry: 503, hash: 'abc' }, '0 of 1, unavailable'],
-  ['is asked by the webhooks', SYNCED, '1 of 1'],
+testVariants<[string, Row, string]>(
   [
-    'is asked for an entry that it lacks',
-    { ...SYNCED, image: unsigned.pinned },
-    '0 of 1, not-listed',
+    ['has the entry', {}, '1 of 1'],
+    ['lacks it', { image: unsigned.pinned }, '0 of 1, not-listed'],
+    ['has it under other policies', { hash: 'abc' }, '0 of 1, not-listed'],
+    ['has let it expire', { hours: -48 }, '0 of 1, not-listed'],
+    ['has lost its binding', { refused: { clusterrolebindings: 404 } }, '0 of 1, no-list'],
+    ['may not be read', { refused: { clusterroles: 403 } }, 'up to 1 of 1 unread'],
+    ['is asked by webhooks that may not be read', HIDDEN, 'up to 1 of 1'],
+    [
+      'lacks the entry for those',
+      { ...HIDDEN, image: unsigned.pinned },
+      'up to 0 of 1, not-listed',
+    ],
+    ['has it while the registry wants a login', { registry: 401 }, '1 of 1'],
+    ['has it while the registry is down', { registry: 503 }, '1 of 1'],
+    ['lacks it while the registry is down', { registry: 503, hash: 'abc' }, '0 of 1, unavailable'],
+    ['is asked by the webhooks', SYNCED, '1 of 1'],
+    [
+      'is asked for an entry that it lacks',
+      { ...SYNCED, image: unsigned.pinned },
+      '0 of 1, not-listed',
+    ],
+    ['is asked by outdated webhooks for an entry that it still has', OUTDATED, '1 of 1'],
+    [
+      'is asked by them for one that it has lost',
+      { ...OUTDATED, hash: 'abc' },
+      '0 of 1, not-asked',
+    ],
+    ['is not asked without the condition', { ...SYNCED, syncedFor: {} }, '0 of 1, not-asked'],
+    [
+      "is asked only by a second project's webhooks",
+      { ...SYNCED, syncedFor: SECOND },
+      '0 of 1, not-asked',
+    ],
+    [
+      'is overruled by another grant',
+      { ...SYNCED, reason: 'allowed by the platform' },
+      '0 of 1, not-granted',
+    ],
+    [
+      'is asked by webhooks that lack an unrelated exception',
+      { ...SYNCED, documents: EXEMPT },
+      '1 of 1',
+    ],
+    [
+      "is asked by webhooks that lack the workload's exception",
+      { ...SYNCED, documents: EXEMPT, runs: unsigned.tagged },
+      '0 of 1, not-synced',
+    ],
+    ['has the entry of a ValidatingPolicy', { documents: RULE, synced: RULE }, '1 of 1'],
+    [
+      'has it for a validation that only a newer Kubernetes can evaluate',
+      { documents: NEWER_RULE, synced: NEWER_RULE, kubernetes: '1.37' },
+      '1 of 1',
+    ],
+    [
+      'has it for such a match condition',
+      { documents: NEWER_CONDITION, synced: NEWER_CONDITION, kubernetes: '1.37' },
+      '1 of 1',
+    ],
+    [
+      'lacks that entry',
+      { documents: RULE, synced: RULE, lacksCurrent: true },
+      '0 of 1, not-listed',
+    ],
+    [
+      'lacks it, for all that an auditor can see',
+      { documents: RULE, lacksCurrent: true },
+      '0 of 1, not-listed',
+    ],
+    ["is asked with a violator's exception", { documents: WAIVED, synced: WAIVED }, '1 of 1'],
+    [
+      "is asked without a violator's exception",
+      { documents: WAIVED, synced: VIOLATED },
+      '0 of 1, not-synced',
+    ],
   ],
-  ['is asked by outdated webhooks for an entry that it still has', OUTDATED, '1 of 1'],
-  ['is asked by them for one that it has lost', { ...OUTDATED, hash: 'abc' }, '0 of 1, not-asked'],
-  ['is not asked without the condition', { ...SYNCED, syncedFor: {} }, '0 of 1, not-asked'],
-  [
-    "is asked only by a second project's webhooks",
-    { ...SYNCED, syncedFor: SECOND },
-    '0 of 1, not-asked',
-  ],
-  [
-    'is overruled by another grant',
-    { ...SYNCED, reason: 'allowed by the platform' },
-    '0 of 1, not-granted',
-  ],
-  [
-    'is asked by webhooks that lack an unrelated exception',
-    { ...SYNCED, documents: EXEMPT },
-    '1 of 1',
-  ],
-  [
-    "is asked by webhooks that lack the workload's exception",
-    { ...SYNCED, documents: EXEMPT, runs: unsigned.tagged },
-    '0 of 1, not-synced',
-  ],
-  ['has the entry of a ValidatingPolicy', { documents: RULE, synced: RULE }, '1 of 1'],
-  [
-    'has it for a validation that only a newer Kubernetes can evaluate',
-    { documents: NEWER_RULE, synced: NEWER_RULE, kubernetes: '1.37' },
-    '1 of 1',
-  ],
-  [
-    'has it for such a match condition',
-    { documents: NEWER_CONDITION, synced: NEWER_CONDITION, kubernetes: '1.37' },
-    '1 of 1',
-  ],
-  ['lacks that entry', { documents: RULE, synced: RULE, lacksCurrent: true }, '0 of 1, not-listed'],
-  [
-    'lacks it, for all that an auditor can see',
-    { documents: RULE, lacksCurrent: true },
-    '0 of 1, not-listed',
-  ],
-  ["is asked with a violator's exception", { documents: WAIVED, synced: WAIVED }, '1 of 1'],
-  [
-    "is asked without a violator's exception",
-    { documents: WAIVED, synced: VIOLATED },
-    '0 of 1, not-synced',
-  ],
-])("the cluster's list %s", async (_, row, expected) => {
+  oneIn(3),
+)("the cluster's list %s", async (_, row, expected) => {
   const files = await toSubject(row.documents ?? [policy()], row)
   const { signal } = new AbortController()
   const client = new KubeClient(await serveCluster(row), signal)

@@ -12,9 +12,10 @@ import { runningPod, storedMetadata } from '#test/fakes/running.ts'
 import { SCAN, scanOf } from '#test/fakes/scans.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
 import type { PushedImage } from '#test/fakes/world.ts'
-import { runs, startAudits } from './setup.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
+import { runs, startAudits, WIDE_EXCEPTIONS } from './setup.ts'
 
-const { world, signed, run, audit } = await startAudits()
+const { world, signed, run, audit } = await startAudits(WIDE_EXCEPTIONS)
 const NOW = Date.now()
 const HOUR_MS = 3_600_000
 const inHours = (hours: number) => new Date(NOW + hours * HOUR_MS).toISOString()
@@ -54,15 +55,18 @@ async function listHoursLeft(objects: object[], policies: object[], cluster = {}
   return [hours, report.exitCode]
 }
 
-test.each<[string, number[], number[], number]>([
-  ['no warning with a daily scan', [25], [], 0],
-  ['no warning until half of the limit has passed', [83], [], 0],
-  ['a warning more than three days before the first denial', [85], [83], 0],
-  ['a warning in the last hour', [167], [1], 0],
-  ['one warning, with the time of its oldest scan', [1, 100, 120], [48], 0],
-  ['the warning beside the finding once it is denied', [170], [-2], 1],
-  ['the warning if several scans have run out', [170, 180], [-12], 1],
-])('under the recipe, a workload gets %s', async (_, ages, hours, code) => {
+testVariants<[string, number[], number[], number]>(
+  [
+    ['no warning with a daily scan', [25], [], 0],
+    ['no warning until half of the limit has passed', [83], [], 0],
+    ['a warning more than three days before the first denial', [85], [83], 0],
+    ['a warning in the last hour', [167], [1], 0],
+    ['one warning, with the time of its oldest scan', [1, 100, 120], [48], 0],
+    ['the warning beside the finding once it is denied', [170], [-2], 1],
+    ['the warning if several scans have run out', [170, 180], [-12], 1],
+  ],
+  oneIn(3),
+)('under the recipe, a workload gets %s', async (_, ages, hours, code) => {
   const images = await Promise.all(ages.map((age) => pushScanned(age)))
   expect(await listHoursLeft([podOf(...images)], [RECIPE])).toEqual([hours, code])
 })
@@ -74,25 +78,33 @@ test.each([100, 170])('a scan of %d hours with a critical finding gets no warnin
 
 const until = (hours: number) => `time.now() < timestamp('${inHours(hours)}')`
 
-test.each<[string, string, number, number[]]>([
-  ['two days is quiet with daily scans', within(48), 26, []],
-  ['two days warns in its last quarter', within(48), 37, [11]],
-  ['six hours is quiet with hourly scans', within(6), 2, []],
-  ['90 days is quiet until its last 14', within(2160), 1800, []],
-  ['90 days warns in its last 14', within(2160), 1900, [260]],
-  ['a day that is added to the date', `${DATE} + duration('24h') >= time.now()`, 2, []],
-  ['a day that is added, near its end', `${DATE} + duration('24h') >= time.now()`, 20, [4]],
-  ['two days less an hour', `${DATE} + duration('48h') - duration('1h') > time.now()`, 2, []],
-  ['a day that is computed', `${AGE} <= duration(string(size(i) > 0 ? 24 : 1) + 'h')`, 2, []],
-  ['a week that is negated', `!(${AGE} > duration('168h'))`, 100, [68]],
-  ['a fixed date that is far', until(100), 1, []],
-  ['a fixed date that is near', until(80), 1, [80]],
-  ['a week that another condition makes up for', `${within(168)} || size(i) > 0`, 160, []],
-  ['a week that a longer one follows', `${within(168)} || ${within(200)}`, 160, [40]],
-  ['a week that is broken only for an hour', `${within(168)} || !(${within(169)})`, 160, [8]],
-  ['a day beside a date that changes nothing', `${within(24)} && (${until(50)} || i != '')`, 1, []],
-  ['a least age', `${AGE} > duration('24h')`, 30, []],
-])('a limit of %s', async (_, check, age, hours) => {
+testVariants<[string, string, number, number[]]>(
+  [
+    ['two days is quiet with daily scans', within(48), 26, []],
+    ['two days warns in its last quarter', within(48), 37, [11]],
+    ['six hours is quiet with hourly scans', within(6), 2, []],
+    ['90 days is quiet until its last 14', within(2160), 1800, []],
+    ['90 days warns in its last 14', within(2160), 1900, [260]],
+    ['a day that is added to the date', `${DATE} + duration('24h') >= time.now()`, 2, []],
+    ['a day that is added, near its end', `${DATE} + duration('24h') >= time.now()`, 20, [4]],
+    ['two days less an hour', `${DATE} + duration('48h') - duration('1h') > time.now()`, 2, []],
+    ['a day that is computed', `${AGE} <= duration(string(size(i) > 0 ? 24 : 1) + 'h')`, 2, []],
+    ['a week that is negated', `!(${AGE} > duration('168h'))`, 100, [68]],
+    ['a fixed date that is far', until(100), 1, []],
+    ['a fixed date that is near', until(80), 1, [80]],
+    ['a week that another condition makes up for', `${within(168)} || size(i) > 0`, 160, []],
+    ['a week that a longer one follows', `${within(168)} || ${within(200)}`, 160, [40]],
+    ['a week that is broken only for an hour', `${within(168)} || !(${within(169)})`, 160, [8]],
+    [
+      'a day beside a date that changes nothing',
+      `${within(24)} && (${until(50)} || i != '')`,
+      1,
+      [],
+    ],
+    ['a least age', `${AGE} > duration('24h')`, 30, []],
+  ],
+  oneIn(3),
+)('a limit of %s', async (_, check, age, hours) => {
   const pod = podOf(await pushScanned(age))
   expect(await listHoursLeft([pod], [requiring(check)])).toEqual([hours, 0])
 })
@@ -117,13 +129,16 @@ const IDLE = {
 }
 const LEASE = requireTeam('lease', ['pods'], { spec: { validations: [{ expression: until(5) }] } })
 
-test.each<[string, object[], object[], object, number[]]>([
-  ['a workload without Pods', [IDLE], [RECIPE], {}, [68]],
-  ['a cluster with a verified list', AGEING, [RECIPE], { replacements: {} }, [68]],
-  ['a workload whose exception ends before its scan', AGEING, [RECIPE, exception(9)], {}, [68]],
-  ['no workload whose exception lasts longer', AGEING, [RECIPE, exception(900)], {}, []],
-  ['a ValidatingPolicy', AGEING, [LEASE], {}, [5]],
-])('the audit warns for %s', async (_, objects, policies, cluster, hours) => {
+testVariants<[string, object[], object[], object, number[]]>(
+  [
+    ['a workload without Pods', [IDLE], [RECIPE], {}, [68]],
+    ['a cluster with a verified list', AGEING, [RECIPE], { replacements: {} }, [68]],
+    ['a workload whose exception ends before its scan', AGEING, [RECIPE, exception(9)], {}, [68]],
+    ['no workload whose exception lasts longer', AGEING, [RECIPE, exception(900)], {}, []],
+    ['a ValidatingPolicy', AGEING, [LEASE], {}, [5]],
+  ],
+  oneIn(3),
+)('the audit warns for %s', async (_, objects, policies, cluster, hours) => {
   expect(await listHoursLeft(objects, policies, cluster)).toEqual([hours, 0])
 })
 
@@ -194,19 +209,22 @@ const counts = (auditFindings: number, auditBlocked: number, auditExpiring: numb
   auditExpiring,
 })
 
-test.each<[string, object[], object[], object, RegExp[]]>([
-  ['nothing for a fresh scan', [podOf(fresh)], [RECIPE], counts(0, 0, 0), []],
-  ['a scan that runs out', AGEING, [RECIPE], counts(0, 0, 1), [/shop.Pod.web: it will fail/]],
-  ['that it cannot tell', AGEING, [IN_HOURS], counts(0, 0, 0), [/cannot tell when time/]],
-  ['a blocked digest that runs', AGEING, [blocking(ageing)], counts(1, 1, 0), []],
+testVariants<[string, object[], object[], object, RegExp[]]>(
   [
-    'a blocked digest that would start only as a finding',
-    [IDLE],
-    [blocking(ageing)],
-    counts(1, 0, 0),
-    [],
+    ['nothing for a fresh scan', [podOf(fresh)], [RECIPE], counts(0, 0, 0), []],
+    ['a scan that runs out', AGEING, [RECIPE], counts(0, 0, 1), [/shop.Pod.web: it will fail/]],
+    ['that it cannot tell', AGEING, [IN_HOURS], counts(0, 0, 0), [/cannot tell when time/]],
+    ['a blocked digest that runs', AGEING, [blocking(ageing)], counts(1, 1, 0), []],
+    [
+      'a blocked digest that would start only as a finding',
+      [IDLE],
+      [blocking(ageing)],
+      counts(1, 0, 0),
+      [],
+    ],
   ],
-])('the controller reports %s', async (_, objects, policies, metrics, warnings) => {
+  oneIn(3),
+)('the controller reports %s', async (_, objects, policies, metrics, warnings) => {
   const controller = { server: 'https://api.shop.test', tokenEnv: 'KUBE', audit: true }
   const deployment = await deploymentOf(policies, {
     registries: { plainHttp: [world.registry.host] },

@@ -80,7 +80,10 @@ describe('a dump', () => {
     metadata: { name: 'old', namespace: 'shop' },
     spec: {
       policyRefs: [{ name: 'team', kind: 'ValidatingPolicy' }],
-      matchConditions: [{ name: 'old', expression: "object.metadata.name == 'a'" }],
+      matchConditions: [
+        { name: 'in-shop', expression: "request.namespace == 'shop'" },
+        { name: 'old', expression: "object.metadata.name == 'a'" },
+      ],
     },
   }
   const guarded = (start: string) =>
@@ -276,7 +279,7 @@ describe('a dump', () => {
         ...spec,
         validationConfigurations,
         attestors: [],
-        matchImageReferences: [{ glob: 'none/*' }],
+        matchImageReferences: [{ glob: '*' }],
       },
     }
     const { out, err } = await run(

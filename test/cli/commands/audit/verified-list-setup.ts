@@ -4,7 +4,7 @@ import type { OutageForecast } from '#shared/tools/fleet/audit/outage-report.ts'
 import { runningPod } from '#test/fakes/running.ts'
 import { ownedPod, storedWorkload } from '#test/fakes/workloads.ts'
 import { keyAttestor, POD_RULE, policyDocument } from '#test/shared/policy/documents.ts'
-import { type Setup, startAudits } from './setup.ts'
+import { type Setup, startAudits, WIDE_EXCEPTIONS } from './setup.ts'
 
 export const cluster = { replacements: { validHours: 24 } }
 export const SIGNED = 'images.containers.all(i, verifyImageSignatures(i, [attestors.release]) > 0)'
@@ -42,7 +42,7 @@ export function exception(spec: object, kind = 'ImageValidatingPolicy') {
 
 /** A registry, a policy that covers it, and the audit of a dump. */
 export async function startForecasts() {
-  const { world, signed, unsigned, run, audit } = await startAudits()
+  const { world, signed, unsigned, run, audit } = await startAudits(WIDE_EXCEPTIONS)
   const { host } = world.registry
 
   const policy = (spec: object = {}, name = 'signed') =>

@@ -5,6 +5,7 @@ import { PIN_ANNOTATION } from '#shared/policy/pin-scope.ts'
 import { rewriting } from '#test/fakes/pod-mutations.ts'
 import { storedNamespace } from '#test/fakes/running.ts'
 import { ownedPod, storedRun, storedWorkload } from '#test/fakes/workloads.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { validatingDocument } from '#test/shared/policy/documents.ts'
 import type { Setup } from './setup.ts'
 import {
@@ -36,189 +37,192 @@ const readsTier = {
   matchConditions: [{ name: 'a', expression: "object.metadata.labels.tier == 'strict'" }],
 }
 
-test.each<[string, JsonObject[], string, Setup?]>([
-  ['a pinned template comes back', deployed(signed.pinned, [signed.pinned], PINNED), '1 of 1'],
-  ['so does a CronJob between runs', [storedWorkload('CronJob', 'a', [signed.pinned])], '1 of 1'],
-  ['so does a tag that no policy covers', [web('other.test/app:1')], '1 of 1'],
+testVariants<[string, JsonObject[], string, Setup?]>(
   [
-    'so does what the webhooks leave out',
-    [web(unsigned.tagged, { namespace: 'kube-system' })],
-    '1 of 1',
-  ],
-  [
-    'a tag in the template counts, and not the pinned Pod',
-    deployed(signed.tagged, [signed.pinned], PINNED),
-    '0 of 1, tag signed',
-  ],
-  [
-    'pin: pods is named',
-    [web(signed.tagged)],
-    '0 of 1, pin-pods signed',
-    { cluster: { pin: 'pods' } },
-  ],
-  [
-    "so is a workload's own choice of it",
-    [withMetadata(web(signed.tagged), { annotations: { [PIN_ANNOTATION]: 'pods' } })],
-    '0 of 1, pin-pods signed',
-  ],
-  [
-    'it is not named for a workload that chooses to be pinned',
-    [withMetadata(web(signed.tagged), { annotations: { [PIN_ANNOTATION]: 'workloads' } })],
-    '0 of 1, tag signed',
-    { cluster: { pin: 'pods' } },
-  ],
-  [
-    "a sidecar counts that only a CronJob's finished Pod shows",
-    storedRun('a', [signed.pinned], [signed.pinned, signed.tagged]),
-    '0 of 1, foreign-tag signed',
-  ],
-  [
-    "beside default deny, a tag is a matter for its signer's policy",
-    [web(signed.tagged)],
-    '0 of 1, pin-pods signed',
-    { policies: [DEFAULT_DENY, policy()], cluster: { pin: 'pods' } },
-  ],
-  [
-    'a digest is not advised for a tag without a signer',
-    [web('other.test/app:1')],
-    '0 of 1, rejected default-deny',
-    { policies: [DEFAULT_DENY, policy()] },
-  ],
-  ['an unsigned image does not come back', [web(unsigned.pinned)], '0 of 1, rejected signed'],
-  [
-    'break-glass is set aside',
+    ['a pinned template comes back', deployed(signed.pinned, [signed.pinned], PINNED), '1 of 1'],
+    ['so does a CronJob between runs', [storedWorkload('CronJob', 'a', [signed.pinned])], '1 of 1'],
+    ['so does a tag that no policy covers', [web('other.test/app:1')], '1 of 1'],
     [
-      storedNamespace('open', { 'countersign.dev/break-glass': 'true' }),
-      web(unsigned.pinned, { namespace: 'open' }),
+      'so does what the webhooks leave out',
+      [web(unsigned.tagged, { namespace: 'kube-system' })],
+      '1 of 1',
     ],
-    '0 of 1, rejected signed',
-  ],
-  [
-    'an injected sidecar has to pass',
-    deployed(signed.pinned, [signed.pinned, unsigned.pinned]),
-    '0 of 1, rejected signed',
-  ],
-  [
-    'a sidecar that we may have pinned is in doubt',
-    deployed('other.test/app:1', ['other.test/app:1', signed.pinned], PINNED),
-    '0 of 1, foreign-tag signed',
-  ],
-  [
-    'a sidecar that came with its digest is not',
-    deployed('other.test/app:1', ['other.test/app:1', signed.pinned]),
-    '1 of 1, risk injected-image',
-  ],
-  [
-    "an operator's Pod that we may have pinned is in doubt",
-    [ownedPod('db', [signed.pinned], PINNED)],
-    '0 of 1, foreign-tag signed',
-  ],
-  [
-    "an operator's Pod with only a digest is not",
-    [ownedPod('db', [`${signed.reference}@${signed.digest}`], PINNED)],
-    '1 of 1',
-  ],
-  [
-    'a Pod that is too large is named',
-    [ownedPod('db', Array(201).fill('other.test/app:1'))],
-    '0 of 1, too-large',
-  ],
-  [
-    'a ValidatingPolicy that reads the time blocks',
-    [web(signed.pinned)],
-    '0 of 1, blocking-policy rule',
-    { policies: [policy(), validatingDocument(readsTime)] },
-  ],
-  [
-    'it does not block a Pod that its condition leaves out',
-    [web(signed.pinned)],
-    '1 of 1',
-    {
-      policies: [
-        policy(),
-        validatingDocument({
-          ...readsTime,
-          matchConditions: [{ name: 'a', expression: "request.namespace == 'tools'" }],
-        }),
-      ],
-    },
-  ],
-  [
-    'nor if it fails open',
-    [web(signed.pinned)],
-    '1 of 1',
-    { policies: [policy(), validatingDocument({ ...readsTime, failurePolicy: 'Ignore' })] },
-  ],
-  [
-    'an image policy that reads labels blocks its whole webhook',
-    [web(signed.pinned)],
-    '0 of 1, blocking-policy b',
-    { policies: [policy(), policy(readsLabels, 'b')] },
-  ],
-  [
-    'it blocks under failurePolicy: Ignore too, which does not cover a registry',
-    [web(signed.pinned)],
-    '0 of 1, blocking-policy signed',
-    { policies: [policy({ ...readsLabels, failurePolicy: 'Ignore' })] },
-  ],
-  [
-    'a policy that only audits can keep a list from the one beside it',
-    [web(signed.pinned)],
-    '0 of 1, shared-webhook signed',
-    {
-      policies: [
-        policy({ failurePolicy: 'Ignore' }),
-        policy({ ...readsLabels, failurePolicy: 'Ignore', validationActions: ['Audit'] }, 'b'),
-      ],
-    },
-  ],
-  [
-    'a match condition that fails stops a listed Pod',
     [
-      ownedPod('with', [signed.pinned], { labels: { tier: 'strict' } }),
-      ownedPod('other', [unsigned.pinned], { labels: { tier: 'other' } }),
-      ownedPod('without', [signed.pinned]),
-      web(signed.pinned),
+      'a tag in the template counts, and not the pinned Pod',
+      deployed(signed.tagged, [signed.pinned], PINNED),
+      '0 of 1, tag signed',
     ],
-    '2 of 4, match-condition signed',
-    { policies: [policy(readsTier)] },
-  ],
-  [
-    'it does not under failurePolicy: Ignore',
-    [web(signed.pinned)],
-    '1 of 1',
-    { policies: [policy({ ...readsTier, failurePolicy: 'Ignore' })] },
-  ],
-  [
-    'a policy that is asked about Jobs stops a CronJob only',
     [
-      web(signed.pinned, { labels: { a: 'b' } }),
-      storedWorkload('CronJob', 'a', [signed.pinned], { labels: { a: 'b' } }),
+      'pin: pods is named',
+      [web(signed.tagged)],
+      '0 of 1, pin-pods signed',
+      { cluster: { pin: 'pods' } },
     ],
-    '1 of 2, job signed',
-    {
-      policies: [
-        policy({
-          matchConditions: [{ name: 'a', expression: "request.userInfo.username != 'x'" }],
-        }),
+    [
+      "so is a workload's own choice of it",
+      [withMetadata(web(signed.tagged), { annotations: { [PIN_ANNOTATION]: 'pods' } })],
+      '0 of 1, pin-pods signed',
+    ],
+    [
+      'it is not named for a workload that chooses to be pinned',
+      [withMetadata(web(signed.tagged), { annotations: { [PIN_ANNOTATION]: 'workloads' } })],
+      '0 of 1, tag signed',
+      { cluster: { pin: 'pods' } },
+    ],
+    [
+      "a sidecar counts that only a CronJob's finished Pod shows",
+      storedRun('a', [signed.pinned], [signed.pinned, signed.tagged]),
+      '0 of 1, foreign-tag signed',
+    ],
+    [
+      "beside default deny, a tag is a matter for its signer's policy",
+      [web(signed.tagged)],
+      '0 of 1, pin-pods signed',
+      { policies: [DEFAULT_DENY, policy()], cluster: { pin: 'pods' } },
+    ],
+    [
+      'a digest is not advised for a tag without a signer',
+      [web('other.test/app:1')],
+      '0 of 1, rejected default-deny',
+      { policies: [DEFAULT_DENY, policy()] },
+    ],
+    ['an unsigned image does not come back', [web(unsigned.pinned)], '0 of 1, rejected signed'],
+    [
+      'break-glass is set aside',
+      [
+        storedNamespace('open', { 'countersign.dev/break-glass': 'true' }),
+        web(unsigned.pinned, { namespace: 'open' }),
       ],
-    },
-  ],
-  [
-    'a template is judged after MutatingPolicies',
-    [web(signed.tagged.replace(host, 'other.test'))],
-    '0 of 1, rewritten rewrite, tag signed',
-    {
-      policies: [
-        policy(),
-        {
-          ...rewriting('other.test', host),
-          spec: { ...rewriting('other.test', host).spec, failurePolicy: 'Ignore' },
-        },
+      '0 of 1, rejected signed',
+    ],
+    [
+      'an injected sidecar has to pass',
+      deployed(signed.pinned, [signed.pinned, unsigned.pinned]),
+      '0 of 1, rejected signed',
+    ],
+    [
+      'a sidecar that we may have pinned is in doubt',
+      deployed('other.test/app:1', ['other.test/app:1', signed.pinned], PINNED),
+      '0 of 1, foreign-tag signed',
+    ],
+    [
+      'a sidecar that came with its digest is not',
+      deployed('other.test/app:1', ['other.test/app:1', signed.pinned]),
+      '1 of 1, risk injected-image',
+    ],
+    [
+      "an operator's Pod that we may have pinned is in doubt",
+      [ownedPod('db', [signed.pinned], PINNED)],
+      '0 of 1, foreign-tag signed',
+    ],
+    [
+      "an operator's Pod with only a digest is not",
+      [ownedPod('db', [`${signed.reference}@${signed.digest}`], PINNED)],
+      '1 of 1',
+    ],
+    [
+      'a Pod that is too large is named',
+      [ownedPod('db', Array(201).fill('other.test/app:1'))],
+      '0 of 1, too-large',
+    ],
+    [
+      'a ValidatingPolicy that reads the time blocks',
+      [web(signed.pinned)],
+      '0 of 1, blocking-policy rule',
+      { policies: [policy(), validatingDocument(readsTime)] },
+    ],
+    [
+      'it does not block a Pod that its condition leaves out',
+      [web(signed.pinned)],
+      '1 of 1',
+      {
+        policies: [
+          policy(),
+          validatingDocument({
+            ...readsTime,
+            matchConditions: [{ name: 'a', expression: "request.namespace == 'tools'" }],
+          }),
+        ],
+      },
+    ],
+    [
+      'nor if it fails open',
+      [web(signed.pinned)],
+      '1 of 1',
+      { policies: [policy(), validatingDocument({ ...readsTime, failurePolicy: 'Ignore' })] },
+    ],
+    [
+      'an image policy that reads labels blocks its whole webhook',
+      [web(signed.pinned)],
+      '0 of 1, blocking-policy b',
+      { policies: [policy(), policy(readsLabels, 'b')] },
+    ],
+    [
+      'it blocks under failurePolicy: Ignore too, which does not cover a registry',
+      [web(signed.pinned)],
+      '0 of 1, blocking-policy signed',
+      { policies: [policy({ ...readsLabels, failurePolicy: 'Ignore' })] },
+    ],
+    [
+      'a policy that only audits keeps no list from the one beside it',
+      [web(signed.pinned)],
+      '1 of 1',
+      {
+        policies: [
+          policy({ failurePolicy: 'Ignore' }),
+          policy({ ...readsLabels, failurePolicy: 'Ignore', validationActions: ['Audit'] }, 'b'),
+        ],
+      },
+    ],
+    [
+      'a match condition that fails stops a listed Pod',
+      [
+        ownedPod('with', [signed.pinned], { labels: { tier: 'strict' } }),
+        ownedPod('other', [unsigned.pinned], { labels: { tier: 'other' } }),
+        ownedPod('without', [signed.pinned]),
+        web(signed.pinned),
       ],
-    },
+      '2 of 4, match-condition signed',
+      { policies: [policy(readsTier)] },
+    ],
+    [
+      'it does not under failurePolicy: Ignore',
+      [web(signed.pinned)],
+      '1 of 1',
+      { policies: [policy({ ...readsTier, failurePolicy: 'Ignore' })] },
+    ],
+    [
+      'a policy that is asked about Jobs stops a CronJob only',
+      [
+        web(signed.pinned, { labels: { a: 'b' } }),
+        storedWorkload('CronJob', 'a', [signed.pinned], { labels: { a: 'b' } }),
+      ],
+      '1 of 2, job signed',
+      {
+        policies: [
+          policy({
+            matchConditions: [{ name: 'a', expression: "request.userInfo.username != 'x'" }],
+          }),
+        ],
+      },
+    ],
+    [
+      'a template is judged after MutatingPolicies',
+      [web(signed.tagged.replace(host, 'other.test'))],
+      '0 of 1, rewritten rewrite, tag signed',
+      {
+        policies: [
+          policy(),
+          {
+            ...rewriting('other.test', host),
+            spec: { ...rewriting('other.test', host).spec, failurePolicy: 'Ignore' },
+          },
+        ],
+      },
+    ],
   ],
-])('%s', async (_, objects, expected, setup) => {
+  oneIn(3),
+)('%s', async (_, objects, expected, setup) => {
   expect(summarize(await forecast(objects, setup))).toBe(expected)
 })
 

@@ -42,33 +42,30 @@ const selecting = signer('shop', 'release', {
 })
 const slow = signer('shop', 'release', { webhookConfiguration: { timeoutSeconds: 20 } })
 
-const NEW = { config: { defaults: '0.9' } }
-const OLD = { config: { defaults: '0.7' } }
 const api = { server: 'https://127.0.0.1:1', tokenEnv: 'API_TOKEN' }
 const VERIFIED = [{ verified: 1, denying: 1 }, 0]
 const DENIED = [{ failing: 1, denying: 1 }, 1]
 
 test.each<[string, typeof ours, object[], Setup, unknown[]]>([
-  ['a scan does not verify an image', scanned, [scan], NEW, [{ unchecked: 1 }, 0]],
-  ['nor does it cover one', unscanned, [scan], NEW, [{ failing: 1 }, 1]],
-  ['nor does default deny take it', scanned, [scan, defaultDeny()], NEW, DENIED],
-  ['nor in a what-if', scanned, [scan], { ...NEW, proposed: [scan, defaultDeny()] }, DENIED],
-  ['an annotated attestation counts', scanned, [annotated, defaultDeny()], NEW, VERIFIED],
-  ['an older config counts a scan', scanned, [scan, defaultDeny()], OLD, VERIFIED],
-  ['a signer in another webhook counts', ours, [slow, defaultDeny()], NEW, VERIFIED],
+  ['a scan does not verify an image', scanned, [scan], {}, [{ unchecked: 1 }, 0]],
+  ['nor does it cover one', unscanned, [scan], {}, [{ failing: 1 }, 1]],
+  ['nor does default deny take it', scanned, [scan, defaultDeny()], {}, DENIED],
+  ['nor in a what-if', scanned, [scan], { proposed: [scan, defaultDeny()] }, DENIED],
+  ['an annotated attestation counts', scanned, [annotated, defaultDeny()], {}, VERIFIED],
+  ['a signer in another webhook counts', ours, [slow, defaultDeny()], {}, VERIFIED],
   [
     'one that selects by labels does not without an api login',
     ours,
     [selecting, defaultDeny()],
-    NEW,
+    {},
     DENIED,
   ],
-  ['it does with one', ours, [selecting, defaultDeny()], { ...NEW, cluster: { api } }, VERIFIED],
+  ['it does with one', ours, [selecting, defaultDeny()], { cluster: { api } }, VERIFIED],
   [
     'a signer that the cluster does not list does not',
     ours,
     [slow, defaultDeny()],
-    { ...NEW, cluster: { policies: ['default-deny'] } },
+    { cluster: { policies: ['default-deny'] } },
     DENIED,
   ],
 ])('%s', async (_, image, policies, setup, expected) => {
@@ -80,7 +77,7 @@ test.each<[string, typeof ours, object[], Setup, unknown[]]>([
 
 test('an image that only a scan matches gets a printed exception', async () => {
   const date = new Date(Date.now() + 30 * 24 * 60 * 60 * 1000).toISOString().slice(0, 10)
-  const setup = { policies: [scan, defaultDeny()], ...NEW }
+  const setup = { policies: [scan, defaultDeny()] }
   const pod = runningPod('web', [runs(scanned)])
   const { code, out } = await run([pod], setup, '--print-exceptions', '--expires', date)
   expect([code, parse(out).spec.images]).toEqual([0, [scanned.tagged]])
@@ -89,8 +86,6 @@ test('an image that only a scan matches gets a printed exception', async () => {
 test.each<[string, Partial<AuditedCluster>, boolean]>([
   ['their name', { name: 'other' }, true],
   ['an api login', { api }, false],
-  ['the rule for attestations', { needsSignerAnnotation: true }, false],
-  ['shared webhooks', { sharedWebhooks: true }, false],
 ])('whether clusters that differ in %s share a plan', async (_, difference, isShared) => {
   const getPlan = createPlanner([], undefined)
   const plans = [await getPlan({ name: 'prod' }), await getPlan({ name: 'prod', ...difference })]

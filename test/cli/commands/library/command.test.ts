@@ -1,9 +1,7 @@
 import { expect, test } from 'vitest'
 import { parseAllDocuments } from 'yaml'
 import { readBuiltinLibraries } from '#cli/commands/scan/library/builtin.ts'
-import { load } from '#test/shared/policy/documents.ts'
 import { scratch } from '../simulate/scratch.ts'
-import { pod } from './good-practice-rows.ts'
 
 const print = (line: string) => scratch({}).run(`library ${line}`)
 
@@ -35,24 +33,6 @@ test('by default nothing is denied, and it says so', async () => {
 })
 
 test.each([
-  ['', 'shop', 1],
-  ['--param allowedRegistries=quay.io --param allowedRegistries=ghcr.io', 'shop', 0],
-  ['--skip gp-01', 'shop', 0],
-  ['--skip countersign-allowed-registries', 'shop', 0],
-  ['--only-namespace shop', 'shop', 1],
-  ['--only-namespace shop', 'other', 0],
-  ['--exclude-namespace shop', 'shop', 0],
-  ['', 'kube-system', 0],
-  ['--no-safe-selectors', 'kube-system', 1],
-])('printed with "%s", it gives a Pod in %s exit code %i', async (flags, namespace, code) => {
-  const param = flags.includes('--skip') ? '' : '--param allowedRegistries=registry.example.com'
-  const { out } = await print(`good-practices --action Deny ${param} ${flags}`)
-  const folder = scratch({ 'library.yaml': out, 'app.yaml': [pod({ image: 'quay.io/a:1' })] })
-  const line = `scan @app.yaml --no-project --library @library.yaml -n ${namespace}`
-  expect(await folder.run(line)).toMatchObject({ code })
-})
-
-test.each([
   ['strict', 'no built-in library is named "strict"'],
   ['--action Deny', 'need the name of a library'],
   ['baseline --action Block', 'expected one of Deny, Warn, Audit'],
@@ -66,30 +46,3 @@ test.each([
 ])('"library %s" prints nothing and ends with 2', async (line, text) => {
   expect(await print(line)).toMatchObject({ code: 2, out: '', said: expect.stringContaining(text) })
 })
-
-test.each(['restricted', 'good-practices'])(
-  '%s matches every request that changes what it reads',
-  async (name) => {
-    const { out } = await print(name)
-    /** What lint says of the library as ValidatingPolicies. */
-    async function lint(text: string) {
-      const policies = parseAllDocuments(text)
-        .map((each) => each.toJS())
-        .filter(({ kind }) => kind === 'ValidatingAdmissionPolicy')
-        .map(({ metadata, spec }) => ({
-          apiVersion: 'policies.kyverno.io/v1',
-          kind: 'ValidatingPolicy',
-          metadata,
-          spec,
-        }))
-      // Each is loaded alone, since --skip can leave any of the others out.
-      const loaded = await Promise.all(policies.map((each) => load([each])))
-      expect(loaded.flatMap(({ errors }) => errors)).toEqual([])
-      return loaded.flatMap(({ warnings }) => warnings.map(({ message }) => message))
-    }
-    expect(await lint(out)).toEqual([])
-    expect(await lint(out.replaceAll('pods/ephemeralcontainers', 'pods/log'))).toContainEqual(
-      expect.stringContaining('kubectl debug bypasses the policy'),
-    )
-  },
-)

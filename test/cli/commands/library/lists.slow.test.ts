@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { parseAllDocuments } from 'yaml'
 import type { ScanReport } from '#shared/tools/scan/report.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { scratch } from '../simulate/scratch.ts'
 import { pod } from './good-practice-rows.ts'
 
@@ -39,20 +40,23 @@ async function scan(flags: string): Promise<ScanReport> {
   return JSON.parse(out)
 }
 
-test.each([
-  ['a printed library has its own', '--library @printed.yaml', 'b'],
-  ['a printed library among the policies has its own', '-p @printed.yaml', 'b'],
-  ['a ConfigMap sets that of a built-in library', `${BUILTIN} -p @params.yaml`, 'a'],
-  ['a ConfigMap sets that of a printed library', '--library @printed.yaml -p @params.yaml', 'a'],
-  ['a scanned ConfigMap sets it too', '@params.yaml --library @printed.yaml', 'a'],
-  ['a printed library sets that of the built-in one', `${BUILTIN} -p @printed.yaml`, 'b'],
-  ['a scanned library sets that of the built-in one', `@printed.yaml ${BUILTIN}`, 'b'],
-  ['a ConfigMap may repeat that of the policies', '-p @printed.yaml -p @same.yaml', 'b'],
-  ['a scanned ConfigMap may repeat it too', '@same.yaml @printed.yaml', 'b'],
-  ["a cluster's policy ignores a ConfigMap that is left", '-p @dump.yaml', 'b'],
-  ["a cluster's policy replaces the built-in one", `${BUILTIN} -p @dump.yaml`, 'b'],
-  ["a scanned library replaces the cluster's", '@other.yaml -p @dump.yaml', 'a'],
-])('of the lists in a scan, %s', async (_, flags, denied) => {
+testVariants(
+  [
+    ['a printed library has its own', '--library @printed.yaml', 'b'],
+    ['a printed library among the policies has its own', '-p @printed.yaml', 'b'],
+    ['a ConfigMap sets that of a built-in library', `${BUILTIN} -p @params.yaml`, 'a'],
+    ['a ConfigMap sets that of a printed library', '--library @printed.yaml -p @params.yaml', 'a'],
+    ['a scanned ConfigMap sets it too', '@params.yaml --library @printed.yaml', 'a'],
+    ['a printed library sets that of the built-in one', `${BUILTIN} -p @printed.yaml`, 'b'],
+    ['a scanned library sets that of the built-in one', `@printed.yaml ${BUILTIN}`, 'b'],
+    ['a ConfigMap may repeat that of the policies', '-p @printed.yaml -p @same.yaml', 'b'],
+    ['a scanned ConfigMap may repeat it too', '@same.yaml @printed.yaml', 'b'],
+    ["a cluster's policy ignores a ConfigMap that is left", '-p @dump.yaml', 'b'],
+    ["a cluster's policy replaces the built-in one", `${BUILTIN} -p @dump.yaml`, 'b'],
+    ["a scanned library replaces the cluster's", '@other.yaml -p @dump.yaml', 'a'],
+  ],
+  oneIn(3),
+)('of the lists in a scan, %s', async (_, flags, denied) => {
   const { objects, faults, counts } = await scan(flags)
   const failed = objects.filter(({ findings }) => findings.some((each) => each.verdict === 'fail'))
   expect([failed.map(({ name }) => name), faults, counts.unknown]).toEqual([[denied], [], 0])

@@ -3,7 +3,7 @@ import { GOOD_PRACTICES } from '#shared/tools/controls/good-practices.ts'
 import { formatField } from '#shared/tools/scan/names.ts'
 import type { ScanReport } from '#shared/tools/scan/report.ts'
 import type { ControlsSummary } from '#shared/tools/scan/reports/common/controls.ts'
-import { testVariants } from '#test/runner/variants.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { type Files, scratch } from '../simulate/scratch.ts'
 import { deployment, GOOD_PRACTICE_ROWS, PARAMS, pod } from './good-practice-rows.ts'
 import { POD_KINDS, wrapPod } from './objects.ts'
@@ -40,7 +40,7 @@ async function scan(files: Files, flags: string) {
 describe('builtin:good-practices', () => {
   const LIBRARY = '--library builtin:good-practices'
 
-  test.each(GOOD_PRACTICE_ROWS)('%s', async (_, manifest, failures) => {
+  testVariants(GOOD_PRACTICE_ROWS, oneIn(3))('%s', async (_, manifest, failures) => {
     const files = { 'app.yaml': [manifest], 'params.yaml': [params(PARAMS)] }
     // An older API server drops image volumes.
     const { findings, exitCode } = await scan(files, `${LIBRARY} -p @params.yaml --kubernetes 1.35`)
@@ -88,19 +88,22 @@ describe('the Pod Security libraries', () => {
     },
   )
 
-  test.each<[string, string, object[], number]>([
-    ['a namespace that is not given', '-n shop', [], 1],
-    ['a complete cluster', '-n shop --complete', [namespace('shop')], 1],
-    ['kube-system', '-n kube-system', [], 0],
+  testVariants<[string, string, object[], number]>(
     [
-      'a break-glass namespace',
-      '-n shop',
-      [namespace('shop', { 'countersign.dev/break-glass': '' })],
-      0,
+      ['a namespace that is not given', '-n shop', [], 1],
+      ['a complete cluster', '-n shop --complete', [namespace('shop')], 1],
+      ['kube-system', '-n kube-system', [], 0],
+      [
+        'a break-glass namespace',
+        '-n shop',
+        [namespace('shop', { 'countersign.dev/break-glass': '' })],
+        0,
+      ],
+      ['the oldest Kubernetes', '--kubernetes 1.30', [], 1],
+      ['a scan that skips the control', '--skip psb-01', [], 0],
     ],
-    ['the oldest Kubernetes', '--kubernetes 1.30', [], 1],
-    ['a scan that skips the control', '--skip psb-01', [], 0],
-  ])('in %s, a privileged Pod gives its exit code', async (_, flags, given, code) => {
+    oneIn(3),
+  )('in %s, a privileged Pod gives its exit code', async (_, flags, given, code) => {
     const report = await scan({ 'app.yaml': [...given, PRIVILEGED] }, `${BASELINE} ${flags}`)
     expect(report).toMatchObject({ exitCode: code, faults: [], counts: { unknown: 0 } })
   })

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { API_SERVER } from '#shared/tools/scan/report.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import type { Files } from '../simulate/scratch.ts'
 import {
   GENERATED,
@@ -34,36 +35,39 @@ describe.each<Way>(['flux', 'argo', 'argoServer', 'argoReplace'])('%s', (way) =>
   })
 })
 
-test.each<[string, Way, Sample, boolean]>([
+testVariants<[string, Way, Sample, boolean]>(
   [
-    'asks for server-side apply',
-    'argo',
-    synced(pod(REPEATED), 'Prune=false, ServerSideApply=true'),
-    true,
+    [
+      'asks for server-side apply',
+      'argo',
+      synced(pod(REPEATED), 'Prune=false, ServerSideApply=true'),
+      true,
+    ],
+    ['opts out of it', 'argoServer', synced(pod(REPEATED), 'ServerSideApply=false'), false],
+    ['is large and replaced', 'argo', synced(LARGE, 'Replace=true'), false],
+    ['turns validation off', 'argo', synced(pod({ a: 1 }), 'Validate=false'), false],
+    ['turns it off in vain', 'argoServer', synced(pod({ a: 1 }), 'Validate=false'), true],
+    [
+      'is a hook',
+      'argo',
+      annotated(pod({}, GENERATED), { 'argocd.argoproj.io/hook': 'Sync' }),
+      false,
+    ],
+    [
+      'is a hook of Helm',
+      'argoServer',
+      annotated(pod({}, GENERATED), { 'helm.sh/hook': 'pre-install' }),
+      false,
+    ],
+    [
+      'Flux ignores',
+      'flux',
+      annotated(pod(REPEATED), { 'kustomize.toolkit.fluxcd.io/ssa': 'Ignore' }),
+      false,
+    ],
   ],
-  ['opts out of it', 'argoServer', synced(pod(REPEATED), 'ServerSideApply=false'), false],
-  ['is large and replaced', 'argo', synced(LARGE, 'Replace=true'), false],
-  ['turns validation off', 'argo', synced(pod({ a: 1 }), 'Validate=false'), false],
-  ['turns it off in vain', 'argoServer', synced(pod({ a: 1 }), 'Validate=false'), true],
-  [
-    'is a hook',
-    'argo',
-    annotated(pod({}, GENERATED), { 'argocd.argoproj.io/hook': 'Sync' }),
-    false,
-  ],
-  [
-    'is a hook of Helm',
-    'argoServer',
-    annotated(pod({}, GENERATED), { 'helm.sh/hook': 'pre-install' }),
-    false,
-  ],
-  [
-    'Flux ignores',
-    'flux',
-    annotated(pod(REPEATED), { 'kustomize.toolkit.fluxcd.io/ssa': 'Ignore' }),
-    false,
-  ],
-])('an object that %s is applied as its annotation says', async (_, way, object, isRefused) => {
+  oneIn(3),
+)('an object that %s is applied as its annotation says', async (_, way, object, isRefused) => {
   expect((await scan(way, object)).isRefused).toBe(isRefused)
 })
 

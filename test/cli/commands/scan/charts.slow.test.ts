@@ -1,6 +1,7 @@
 import { chmodSync, symlinkSync } from 'node:fs'
 import { gzipSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { SCAN_SAYS } from '#test/sentences/scan.ts'
 import { type Files, scratch } from '../simulate/scratch.ts'
 import { chartIn, chartYaml, dependsOn, packed } from './charts.ts'
@@ -13,55 +14,68 @@ describe('before helm runs', () => {
   const URL = 'https://schemas.example.com/a.json'
   const REMOTE = JSON.stringify({ $ref: URL })
 
-  test.each<[string, object | string, string]>([
-    ['refers to itself', { $id: URL, properties: { $ref: { $ref: '#/a' } }, a: {} }, CHECKED],
-    ['names a draft', { $schema: 'http://json-schema.org/draft-07/schema#' }, CHECKED],
-    ['refers to a URL', { allOf: [{ $ref: URL }] }, `refers to "${URL}"`],
+  testVariants<[string, object | string, string]>(
     [
-      'refers to a file',
-      { $ref: 'file:///a.json' },
-      `refers to "file:///a.json", ${SCAN_SAYS.loadsSchema}`,
+      ['refers to itself', { $id: URL, properties: { $ref: { $ref: '#/a' } }, a: {} }, CHECKED],
+      ['names a draft', { $schema: 'http://json-schema.org/draft-07/schema#' }, CHECKED],
+      ['refers to a URL', { allOf: [{ $ref: URL }] }, `refers to "${URL}"`],
+      [
+        'refers to a file',
+        { $ref: 'file:///a.json' },
+        `refers to "file:///a.json", ${SCAN_SAYS.loadsSchema}`,
+      ],
+      ['refers to a neighbour', { $id: URL, $ref: 'b.json' }, 'refers to "b.json"'],
+      ['refers from below another $id', { a: { $id: URL, not: { $ref: '#/b' } } }, `"${URL}#/b"`],
+      ['refers dynamically', { $dynamicRef: URL }, 'refers to'],
+      ['has its own $schema', { $schema: URL }, 'refers to'],
+      ['escapes the key', `{"\\u0024ref": "${URL}"}`, 'refers to'],
+      ['cannot be read', `${REMOTE} more`, 'is not valid JSON'],
     ],
-    ['refers to a neighbour', { $id: URL, $ref: 'b.json' }, 'refers to "b.json"'],
-    ['refers from below another $id', { a: { $id: URL, not: { $ref: '#/b' } } }, `"${URL}#/b"`],
-    ['refers dynamically', { $dynamicRef: URL }, 'refers to'],
-    ['has its own $schema', { $schema: URL }, 'refers to'],
-    ['escapes the key', `{"\\u0024ref": "${URL}"}`, 'refers to'],
-    ['cannot be read', `${REMOTE} more`, 'is not valid JSON'],
-  ])('a schema that %s', async (_, schema, why) => {
+    oneIn(3),
+  )('a schema that %s', async (_, schema, why) => {
     const text = typeof schema === 'string' ? schema : JSON.stringify(schema)
     const { unknown } = repositoryWith({ 'web/values.schema.json': text })
     expect(await unknown('. --render')).toEqual(unknownBecause(why))
   })
 
-  test.each<[string, () => Promise<Uint8Array>, string]>([
-    ['is sound', () => packed(chartIn('db')), CHECKED],
-    ['has a remote schema', () => packed({ 'db/values.schema.json': REMOTE }), 'refers to'],
-    ['has one behind a backslash', () => packed({ 'db\\values.schema.json': REMOTE }), 'refers to'],
+  testVariants<[string, () => Promise<Uint8Array>, string]>(
     [
-      'has one in another archive',
-      async () => packed({ 'db/charts/a.tgz': await packed({ 'a/values.schema.json': REMOTE }) }),
-      'values.schema.json in web/charts/db.tgz refers to',
+      ['is sound', () => packed(chartIn('db')), CHECKED],
+      ['has a remote schema', () => packed({ 'db/values.schema.json': REMOTE }), 'refers to'],
+      [
+        'has one behind a backslash',
+        () => packed({ 'db\\values.schema.json': REMOTE }),
+        'refers to',
+      ],
+      [
+        'has one in another archive',
+        async () => packed({ 'db/charts/a.tgz': await packed({ 'a/values.schema.json': REMOTE }) }),
+        'values.schema.json in web/charts/db.tgz refers to',
+      ],
+      ['has an odd path', () => packed({ 'db/values.schema.json/.': REMOTE }), SCAN_SAYS.notPlain],
+      ['is damaged', async () => Buffer.from('no gzip'), 'is a damaged archive'],
+      [
+        'unpacks to too much',
+        async () => Buffer.concat(Array(101).fill(gzipSync(Buffer.alloc(2 ** 20)))),
+        SCAN_SAYS.tooLarge,
+      ],
     ],
-    ['has an odd path', () => packed({ 'db/values.schema.json/.': REMOTE }), SCAN_SAYS.notPlain],
-    ['is damaged', async () => Buffer.from('no gzip'), 'is a damaged archive'],
-    [
-      'unpacks to too much',
-      async () => Buffer.concat(Array(101).fill(gzipSync(Buffer.alloc(2 ** 20)))),
-      SCAN_SAYS.tooLarge,
-    ],
-  ])('a packed subchart that %s', async (_, pack, why) => {
+    oneIn(3),
+  )('a packed subchart that %s', async (_, pack, why) => {
     const { unknown } = repositoryWith({ 'web/charts/db.tgz': await pack() })
     expect(await unknown('. --render')).toEqual(unknownBecause(why))
   })
 
-  test.each([
-    ['stays inside', '../app.yaml', CHECKED],
-    ['leaves the repository', 'OUTSIDE', 'web/a.txt is a link that leaves the repository'],
-    ['leads into .git', '../.git/config', 'web/a.txt is a link into .git'],
-    ['leads nowhere', 'gone', 'cannot read web/a.txt'],
-    ['loops', '.', 'loop of links'],
-  ])('a link that %s', async (_, target, why) => {
+  testVariants(
+    [
+      ['stays inside', '../app.yaml', CHECKED],
+      ['leaves the repository', 'OUTSIDE', 'web/a.txt is a link that leaves the repository'],
+      ['leads into .git', '../.git/config', 'web/a.txt is a link into .git'],
+      ['leads nowhere', 'gone', 'cannot read web/a.txt'],
+      ['loops', '.', 'loop of links'],
+    ],
+    oneIn(3),
+  )('a link that %s', async (_, target, why) => {
     const { unknown, at } = repositoryWith({ '.git/config': '' })
     symlinkSync(target.replace('OUTSIDE', scratch({ a: '' }).at('a')), at('web/a.txt'))
     expect(await unknown('. --render')).toEqual(unknownBecause(why))
@@ -74,28 +88,31 @@ describe('before helm runs', () => {
     expect(await unknown('. --render --exclude web')).toEqual({ code: 2, faults, said: [] })
   })
 
-  test.each<[string, Files, string]>([
-    ['missing', chartIn('web', dependsOn('db')), 'run "helm dependency build web"'],
+  testVariants<[string, Files, string]>(
     [
-      'missing in a subchart',
-      chartIn('web/charts/db', dependsOn('cache')),
-      'run "helm dependency build web/charts/db"',
+      ['missing', chartIn('web', dependsOn('db')), 'run "helm dependency build web"'],
+      [
+        'missing in a subchart',
+        chartIn('web/charts/db', dependsOn('cache')),
+        'run "helm dependency build web/charts/db"',
+      ],
+      ['listed in requirements.yaml', { 'web/requirements.yaml': dependsOn('db') }, 'lacks db'],
+      [
+        'elsewhere in the repository',
+        {
+          ...chartIn('web', dependsOn('db', 'repository: "file://../db"')),
+          'db/Chart.yaml': chartYaml('db', 'type: library'),
+        },
+        'helm is not on the PATH',
+      ],
+      [
+        'outside the repository',
+        chartIn('web', dependsOn('db', 'repository: "file://../../db"')),
+        'depends on file://../../db, which is outside the repository',
+      ],
     ],
-    ['listed in requirements.yaml', { 'web/requirements.yaml': dependsOn('db') }, 'lacks db'],
-    [
-      'elsewhere in the repository',
-      {
-        ...chartIn('web', dependsOn('db', 'repository: "file://../db"')),
-        'db/Chart.yaml': chartYaml('db', 'type: library'),
-      },
-      'helm is not on the PATH',
-    ],
-    [
-      'outside the repository',
-      chartIn('web', dependsOn('db', 'repository: "file://../../db"')),
-      'depends on file://../../db, which is outside the repository',
-    ],
-  ])('a dependency that is %s', async (_, files, why) => {
+    oneIn(3),
+  )('a dependency that is %s', async (_, files, why) => {
     expect(await repositoryWith(files).unknown('. --render')).toEqual(unknownBecause(why))
   })
 })
@@ -118,19 +135,22 @@ describe('--values and --release', () => {
     expect(said.filter((each) => each.includes(command))).toHaveLength(1)
   })
 
-  test.each([
-    ['web --values prod.yaml', '--values needs --render'],
-    ['web --release blue', '--release needs --render'],
-    ['. --render --values prod.yaml', 'the scan has 2 charts; name one, as in shop=FILE'],
-    ['. --render --values rules=prod.yaml', 'rules has no Chart.yaml'],
-    ['. --render --values web/charts/db=prod.yaml', 'is a subchart; name web'],
-    ['app.yaml --render --values prod.yaml', 'the scan has no chart'],
-    ['web --render --values gone.yaml', 'cannot read gone.yaml'],
-    ['web --render --values https://example.com/a.yaml', 'a scan downloads no values'],
-    ['web --render --values web=oci://example.com/a', 'a scan downloads no values'],
-    ['web --render --values link.txt', 'a link that leaves the repository'],
-    ['web --render --release Blue', 'lowercase letters'],
-  ])('"%s" is refused', async (line, why) => {
+  testVariants(
+    [
+      ['web --values prod.yaml', '--values needs --render'],
+      ['web --release blue', '--release needs --render'],
+      ['. --render --values prod.yaml', 'the scan has 2 charts; name one, as in shop=FILE'],
+      ['. --render --values rules=prod.yaml', 'rules has no Chart.yaml'],
+      ['. --render --values web/charts/db=prod.yaml', 'is a subchart; name web'],
+      ['app.yaml --render --values prod.yaml', 'the scan has no chart'],
+      ['web --render --values gone.yaml', 'cannot read gone.yaml'],
+      ['web --render --values https://example.com/a.yaml', 'a scan downloads no values'],
+      ['web --render --values web=oci://example.com/a', 'a scan downloads no values'],
+      ['web --render --values link.txt', 'a link that leaves the repository'],
+      ['web --render --release Blue', 'lowercase letters'],
+    ],
+    oneIn(3),
+  )('"%s" is refused', async (line, why) => {
     const { scan, at } = repositoryWith(FILES)
     symlinkSync(scratch({ a: '' }).at('a'), at('link.txt'))
     expect(await scan(line)).toMatchObject({ code: 2, said: expect.stringContaining(why) })

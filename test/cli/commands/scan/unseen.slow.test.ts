@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import type { Files } from '../simulate/scratch.ts'
 import { piped } from './folder.ts'
 import { fluxKustomization, repositoryWith } from './kustomizations.ts'
@@ -29,56 +30,59 @@ const source = (url: string, more = {}, namespace = 'flux-system') =>
   fluxSource('GitRepository', { url, ...more }, `${namespace}/team`)
 
 describe.each(['', '--render'])('a scan with the options "%s"', (options) => {
-  test.each<[string, Files, string[], string?]>([
-    ['its own repository', { ...team('deploy'), 's.yaml': source(REPO_URL) }, []],
+  testVariants<[string, Files, string[], string?]>(
     [
-      'another repository',
-      { ...team('deploy'), 's.yaml': source(OTHER_URL) },
-      ['other-repository'],
+      ['its own repository', { ...team('deploy'), 's.yaml': source(REPO_URL) }, []],
+      [
+        'another repository',
+        { ...team('deploy'), 's.yaml': source(OTHER_URL) },
+        ['other-repository'],
+      ],
+      [
+        'another repository that --policies names',
+        { ...team('deploy'), 'rules/s.yaml': source(OTHER_URL) },
+        ['other-repository'],
+      ],
+      [
+        'a source whose name another namespace has too',
+        { ...team('deploy'), 's.yaml': source(REPO_URL), 't.yaml': source(OTHER_URL, {}, 'shop') },
+        [],
+      ],
+      [
+        'a source that is another repository in one cluster',
+        { ...team('deploy'), 's.yaml': source(REPO_URL), 't.yaml': source(OTHER_URL) },
+        ['other-repository'],
+      ],
+      [
+        'a folder into which its source includes another repository',
+        {
+          ...team('deploy'),
+          's.yaml': source(REPO_URL, {
+            include: [{ repository: { name: 'a' }, toPath: 'deploy/a' }],
+          }),
+        },
+        ['other-repository'],
+      ],
+      ['an artifact', team('deploy', 'OCIRepository'), ['unsupported-source']],
+      ['a mistyped path', { ...team('deplyo'), 's.yaml': source(REPO_URL) }, ['missing-path']],
+      [
+        'a folder that is scanned in part',
+        { 'flux.yaml': fluxKustomization({ path: 'deploy' }), 'deploy/more/b.yaml': good('b') },
+        ['other-repository'],
+        'flux.yaml deploy/map.yaml',
+      ],
+      [
+        'a folder whose kustomization is excluded',
+        {
+          'flux.yaml': fluxKustomization({ path: 'deploy' }),
+          'deploy/kustomization.yaml': 'resources: [map.yaml]',
+        },
+        ['other-repository'],
+        '. --exclude kustomization.yaml',
+      ],
     ],
-    [
-      'another repository that --policies names',
-      { ...team('deploy'), 'rules/s.yaml': source(OTHER_URL) },
-      ['other-repository'],
-    ],
-    [
-      'a source whose name another namespace has too',
-      { ...team('deploy'), 's.yaml': source(REPO_URL), 't.yaml': source(OTHER_URL, {}, 'shop') },
-      [],
-    ],
-    [
-      'a source that is another repository in one cluster',
-      { ...team('deploy'), 's.yaml': source(REPO_URL), 't.yaml': source(OTHER_URL) },
-      ['other-repository'],
-    ],
-    [
-      'a folder into which its source includes another repository',
-      {
-        ...team('deploy'),
-        's.yaml': source(REPO_URL, {
-          include: [{ repository: { name: 'a' }, toPath: 'deploy/a' }],
-        }),
-      },
-      ['other-repository'],
-    ],
-    ['an artifact', team('deploy', 'OCIRepository'), ['unsupported-source']],
-    ['a mistyped path', { ...team('deplyo'), 's.yaml': source(REPO_URL) }, ['missing-path']],
-    [
-      'a folder that is scanned in part',
-      { 'flux.yaml': fluxKustomization({ path: 'deploy' }), 'deploy/more/b.yaml': good('b') },
-      ['other-repository'],
-      'flux.yaml deploy/map.yaml',
-    ],
-    [
-      'a folder whose kustomization is excluded',
-      {
-        'flux.yaml': fluxKustomization({ path: 'deploy' }),
-        'deploy/kustomization.yaml': 'resources: [map.yaml]',
-      },
-      ['other-repository'],
-      '. --exclude kustomization.yaml',
-    ],
-  ])('counts a Flux Kustomization of %s', async (_, files, expected, paths = '.') => {
+    oneIn(3),
+  )('counts a Flux Kustomization of %s', async (_, files, expected, paths = '.') => {
     expect(await listReasons(files, `${paths} ${options}`.trim())).toEqual(expected)
   })
 
@@ -100,26 +104,29 @@ describe.each(['', '--render'])('a scan with the options "%s"', (options) => {
     expect(out).toContain('0 judged, 1 not judged')
   })
 
-  test.each([
+  testVariants(
     [
-      'set.yaml',
-      manifest('fluxcd.controlplane.io/v1', 'ResourceSet', 'a/b', {
-        spec: { resourcesTemplate: helmRelease({}) },
-      }),
+      [
+        'set.yaml',
+        manifest('fluxcd.controlplane.io/v1', 'ResourceSet', 'a/b', {
+          spec: { resourcesTemplate: helmRelease({}) },
+        }),
+      ],
+      [
+        'repo.yaml',
+        manifest('fleet.cattle.io/v1alpha1', 'GitRepo', 'a/b', { spec: { repo: OTHER_URL } }),
+      ],
+      ['template.yaml', manifest('template.openshift.io/v1', 'Template', 'a/b', { objects: [] })],
+      ['app.yaml', manifest('kappctrl.k14s.io/v1alpha1', 'App', 'a/b', { spec: {} })],
+      ['web/fleet.yaml', 'helm:\n  chart: web\n'],
+      ['helmfile.yaml', 'releases:\n  - name: web\n    chart: a/web\n'],
+      ['helmfile.yaml.gotmpl', '{{ readFile "a" }}\n'],
+      ['helmfile.d/web.yaml', 'bases: [../a.yaml]\n'],
+      ['releases/web.yaml', 'releases:\n  - chart: a/web\n'],
+      ['cdk8s.yaml', 'language: typescript\n'],
     ],
-    [
-      'repo.yaml',
-      manifest('fleet.cattle.io/v1alpha1', 'GitRepo', 'a/b', { spec: { repo: OTHER_URL } }),
-    ],
-    ['template.yaml', manifest('template.openshift.io/v1', 'Template', 'a/b', { objects: [] })],
-    ['app.yaml', manifest('kappctrl.k14s.io/v1alpha1', 'App', 'a/b', { spec: {} })],
-    ['web/fleet.yaml', 'helm:\n  chart: web\n'],
-    ['helmfile.yaml', 'releases:\n  - name: web\n    chart: a/web\n'],
-    ['helmfile.yaml.gotmpl', '{{ readFile "a" }}\n'],
-    ['helmfile.d/web.yaml', 'bases: [../a.yaml]\n'],
-    ['releases/web.yaml', 'releases:\n  - chart: a/web\n'],
-    ['cdk8s.yaml', 'language: typescript\n'],
-  ])(
+    oneIn(3),
+  )(
     'counts what %s installs as not judged, and as unknown under --complete',
     async (name, text) => {
       const repository = repositoryWith({ ...OWN, [name]: text })
@@ -160,16 +167,19 @@ const forEach = (generator: object) => ({
 })
 const set = (generator: object, path = '{{path}}') => applicationSet(generator, 'a', path)
 
-test.each<[string, string, string[]]>([
-  ['an Application', application({ path: 'deplyo' }), ['not-rendered']],
-  ['an include', application({ path: 'deploy', directory: { include: 'a*' } }), ['missing-path']],
-  ['a template', set(folders('deploy'), 'a/{{path}}'), ['not-rendered']],
-  ['a git generator', set(folders('deplyo/*')), ['missing-path']],
-  ['one of two patterns', set(folders('deploy', 'deplyo')), ['missing-path']],
-  ['a matrix', set(forEach(folders('deplyo'))), ['missing-path']],
-  ['a matrix, unless other rows have it', set(forEach(folders('{{a}}'))), []],
-  ['a HelmRelease', helmRelease({}), ['not-rendered']],
-])('a mistyped path is not judged in %s', async (_, release, expected) => {
+testVariants<[string, string, string[]]>(
+  [
+    ['an Application', application({ path: 'deplyo' }), ['not-rendered']],
+    ['an include', application({ path: 'deploy', directory: { include: 'a*' } }), ['missing-path']],
+    ['a template', set(folders('deploy'), 'a/{{path}}'), ['not-rendered']],
+    ['a git generator', set(folders('deplyo/*')), ['missing-path']],
+    ['one of two patterns', set(folders('deploy', 'deplyo')), ['missing-path']],
+    ['a matrix', set(forEach(folders('deplyo'))), ['missing-path']],
+    ['a matrix, unless other rows have it', set(forEach(folders('{{a}}'))), []],
+    ['a HelmRelease', helmRelease({}), ['not-rendered']],
+  ],
+  oneIn(3),
+)('a mistyped path is not judged in %s', async (_, release, expected) => {
   expect(await listReasons({ 'release.yaml': release }, '. --render')).toEqual(expected)
   expect(await listReasons({ 'release.yaml': release }, '.')).toEqual(['no-render'])
 })

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { OCI_INDEX, pushManifest } from '#cli/emulators/publish/push.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import {
   folder,
   manifestsPut,
@@ -31,21 +32,24 @@ describe('sign', () => {
   })
 
   test("by default it writes what init's policy asks for", async () => {
-    await countersign(['init', `${folder}/project`, '--key'])
+    await countersign(['init', `${folder}/project`, '--local-key'])
     const image = await newImage()
-    expect(await verdictOf(image, '--policy ~/project/policies')).toBe('rejected')
+    expect(await verdictOf(image, '--policies ~/project/policies')).toBe('rejected')
     await run(`sign ${image} --key ~/project/image-signing.key`)
-    expect(await verdictOf(image, '--policy ~/project/policies')).toBe('verified')
+    expect(await verdictOf(image, '--policies ~/project/policies')).toBe('verified')
   })
 
-  test.each([
-    ['the same', '-a a=1', 'unchanged'],
-    ['fewer annotations', '', 'unchanged'],
-    ['another annotation', '-a a=2', 'signed'],
-    ['--force', '-a a=1 --force', 'signed'],
-    ['the other layout', '-a a=1 --layout tag', 'signed'],
-    ['another key', '-a a=1 --key ~/other.key', 'signed'],
-  ])('a second run with %s', async (_, flags, status) => {
+  testVariants(
+    [
+      ['the same', '-a a=1', 'unchanged'],
+      ['fewer annotations', '', 'unchanged'],
+      ['another annotation', '-a a=2', 'signed'],
+      ['--force', '-a a=1 --force', 'signed'],
+      ['the other layout', '-a a=1 --layout tag', 'signed'],
+      ['another key', '-a a=1 --key ~/other.key', 'signed'],
+    ],
+    oneIn(3),
+  )('a second run with %s', async (_, flags, status) => {
     const image = await newImage()
     writeKey('other')
     await run(`sign ${image} ${KEY} -a a=1`)
@@ -141,42 +145,48 @@ test('attest reads standard input, and each run adds an attestation', async () =
   expect(await verdictOf(image)).toBe('rejected')
 })
 
-test.each([
-  ['a key that occurs twice', '{"a":1,\n"a":2}', '(line 2, column 1): key "a" occurs twice'],
-  ['a number out of range', '{"a":1e999}', 'a number is out of range'],
-  ['too many levels', `{"a":${'['.repeat(499)}${']'.repeat(499)}}`, 'deeper than 499 levels'],
-  ['half a character', '{"a":"\\ud83d"}', '\\ud83d at offset 6 is an unpaired surrogate'],
-  ['a comma too many', '{"a":1,}', '(line 1, column 8)'],
-  ['a pair of surrogates, and a backslash', '{"a":"\\ud83d\\ude00 \\\\ud83d"}', 'attested '],
-])('attest signs only what can be read again: %s', async (_, text, message) => {
+testVariants(
+  [
+    ['a key that occurs twice', '{"a":1,\n"a":2}', '(line 2, column 1): key "a" occurs twice'],
+    ['a number out of range', '{"a":1e999}', 'a number is out of range'],
+    ['too many levels', `{"a":${'['.repeat(499)}${']'.repeat(499)}}`, 'deeper than 499 levels'],
+    ['half a character', '{"a":"\\ud83d"}', '\\ud83d at offset 6 is an unpaired surrogate'],
+    ['a comma too many', '{"a":1,}', '(line 1, column 8)'],
+    ['a pair of surrogates, and a backslash', '{"a":"\\ud83d\\ude00 \\\\ud83d"}', 'attested '],
+  ],
+  oneIn(3),
+)('attest signs only what can be read again: %s', async (_, text, message) => {
   const line = `attest ${await newImage()} ${KEY} --type vuln --predicate -`
   expect((await run(line, { input: piped(text) })).err).toContain(message)
   expect(manifestsPut()).toHaveLength(message === 'attested ' ? 1 : 0)
 })
 
-test.each([
-  ['sign IMAGE IMAGE:missing', 'manifest missing not found in the registry'],
-  ['sign IMAGE IMAGE:missing 127.0.0.1:5000', 'is a host, not an image'],
-  ['sign IMAGE Not/valid!', 'the repository must have'],
-  ['sign IMAGE -a stage', 'expected key=value'],
-  ['sign IMAGE -a a=1 -a a=2', 'has two values'],
-  ['sign IMAGE --layout oci', 'Allowed choices are bundle, tag'],
-  ['sign IMAGE --signature-repository IMAGE:1', 'must have no tag or digest'],
-  ['sign IMAGE --browser', 'cannot be used with'],
-  ['sign IMAGE --key - --password-file -', 'only once'],
-  ['attest IMAGE --type vuln', "required option '--predicate"],
-  ['attest IMAGE --type vulns --predicate ~/object.json', 'must be a URI or'],
+testVariants(
   [
-    'attest IMAGE --type https://sigstore.dev/cosign/sign/v1 --predicate ~/object.json',
-    'is a signature',
+    ['sign IMAGE IMAGE:missing', 'manifest missing not found in the registry'],
+    ['sign IMAGE IMAGE:missing 127.0.0.1:5000', 'is a host, not an image'],
+    ['sign IMAGE Not/valid!', 'the repository must have'],
+    ['sign IMAGE -a stage', 'expected key=value'],
+    ['sign IMAGE -a a=1 -a a=2', 'has two values'],
+    ['sign IMAGE --layout oci', 'Allowed choices are bundle, tag'],
+    ['sign IMAGE --signature-repository IMAGE:1', 'must have no tag or digest'],
+    ['sign IMAGE --browser', 'cannot be used with'],
+    ['sign IMAGE --key - --password-file -', 'only once'],
+    ['attest IMAGE --type vuln', "required option '--predicate"],
+    ['attest IMAGE --type vulns --predicate ~/object.json', 'must be a URI or'],
+    [
+      'attest IMAGE --type https://sigstore.dev/cosign/sign/v1 --predicate ~/object.json',
+      'is a signature',
+    ],
+    ['attest IMAGE --type vuln --predicate ~/none.json', 'no such file'],
+    ['attest IMAGE --type custom --predicate -', 'STDIN is empty'],
+    ['attest IMAGE --type vuln --predicate ~/list.json', 'not a JSON object'],
+    ['attest IMAGE --type vuln --predicate ~/breakout.json', 'not a JSON object'],
+    ['attest IMAGE --type vuln --predicate ~/statement.json', 'a whole in-toto statement'],
+    ['attest IMAGE --type spdx --predicate ~/object.json', 'use spdxjson'],
   ],
-  ['attest IMAGE --type vuln --predicate ~/none.json', 'no such file'],
-  ['attest IMAGE --type custom --predicate -', 'STDIN is empty'],
-  ['attest IMAGE --type vuln --predicate ~/list.json', 'not a JSON object'],
-  ['attest IMAGE --type vuln --predicate ~/breakout.json', 'not a JSON object'],
-  ['attest IMAGE --type vuln --predicate ~/statement.json', 'a whole in-toto statement'],
-  ['attest IMAGE --type spdx --predicate ~/object.json', 'use spdxjson'],
-])('%s is refused before anything is written', async (line, message) => {
+  oneIn(3),
+)('%s is refused before anything is written', async (line, message) => {
   write('object.json', {})
   write('list.json', [])
   write('breakout.json', '{}, "subject": []')

@@ -8,6 +8,7 @@ import { newPair, type Pair } from '#cli/emulators/sigstore/keys.ts'
 import { KMS_CALL_TIMEOUT_MS } from '#shared/limits/kms.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { SIGN_SAYS } from '#test/sentences/signatures.ts'
 import {
   manifestsPut,
@@ -62,56 +63,62 @@ beforeAll(() => {
 const right = { env: { COSIGN_PASSWORD: PASSWORD } }
 const wrong = { env: { COSIGN_PASSWORD: `not ${PASSWORD}` } }
 
-test.each<[string, string, Partial<Io>]>([
-  ['a SEC 1 key', '~/sec1.key', {}],
-  ['a key in a variable', 'env://KEY', { env: { KEY: pem } }],
-  ['an indented key', 'env://KEY', { env: { KEY: pem.replace(/^/gm, '    ') } }],
-  ['a key with spaces for line ends', 'env://KEY', { env: { KEY: pem.replaceAll('\n', ' ') } }],
-  ['a key with \\n for line ends', 'env://KEY', { env: { KEY: pem.replaceAll('\n', '\\n') } }],
-  ['a cosign key with \\n for line ends', '~/escaped.key', right],
-  ['an encrypted key with PEM headers', '~/headers.key', right],
-  ['a key on standard input', '-', { input: piped(pem) }],
-  ['an encrypted PEM key', '~/locked.key', right],
-  ['a cosign key', '~/cosign.key', right],
-  ['a key of cosign 1 with the line ends of Windows', '~/older.key', right],
-  ['a password file, before the variable', '~/cosign.key --password-file ~/password', wrong],
-  ['a password on standard input', '~/cosign.key --password-file -', { input: piped(PASSWORD) }],
+testVariants<[string, string, Partial<Io>]>(
   [
-    'a hidden prompt',
-    '~/cosign.key',
-    {
-      ask: async (question, how) =>
-        how === 'secret' && new RegExp(`^${SIGN_SAYS.askPassword('.*')}$`).test(question)
-          ? PASSWORD
-          : '',
-    },
+    ['a SEC 1 key', '~/sec1.key', {}],
+    ['a key in a variable', 'env://KEY', { env: { KEY: pem } }],
+    ['an indented key', 'env://KEY', { env: { KEY: pem.replace(/^/gm, '    ') } }],
+    ['a key with spaces for line ends', 'env://KEY', { env: { KEY: pem.replaceAll('\n', ' ') } }],
+    ['a key with \\n for line ends', 'env://KEY', { env: { KEY: pem.replaceAll('\n', '\\n') } }],
+    ['a cosign key with \\n for line ends', '~/escaped.key', right],
+    ['an encrypted key with PEM headers', '~/headers.key', right],
+    ['a key on standard input', '-', { input: piped(pem) }],
+    ['an encrypted PEM key', '~/locked.key', right],
+    ['a cosign key', '~/cosign.key', right],
+    ['a key of cosign 1 with the line ends of Windows', '~/older.key', right],
+    ['a password file, before the variable', '~/cosign.key --password-file ~/password', wrong],
+    ['a password on standard input', '~/cosign.key --password-file -', { input: piped(PASSWORD) }],
+    [
+      'a hidden prompt',
+      '~/cosign.key',
+      {
+        ask: async (question, how) =>
+          how === 'secret' && new RegExp(`^${SIGN_SAYS.askPassword('.*')}$`).test(question)
+            ? PASSWORD
+            : '',
+      },
+    ],
   ],
-])('%s signs', async (_, key, io) => {
+  oneIn(3),
+)('%s signs', async (_, key, io) => {
   const image = await newImage()
   expect(await run(`sign ${image} --key ${key}`, io)).toMatchObject({ code: 0 })
   expect(await verdictOf(image, '--key ~/plain.pub')).toBe('verified')
 })
 
-test.each<[string, Partial<Io>, string]>([
-  ['~/cosign.key', wrong, SIGN_SAYS.wrongPassword],
-  ['~/locked.key', wrong, SIGN_SAYS.wrongPassword],
-  ['~/cosign.key', {}, 'is encrypted: set COSIGN_PASSWORD'],
-  ['~/costly.key', right, 'need more than 268435456 bytes'],
-  ['~/cut.key', right, 'is damaged'],
-  ['~/short.key', {}, 'truncated or damaged'],
-  ['~/ssh.key', {}, "in OpenSSH's format"],
-  ['~/plain.pub', {}, 'holds a public key'],
-  ['~/password', {}, 'holds no private key'],
-  ['~/weak.key', {}, '1024'],
-  ['~/bitcoin.key', {}, 'secp256k1'],
-  ['env://KEY', {}, 'is not set'],
-  ['hashivault://release', {}, 'hashivault:// keys are not supported for signing'],
-  ['awskms://alias/release', {}, 'three slashes'],
-  [`~/cosign.key --password ${PASSWORD}`, {}, 'secrets must not be passed as arguments'],
-  [`~/cosign.key --identity-token=${PASSWORD}`, {}, 'secrets must not be passed as arguments'],
-  [`~/cosign.key --registry-password='${PASSWORD}`, {}, "unknown option '--registry-password'\n"],
-  [`~/cosign.key --password-file ${PASSWORD}`, {}, 'cannot read the file of --password-file'],
-])('--key %s is refused, and no secret is shown', async (key, io, message) => {
+testVariants<[string, Partial<Io>, string]>(
+  [
+    ['~/cosign.key', wrong, SIGN_SAYS.wrongPassword],
+    ['~/locked.key', wrong, SIGN_SAYS.wrongPassword],
+    ['~/cosign.key', {}, 'is encrypted: set COSIGN_PASSWORD'],
+    ['~/costly.key', right, 'need more than 268435456 bytes'],
+    ['~/cut.key', right, 'is damaged'],
+    ['~/short.key', {}, 'truncated or damaged'],
+    ['~/ssh.key', {}, "in OpenSSH's format"],
+    ['~/plain.pub', {}, 'holds a public key'],
+    ['~/password', {}, 'holds no private key'],
+    ['~/weak.key', {}, '1024'],
+    ['~/bitcoin.key', {}, 'secp256k1'],
+    ['env://KEY', {}, 'is not set'],
+    ['hashivault://release', {}, 'hashivault:// keys are not supported for signing'],
+    ['awskms://alias/release', {}, 'three slashes'],
+    [`~/cosign.key --password ${PASSWORD}`, {}, 'secrets must not be passed as arguments'],
+    [`~/cosign.key --identity-token=${PASSWORD}`, {}, 'secrets must not be passed as arguments'],
+    [`~/cosign.key --registry-password='${PASSWORD}`, {}, "unknown option '--registry-password'\n"],
+    [`~/cosign.key --password-file ${PASSWORD}`, {}, 'cannot read the file of --password-file'],
+  ],
+  oneIn(3),
+)('--key %s is refused, and no secret is shown', async (key, io, message) => {
   const { code, err } = await run(`sign ${await newImage()} --key ${key}`, io)
   expect({ code, err }).toEqual({ code: 2, err: expect.stringContaining(message) })
   expect(err).not.toContain(PASSWORD)

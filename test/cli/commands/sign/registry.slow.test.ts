@@ -2,6 +2,7 @@ import { mkdirSync } from 'node:fs'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { startEndpoints } from '#test/fakes/endpoints.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import {
   folder,
   manifestsPut,
@@ -33,26 +34,30 @@ const answers = (Username: string, Secret: string) =>
 const NOT_FOUND = 'echo credentials not found in native keychain; exit 1'
 
 describe('logins', () => {
-  test.each<[string, 'basic' | 'bearer', (host: string) => ReturnType<typeof docker>]>([
-    ['auths', 'basic', (host) => docker({ auths: { [host]: { auth } } })],
-    ['auths', 'bearer', (host) => docker({ auths: { [host]: { auth } } })],
+  testVariants<[string, 'basic' | 'bearer', (host: string) => ReturnType<typeof docker>]>(
     [
-      'credsStore',
-      'bearer',
-      (host) => docker({ credsStore: 'own', auths: { [host]: {} } }, answers('ci', login.password)),
+      ['auths', 'basic', (host) => docker({ auths: { [host]: { auth } } })],
+      ['auths', 'bearer', (host) => docker({ auths: { [host]: { auth } } })],
+      [
+        'credsStore',
+        'bearer',
+        (host) =>
+          docker({ credsStore: 'own', auths: { [host]: {} } }, answers('ci', login.password)),
+      ],
+      [
+        'an identity token of credHelpers, before credsStore,',
+        'bearer',
+        (host) =>
+          docker({ credsStore: 'x', credHelpers: { [host]: 'own' } }, answers('<token>', 'id')),
+      ],
+      [
+        'auths, where the helper has none,',
+        'basic',
+        (host) => docker({ credsStore: 'own', auths: { [host]: { auth } } }, NOT_FOUND),
+      ],
     ],
-    [
-      'an identity token of credHelpers, before credsStore,',
-      'bearer',
-      (host) =>
-        docker({ credsStore: 'x', credHelpers: { [host]: 'own' } }, answers('<token>', 'id')),
-    ],
-    [
-      'auths, where the helper has none,',
-      'basic',
-      (host) => docker({ credsStore: 'own', auths: { [host]: { auth } } }, NOT_FOUND),
-    ],
-  ])('%s can push to a registry with %s authentication', async (_, kind, configOf) => {
+    oneIn(3),
+  )('%s can push to a registry with %s authentication', async (_, kind, configOf) => {
     const own = await ownRegistry({ auth: { kind, ...login, identityToken: 'id' } })
     const image = await newImage(own, login)
     const { code, err } = await run(`sign ${image} ${KEY}`, configOf(own.host))
@@ -60,19 +65,27 @@ describe('logins', () => {
     expect(manifestsPut(own)).toHaveLength(1)
   })
 
-  test.each([
-    ['no login', {}, '', 'answered 401 UNAUTHORIZED; log in with push permission'],
-    ['a helper that is missing', { credsStore: 'gone' }, '', 'is not on the PATH'],
-    ['a path for a helper', { credsStore: '../x' }, '', 'is not the name of a program'],
-    ['a helper that fails', { credsStore: 'own' }, `echo ${login.password}; exit 3`, 'failed (3)'],
+  testVariants(
     [
-      'a helper without JSON',
-      { credsStore: 'own' },
-      `echo ${login.password}`,
-      'returned no credentials',
+      ['no login', {}, '', 'answered 401 UNAUTHORIZED; log in with push permission'],
+      ['a helper that is missing', { credsStore: 'gone' }, '', 'is not on the PATH'],
+      ['a path for a helper', { credsStore: '../x' }, '', 'is not the name of a program'],
+      [
+        'a helper that fails',
+        { credsStore: 'own' },
+        `echo ${login.password}; exit 3`,
+        'failed (3)',
+      ],
+      [
+        'a helper without JSON',
+        { credsStore: 'own' },
+        `echo ${login.password}`,
+        'returned no credentials',
+      ],
+      ['a wrong password', { credsStore: 'own' }, answers('x', login.password), 'answered 401'],
     ],
-    ['a wrong password', { credsStore: 'own' }, answers('x', login.password), 'answered 401'],
-  ])('with %s, nothing is signed and no secret is shown', async (_, config, script, message) => {
+    oneIn(3),
+  )('with %s, nothing is signed and no secret is shown', async (_, config, script, message) => {
     const own = await ownRegistry({ auth: { kind: 'bearer', ...login, anonymousPull: true } })
     const image = await newImage(own, login)
     const { code, err } = await run(

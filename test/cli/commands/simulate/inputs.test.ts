@@ -34,7 +34,7 @@ describe('inputs', () => {
   test.each([
     ['-f @pod @app', true],
     ['-f @pod -f @app', false],
-    ['-f @pod --with @app', false],
+    ['-f @pod --existing @app', false],
     ['-f @pod @dump @hooks', false],
   ])('%s is told that a manifest was not submitted: %s', async (line, isReported) => {
     const app = manifest('v1', 'ConfigMap', 'a')
@@ -52,7 +52,7 @@ describe('inputs', () => {
     const hooks = [webhooks('Validating', { name: 'all.example.com', rules })]
     const spec = { user: 'dev', nonResourceAttributes: { path: '/', verb: 'get' } }
     const review = [{ apiVersion: 'authorization.k8s.io/v1', kind: 'SubjectAccessReview', spec }]
-    const line = `-f @review --with @hooks --kubernetes ${version} -o json`
+    const line = `-f @review --existing @hooks --kubernetes ${version} -o json`
     const { said } = await scratch({ review, hooks }).simulate(line)
     expect(said).toContain('all.example.com')
     expect(said.includes('not called for token and access reviews')).toBe(isSkipped)
@@ -81,7 +81,7 @@ describe('inputs', () => {
         spec: { containers: [{ name: 'web', image: 'web', resources: { requests: { cpu } } }] },
       },
     ]
-    const line = `-f @now --with @before --subresource resize --kubernetes ${version}`
+    const line = `-f @now --existing @before --subresource resize --kubernetes ${version}`
     const { code, said } = await scratch({ now: sized('2'), before: sized('1') }).simulate(line)
     expect([code, said.includes('resize of a Pod is not modelled')]).toEqual([expected, code === 2])
   })
@@ -95,7 +95,7 @@ describe('inputs', () => {
       'notes.txt': 'nothing',
       '.git/x.yaml': 'kind: [',
     }
-    const { said } = await scratch(files).simulate('-f @pod.yaml --with @')
+    const { said } = await scratch(files).simulate('-f @pod.yaml --existing @')
     expect(said).toContain('Denied: CREATE Pod default/web, by ValidatingAdmissionPolicy rule')
     expect(said).toContain('not manifests: values.yaml')
     expect(said).toContain('read from a folder: dump.txt Denied')
@@ -160,7 +160,7 @@ describe('an output', () => {
     ['simulate --no-project -f @app --html @twin', 'also an input'],
     ['simulate --no-project -f @app --answers @answers --record @answers', 'also an input'],
     ['simulate --no-project -f @app --html @app/new/a --record @linked/new/a', 'two outputs'],
-    ['playground --with @app --out @app/pod.yaml', 'also an input'],
+    ['playground --existing @app --out @app/pod.yaml', 'also an input'],
   ])('is refused in %s', async (line, reason) => {
     const { run, at, read } = scratch({ 'app/pod.yaml': [POD], answers: '"*": allow' })
     symlinkSync(at('app'), at('linked'))
@@ -210,5 +210,16 @@ describe('bad input', () => {
       `-f @pod @hooks ${flags}`,
     )
     expect([code, out, said]).toEqual([2, '', expect.stringContaining(message)])
+  })
+
+  test.each([
+    ['of 0.9.0', { 'lambda/validate/package-lock.json': '{"version": "0.9.0"}' }],
+    ['that do not say their version', {}],
+  ])('bundles %s are too old to run', async (_, lock) => {
+    const entry = `const deployment = '{"config":{}}'`
+    const entries = { 'lambda/mutate/index.mjs': entry, 'lambda/validate/index.mjs': entry }
+    const { simulate } = scratch({ pod: [POD], ...entries, ...lock })
+    const { code, said } = await simulate('-f @pod --bundles @')
+    expect([code, said]).toEqual([2, expect.stringContaining('too old; run countersign build')])
   })
 })

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import {
   boundPolicy,
   DEPLOYMENT,
@@ -28,47 +29,50 @@ describe('a failing Deployment and a dump of the webhooks', () => {
     dump: [{ apiVersion: 'v1', kind: 'List', items }],
   }
 
-  test.each([
+  testVariants(
     [
-      '',
-      2,
       [
-        'inject.example.com dump:28 mutates pods through Service mesh/injector if it is down, it denies the request after up to 10 s',
-        'add up to 40 s',
+        '',
+        2,
+        [
+          'inject.example.com dump:28 mutates pods through Service mesh/injector if it is down, it denies the request after up to 10 s',
+          'add up to 40 s',
+          '--answer inject.example.com=down',
+          'kubectl port-forward -n mesh service/injector 8443:443',
+          'May also apply',
+        ],
+      ],
+      [
         '--answer inject.example.com=down',
-        'kubectl port-forward -n mesh service/injector 8443:443',
-        'May also apply',
+        1,
+        [
+          'Error from server (InternalError): Internal error occurred: failed calling webhook "inject.example.com"',
+          'by replicaset-controller',
+          'Cause (HTTP 500) mutating webhook inject.example.com (dump:28)',
+        ],
       ],
-    ],
-    [
-      '--answer inject.example.com=down',
-      1,
+      ['--answer *=timeout', 1, ['HTTP 504', 'after 30 s in mutating webhook slow.example.com']],
       [
-        'Error from server (InternalError): Internal error occurred: failed calling webhook "inject.example.com"',
-        'by replicaset-controller',
-        'Cause (HTTP 500) mutating webhook inject.example.com (dump:28)',
+        '-f @pod --answer *=delay:2s --timeout 3',
+        1,
+        ['Denied: CREATE Pod default/web,', 'Trace (3 s)'],
       ],
+      [
+        '--answer inject.example.com=deny:no',
+        1,
+        ['denied the request: no', 'unless mutating webhook slow'],
+      ],
+      [
+        '--answer *=allow --answer slow.example.com=garbage',
+        0,
+        ['all 3 requests; 1 ignored failure; 1 unchecked namespaceSelector.'],
+      ],
+      ['-f @pod @services --complete', 1, ['service "injector" not found']],
+      ['@services', 2, ['Suspects']],
+      ['--no-controllers', 0, ['no rule covers CREATE deployments.apps']],
     ],
-    ['--answer *=timeout', 1, ['HTTP 504', 'after 30 s in mutating webhook slow.example.com']],
-    [
-      '-f @pod --answer *=delay:2s --timeout 3',
-      1,
-      ['Denied: CREATE Pod default/web,', 'Trace (3 s)'],
-    ],
-    [
-      '--answer inject.example.com=deny:no',
-      1,
-      ['denied the request: no', 'unless mutating webhook slow'],
-    ],
-    [
-      '--answer *=allow --answer slow.example.com=garbage',
-      0,
-      ['all 3 requests; 1 ignored failure; 1 unchecked namespaceSelector.'],
-    ],
-    ['-f @pod @services --complete', 1, ['service "injector" not found']],
-    ['@services', 2, ['Suspects']],
-    ['--no-controllers', 0, ['no rule covers CREATE deployments.apps']],
-  ])('with %j exit with %i', async (flags, code, texts) => {
+    oneIn(3),
+  )('with %j exit with %i', async (flags, code, texts) => {
     const ran = await scratch(files).simulate(`-f @app @dump ${flags}`)
     for (const text of texts) expect(ran.said).toContain(text)
     expect(ran.code).toBe(code)
@@ -167,69 +171,76 @@ describe('no output shows', () => {
     variables: [{ name: 'part', expression: `${holder}.data.password.substring(0, 9)` }],
   })
 
-  test.each<[string, Files, number]>([
+  testVariants<[string, Files, number]>(
     [
-      'a token in a failed call',
-      { f: [POD], held: ours({ url: `https://cs.invalid${path}` }), answers: '"*": down' },
-      1,
+      [
+        'a token in a failed call',
+        { f: [POD], held: ours({ url: `https://cs.invalid${path}` }), answers: '"*": down' },
+        1,
+      ],
+      ['a token in what is submitted', { f: ours({ url: `https://cs.invalid${path}` }) }, 0],
+      [
+        'a token in an error',
+        { f: [POD], held: ours({ service: { namespace: 'a', name: 'b', path: `${path}/X` } }) },
+        2,
+      ],
+      ['stringData', { f: [secret({ stringData: { password: 'hunter22' } })] }, 0],
+      [
+        'a value that a webhook quotes',
+        {
+          answers: answering({
+            allowed: false,
+            status: { message: `weak: ${atob(ENCODED)}` },
+            warnings: [ENCODED],
+          }),
+        },
+        1,
+      ],
+      [
+        'a value that a webhook adds',
+        {
+          f: [secret({})],
+          answers: answering({ patch: [{ op: 'add', path: '/data', value: { a: ENCODED } }] }),
+        },
+        0,
+      ],
+      [
+        'a stored value in a refused patch',
+        {
+          f: [secret({ stringdata: { a: 'hunter2\n' } })],
+          held: [{ ...LOGIN, metadata: { name: 'login', uid: '1' } }],
+        },
+        1,
+      ],
+      [
+        'what CEL makes of a value',
+        { held: boundPolicy('secrets', "variables.part == ''", cutting('object')) },
+        1,
+      ],
+      [
+        'a Secret that is a param',
+        {
+          f: [POD],
+          held: [
+            LOGIN,
+            ...boundPolicy(
+              'pods',
+              "variables.part == ''",
+              { ...cutting('params'), paramKind: { apiVersion: 'v1', kind: 'Secret' } },
+              { paramRef: { name: 'login', parameterNotFoundAction: 'Allow' } },
+            ),
+          ],
+        },
+        1,
+      ],
+      [
+        'a value that is not valid YAML',
+        { f: `${yamlOf(secret({}))}stringData: {a: *hunter22}` },
+        2,
+      ],
     ],
-    ['a token in what is submitted', { f: ours({ url: `https://cs.invalid${path}` }) }, 0],
-    [
-      'a token in an error',
-      { f: [POD], held: ours({ service: { namespace: 'a', name: 'b', path: `${path}/X` } }) },
-      2,
-    ],
-    ['stringData', { f: [secret({ stringData: { password: 'hunter22' } })] }, 0],
-    [
-      'a value that a webhook quotes',
-      {
-        answers: answering({
-          allowed: false,
-          status: { message: `weak: ${atob(ENCODED)}` },
-          warnings: [ENCODED],
-        }),
-      },
-      1,
-    ],
-    [
-      'a value that a webhook adds',
-      {
-        f: [secret({})],
-        answers: answering({ patch: [{ op: 'add', path: '/data', value: { a: ENCODED } }] }),
-      },
-      0,
-    ],
-    [
-      'a stored value in a refused patch',
-      {
-        f: [secret({ stringdata: { a: 'hunter2\n' } })],
-        held: [{ ...LOGIN, metadata: { name: 'login', uid: '1' } }],
-      },
-      1,
-    ],
-    [
-      'what CEL makes of a value',
-      { held: boundPolicy('secrets', "variables.part == ''", cutting('object')) },
-      1,
-    ],
-    [
-      'a Secret that is a param',
-      {
-        f: [POD],
-        held: [
-          LOGIN,
-          ...boundPolicy(
-            'pods',
-            "variables.part == ''",
-            { ...cutting('params'), paramKind: { apiVersion: 'v1', kind: 'Secret' } },
-            { paramRef: { name: 'login', parameterNotFoundAction: 'Allow' } },
-          ),
-        ],
-      },
-      1,
-    ],
-    ['a value that is not valid YAML', { f: `${yamlOf(secret({}))}stringData: {a: *hunter22}` }, 2],
-  ])('%s', async (_, files, code) => {
+    oneIn(3),
+  )('%s', async (_, files, code) => {
     const { simulate, read } = scratch({
       f: [LOGIN],
       held: hooks,

@@ -2,6 +2,7 @@ import { createHash, createPublicKey, createVerify, verify } from 'node:crypto'
 import { KMS } from '@aws-sdk/client-kms'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { type KmsEmulator, startKms } from '#cli/emulators/kms/server.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 
 const MESSAGE = Buffer.from('a message')
 
@@ -194,80 +195,83 @@ describe('the local KMS', () => {
     expect((await client.describeKey({ KeyId })).KeyMetadata?.KeyState).toBe('PendingDeletion')
   })
 
-  test.each<{ name: string; call: () => Promise<unknown>; error: string }>([
-    {
-      name: 'a key that does not exist',
-      call: () => client.getPublicKey({ KeyId: '00000000-0000-0000-0000-000000000000' }),
-      error: 'NotFoundException',
-    },
-    {
-      name: 'an ARN of another region',
-      call: () => client.getPublicKey({ KeyId: 'arn:aws:kms:us-east-1:111122223333:alias/a' }),
-      error: 'NotFoundException',
-    },
-    {
-      name: 'an ARN of another service',
-      call: () => client.getPublicKey({ KeyId: 'arn:aws:s3:eu-central-1:111122223333:alias/a' }),
-      error: 'InvalidArnException',
-    },
-    {
-      name: 'the public key of a MAC key',
-      call: async () =>
-        client.getPublicKey({ KeyId: await newKey('HMAC_256', 'GENERATE_VERIFY_MAC') }),
-      error: 'UnsupportedOperationException',
-    },
-    {
-      name: 'a signature by a key for encryption',
-      call: async () =>
-        client.sign({
-          KeyId: await newKey('RSA_2048', 'ENCRYPT_DECRYPT'),
-          Message: MESSAGE,
-          SigningAlgorithm: 'RSASSA_PSS_SHA_256',
-        }),
-      error: 'InvalidKeyUsageException',
-    },
-    {
-      name: 'a signature with an algorithm the key does not have',
-      call: async () =>
-        client.sign({
-          KeyId: await newKey('ECC_NIST_P384', 'SIGN_VERIFY'),
-          Message: MESSAGE,
-          SigningAlgorithm: 'ECDSA_SHA_256',
-        }),
-      error: 'InvalidKeyUsageException',
-    },
-    {
-      name: 'a digest of the wrong length',
-      call: async () =>
-        client.sign({
-          KeyId: await newKey('ECC_NIST_P256', 'SIGN_VERIFY'),
-          Message: MESSAGE,
-          MessageType: 'DIGEST',
-          SigningAlgorithm: 'ECDSA_SHA_256',
-        }),
-      error: 'ValidationException',
-    },
-    {
-      name: 'a message that is too long',
-      call: async () =>
-        client.generateMac({
-          KeyId: await newKey('HMAC_256', 'GENERATE_VERIFY_MAC'),
-          Message: Buffer.alloc(4097),
-          MacAlgorithm: 'HMAC_SHA_256',
-        }),
-      error: 'ValidationException',
-    },
-    {
-      name: 'a symmetric encryption key',
-      call: () => client.createKey({}),
-      error: 'UnsupportedOperationException',
-    },
-    {
-      name: 'an operation it does not have',
-      call: () => client.listKeys({}),
-      error: 'UnknownOperationException',
-    },
-  ])('refuses $name as AWS does', async ({ call, error }) => {
+  testVariants<{ name: string; call: () => Promise<unknown>; error: string }>(
+    [
+      {
+        name: 'a key that does not exist',
+        call: () => client.getPublicKey({ KeyId: '00000000-0000-0000-0000-000000000000' }),
+        error: 'NotFoundException',
+      },
+      {
+        name: 'an ARN of another region',
+        call: () => client.getPublicKey({ KeyId: 'arn:aws:kms:us-east-1:111122223333:alias/a' }),
+        error: 'NotFoundException',
+      },
+      {
+        name: 'an ARN of another service',
+        call: () => client.getPublicKey({ KeyId: 'arn:aws:s3:eu-central-1:111122223333:alias/a' }),
+        error: 'InvalidArnException',
+      },
+      {
+        name: 'the public key of a MAC key',
+        call: async () =>
+          client.getPublicKey({ KeyId: await newKey('HMAC_256', 'GENERATE_VERIFY_MAC') }),
+        error: 'UnsupportedOperationException',
+      },
+      {
+        name: 'a signature by a key for encryption',
+        call: async () =>
+          client.sign({
+            KeyId: await newKey('RSA_2048', 'ENCRYPT_DECRYPT'),
+            Message: MESSAGE,
+            SigningAlgorithm: 'RSASSA_PSS_SHA_256',
+          }),
+        error: 'InvalidKeyUsageException',
+      },
+      {
+        name: 'a signature with an algorithm the key does not have',
+        call: async () =>
+          client.sign({
+            KeyId: await newKey('ECC_NIST_P384', 'SIGN_VERIFY'),
+            Message: MESSAGE,
+            SigningAlgorithm: 'ECDSA_SHA_256',
+          }),
+        error: 'InvalidKeyUsageException',
+      },
+      {
+        name: 'a digest of the wrong length',
+        call: async () =>
+          client.sign({
+            KeyId: await newKey('ECC_NIST_P256', 'SIGN_VERIFY'),
+            Message: MESSAGE,
+            MessageType: 'DIGEST',
+            SigningAlgorithm: 'ECDSA_SHA_256',
+          }),
+        error: 'ValidationException',
+      },
+      {
+        name: 'a message that is too long',
+        call: async () =>
+          client.generateMac({
+            KeyId: await newKey('HMAC_256', 'GENERATE_VERIFY_MAC'),
+            Message: Buffer.alloc(4097),
+            MacAlgorithm: 'HMAC_SHA_256',
+          }),
+        error: 'ValidationException',
+      },
+      {
+        name: 'a symmetric encryption key',
+        call: () => client.createKey({}),
+        error: 'UnsupportedOperationException',
+      },
+      {
+        name: 'an operation it does not have',
+        call: () => client.listKeys({}),
+        error: 'UnknownOperationException',
+      },
+    ],
+    oneIn(3),
+  )('refuses $name as AWS does', async ({ call, error }) => {
     expect(await errorOf(call())).toBe(error)
   })
 

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { gadgets, withSpec } from '../apiserver/kinds/definition.ts'
 import { deployment, object, pod } from './objects.ts'
 import { policy, scanned, yamlOf } from './scanned.ts'
@@ -80,257 +81,260 @@ async function judge(manifest: object, old?: object): Promise<string> {
   return stated.join(' ')
 }
 
-test.each([
+testVariants(
   [
-    'root in a user namespace',
-    'fail pass pass pass',
-    hardened('restricted', false, { runAsUser: 0 }),
-  ],
-  ['root without one', 'fail fail fail fail', hardened('restricted', true, { runAsUser: 0 })],
-  [
-    'root under the standards of 1.34',
-    'fail fail fail fail',
-    hardened('pinned', false, { runAsUser: 0 }),
-  ],
-  [
-    'an unmasked /proc under baseline',
-    'fail pass pass pass',
-    hardened('baseline', false, UNMASKED),
-  ],
-  [
-    'an unmasked /proc under restricted',
-    'fail fail fail fail',
-    hardened('restricted', false, UNMASKED),
-  ],
-  [
-    'a newly safe sysctl',
-    'fail fail fail pass',
-    pod(
-      { securityContext: { sysctls: [{ name: 'net.ipv4.tcp_notsent_lowat', value: '1' }] } },
-      {},
-      { namespace: 'baseline' },
-    ),
-  ],
-  ['a Service name with a leading digit', 'fail fail pass pass', service('3d')],
-  [
-    'an Ingress for that Service',
-    'fail fail pass pass',
-    object('Ingress', 'a', {
-      spec: { defaultBackend: { service: { name: '3d', port: { number: 80 } } } },
-    }),
-  ],
-  ['a plain CIDR', 'pass pass pass pass', allowing('2001:0db8::/32', ['2001:db8::1/128'])],
-  ['the CIDR of all addresses', 'pass pass pass pass', allowing('0.0.0.0/0')],
-  ['a CIDR with host bits', 'pass pass fail fail', allowing('192.0.2.5/24')],
-  [
-    'an exception with host bits',
-    'pass pass fail fail',
-    allowing('192.0.2.0/24', ['192.0.2.5/25']),
-  ],
-  ['a prefix length with a leading zero', 'pass pass fail fail', allowing('10.0.0.0/08')],
-  [
-    'a source range with host bits',
-    'pass pass fail fail',
-    service('a', { type: 'LoadBalancer', loadBalancerSourceRanges: [' 192.0.2.5/24'] }),
-  ],
-  [
-    'an annotated source range with host bits',
-    'pass pass fail fail',
-    service(
-      'a',
-      { type: 'LoadBalancer' },
-      {
-        annotations: {
-          'service.beta.kubernetes.io/load-balancer-source-ranges': '10.0.0.0/8, 192.0.2.5/24',
-        },
-      },
-    ),
-  ],
-  [
-    'an IPv4-mapped external address',
-    'pass pass fail fail',
-    service('a', { externalIPs: ['::ffff:192.0.2.5'] }),
-  ],
-  [
-    'a name server with a leading zero',
-    'pass pass fail fail',
-    deployment({ dnsConfig: { nameservers: ['192.0.2.05'] } }),
-  ],
-  ['a host alias with one', 'pass pass fail fail', pod({ hostAliases: [{ ip: '192.0.2.05' }] })],
-  [
-    'Endpoints with one',
-    'pass pass fail fail',
-    of('v1', 'Endpoints', { subsets: [{ addresses: [{ ip: '192.0.2.05' }] }] }),
-  ],
-  [
-    'an EndpointSlice with one',
-    'pass pass fail fail',
-    of('discovery.k8s.io/v1', 'EndpointSlice', {
-      addressType: 'IPv4',
-      endpoints: [{ addresses: ['192.0.2.05'] }],
-    }),
-  ],
-  [
-    'RestartAllContainers',
-    'pass fail pass pass',
-    pod({}, { restartPolicy: 'Never', restartPolicyRules: rule('RestartAllContainers') }),
-  ],
-  [
-    'a sidecar with restart rules',
-    'pass fail pass pass',
-    withInit({ restartPolicy: 'Always', restartPolicyRules: rule('Restart') }),
-  ],
-  [
-    'restart rules without a policy',
-    'pass fail fail fail',
-    withInit({ restartPolicyRules: rule('Restart') }),
-  ],
-  [
-    'an init container that a resize restarts',
-    'pass pass fail fail',
-    withInit({ resizePolicy: [{ resourceName: 'cpu', restartPolicy: 'RestartContainer' }] }),
-  ],
-  [
-    'MountOption',
-    'fail fail fail pass',
-    pod({ securityContext: { seLinuxChangePolicy: 'MountOption' } }),
-  ],
-  [
-    'a template with an empty image volume',
-    'pass pass pass fail',
-    of('v1', 'PodTemplate', { template: template({}, { volumes: [{ name: 'a', image: {} }] }) }),
-  ],
-  [
-    'an autoscaler that scales to zero',
-    'fail fail fail pass',
-    of('autoscaling/v2', 'HorizontalPodAutoscaler', {
-      spec: {
-        scaleTargetRef: { apiVersion: 'apps/v1', kind: 'Deployment', name: 'a' },
-        minReplicas: 0,
-        maxReplicas: 1,
-        metrics: [
-          {
-            type: 'External',
-            external: { metric: { name: 'a' }, target: { type: 'Value', value: '1' } },
-          },
-        ],
-      },
-    }),
-  ],
-  [
-    'a webhook configuration with the name of a static one',
-    'pass pass pass fail',
-    of('admissionregistration.k8s.io/v1', 'ValidatingWebhookConfiguration', {
-      metadata: { name: 'a.static.k8s.io' },
-    }),
-  ],
-  [
-    'a ReplicationController with a name and an invalid generateName',
-    'fail pass pass pass',
-    of('v1', 'ReplicationController', {
-      metadata: { name: 'a', generateName: 'Wrong' },
-      spec: { template: template() },
-    }),
-  ],
-  [
-    'a ConfigMap with those',
-    'fail fail fail fail',
-    of('v1', 'ConfigMap', { metadata: { name: 'a', generateName: 'Wrong' } }),
-  ],
-  [
-    'an example beside the types of an int-or-string',
-    'pass pass fail fail',
-    gadgets(
-      withSpec({
-        'x-kubernetes-int-or-string': true,
-        anyOf: [{ type: 'integer' }, { type: 'string', example: '10%' }],
+    [
+      'root in a user namespace',
+      'fail pass pass pass',
+      hardened('restricted', false, { runAsUser: 0 }),
+    ],
+    ['root without one', 'fail fail fail fail', hardened('restricted', true, { runAsUser: 0 })],
+    [
+      'root under the standards of 1.34',
+      'fail fail fail fail',
+      hardened('pinned', false, { runAsUser: 0 }),
+    ],
+    [
+      'an unmasked /proc under baseline',
+      'fail pass pass pass',
+      hardened('baseline', false, UNMASKED),
+    ],
+    [
+      'an unmasked /proc under restricted',
+      'fail fail fail fail',
+      hardened('restricted', false, UNMASKED),
+    ],
+    [
+      'a newly safe sysctl',
+      'fail fail fail pass',
+      pod(
+        { securityContext: { sysctls: [{ name: 'net.ipv4.tcp_notsent_lowat', value: '1' }] } },
+        {},
+        { namespace: 'baseline' },
+      ),
+    ],
+    ['a Service name with a leading digit', 'fail fail pass pass', service('3d')],
+    [
+      'an Ingress for that Service',
+      'fail fail pass pass',
+      object('Ingress', 'a', {
+        spec: { defaultBackend: { service: { name: '3d', port: { number: 80 } } } },
       }),
-    ),
-  ],
-  [
-    'an example for the metadata of a custom resource',
-    'pass pass fail fail',
-    gadgets({
-      schema: {
-        openAPIV3Schema: {
-          type: 'object',
-          properties: { metadata: { type: 'object', example: {} } },
+    ],
+    ['a plain CIDR', 'pass pass pass pass', allowing('2001:0db8::/32', ['2001:db8::1/128'])],
+    ['the CIDR of all addresses', 'pass pass pass pass', allowing('0.0.0.0/0')],
+    ['a CIDR with host bits', 'pass pass fail fail', allowing('192.0.2.5/24')],
+    [
+      'an exception with host bits',
+      'pass pass fail fail',
+      allowing('192.0.2.0/24', ['192.0.2.5/25']),
+    ],
+    ['a prefix length with a leading zero', 'pass pass fail fail', allowing('10.0.0.0/08')],
+    [
+      'a source range with host bits',
+      'pass pass fail fail',
+      service('a', { type: 'LoadBalancer', loadBalancerSourceRanges: [' 192.0.2.5/24'] }),
+    ],
+    [
+      'an annotated source range with host bits',
+      'pass pass fail fail',
+      service(
+        'a',
+        { type: 'LoadBalancer' },
+        {
+          annotations: {
+            'service.beta.kubernetes.io/load-balancer-source-ranges': '10.0.0.0/8, 192.0.2.5/24',
+          },
         },
-      },
-    }),
+      ),
+    ],
+    [
+      'an IPv4-mapped external address',
+      'pass pass fail fail',
+      service('a', { externalIPs: ['::ffff:192.0.2.5'] }),
+    ],
+    [
+      'a name server with a leading zero',
+      'pass pass fail fail',
+      deployment({ dnsConfig: { nameservers: ['192.0.2.05'] } }),
+    ],
+    ['a host alias with one', 'pass pass fail fail', pod({ hostAliases: [{ ip: '192.0.2.05' }] })],
+    [
+      'Endpoints with one',
+      'pass pass fail fail',
+      of('v1', 'Endpoints', { subsets: [{ addresses: [{ ip: '192.0.2.05' }] }] }),
+    ],
+    [
+      'an EndpointSlice with one',
+      'pass pass fail fail',
+      of('discovery.k8s.io/v1', 'EndpointSlice', {
+        addressType: 'IPv4',
+        endpoints: [{ addresses: ['192.0.2.05'] }],
+      }),
+    ],
+    [
+      'RestartAllContainers',
+      'pass fail pass pass',
+      pod({}, { restartPolicy: 'Never', restartPolicyRules: rule('RestartAllContainers') }),
+    ],
+    [
+      'a sidecar with restart rules',
+      'pass fail pass pass',
+      withInit({ restartPolicy: 'Always', restartPolicyRules: rule('Restart') }),
+    ],
+    [
+      'restart rules without a policy',
+      'pass fail fail fail',
+      withInit({ restartPolicyRules: rule('Restart') }),
+    ],
+    [
+      'an init container that a resize restarts',
+      'pass pass fail fail',
+      withInit({ resizePolicy: [{ resourceName: 'cpu', restartPolicy: 'RestartContainer' }] }),
+    ],
+    [
+      'MountOption',
+      'fail fail fail pass',
+      pod({ securityContext: { seLinuxChangePolicy: 'MountOption' } }),
+    ],
+    [
+      'a template with an empty image volume',
+      'pass pass pass fail',
+      of('v1', 'PodTemplate', { template: template({}, { volumes: [{ name: 'a', image: {} }] }) }),
+    ],
+    [
+      'an autoscaler that scales to zero',
+      'fail fail fail pass',
+      of('autoscaling/v2', 'HorizontalPodAutoscaler', {
+        spec: {
+          scaleTargetRef: { apiVersion: 'apps/v1', kind: 'Deployment', name: 'a' },
+          minReplicas: 0,
+          maxReplicas: 1,
+          metrics: [
+            {
+              type: 'External',
+              external: { metric: { name: 'a' }, target: { type: 'Value', value: '1' } },
+            },
+          ],
+        },
+      }),
+    ],
+    [
+      'a webhook configuration with the name of a static one',
+      'pass pass pass fail',
+      of('admissionregistration.k8s.io/v1', 'ValidatingWebhookConfiguration', {
+        metadata: { name: 'a.static.k8s.io' },
+      }),
+    ],
+    [
+      'a ReplicationController with a name and an invalid generateName',
+      'fail pass pass pass',
+      of('v1', 'ReplicationController', {
+        metadata: { name: 'a', generateName: 'Wrong' },
+        spec: { template: template() },
+      }),
+    ],
+    [
+      'a ConfigMap with those',
+      'fail fail fail fail',
+      of('v1', 'ConfigMap', { metadata: { name: 'a', generateName: 'Wrong' } }),
+    ],
+    [
+      'an example beside the types of an int-or-string',
+      'pass pass fail fail',
+      gadgets(
+        withSpec({
+          'x-kubernetes-int-or-string': true,
+          anyOf: [{ type: 'integer' }, { type: 'string', example: '10%' }],
+        }),
+      ),
+    ],
+    [
+      'an example for the metadata of a custom resource',
+      'pass pass fail fail',
+      gadgets({
+        schema: {
+          openAPIV3Schema: {
+            type: 'object',
+            properties: { metadata: { type: 'object', example: {} } },
+          },
+        },
+      }),
+    ],
+    [
+      'a default that overflows its int32',
+      'pass pass fail fail',
+      gadgets(withSpec({ type: 'integer', format: 'int32', default: 2 ** 31 })),
+    ],
+    [
+      'a negative tolerance',
+      'pass fail fail fail',
+      of('autoscaling/v2', 'HorizontalPodAutoscaler', {
+        spec: {
+          scaleTargetRef: { apiVersion: 'apps/v1', kind: 'Deployment', name: 'a' },
+          maxReplicas: 1,
+          behavior: { scaleDown: { tolerance: '-1' } },
+        },
+      }),
+    ],
+    ['maxUnavailable: 2', 'pass pass pass pass', statefulSet(2)],
+    ['maxUnavailable: 0', 'pass pass pass fail', statefulSet(0)],
+    [
+      'a field of 1.35',
+      'fail unknown unknown unknown',
+      of('storage.k8s.io/v1', 'CSIDriver', { spec: { serviceAccountTokenInSecrets: true } }),
+    ],
+    ['a field of 1.35 alone', 'fail unknown fail fail', deployment({ workloadRef: { name: 'a' } })],
+    [
+      'a field of 1.37',
+      'fail fail fail unknown',
+      deployment({ volumes: [{ name: 'a', emptyDir: { mode: 448 } }] }),
+    ],
+    [
+      'that field in the wrong place',
+      'fail fail fail fail',
+      deployment({ volumes: [{ name: 'a', mode: 448 }] }),
+    ],
+    [
+      'the status of a dump of 1.35',
+      'fail pass pass pass',
+      { ...pod(), status: { allocatedResources: { cpu: '1' } } },
+    ],
+    [
+      'a projected trust bundle',
+      'pass pass pass unknown',
+      pod({
+        volumes: [
+          { name: 'a', projected: { sources: [{ clusterTrustBundle: { name: 'a', path: 'a' } }] } },
+        ],
+      }),
+    ],
+    [
+      'a Pod with a request of its own',
+      'pass pass pass unknown',
+      pod({ resources: { requests: { cpu: '1' } } }),
+    ],
+    [
+      'a Pod that limits only its memory',
+      'pass pass pass pass',
+      pod({ resources: { requests: { cpu: '1' }, limits: { memory: '1Gi' } } }),
+    ],
+    [
+      'such a Pod whose containers all limit their CPU',
+      'pass pass pass unknown',
+      pod({
+        resources: { requests: { cpu: '1' }, limits: { memory: '1Gi' } },
+        containers: [{ name: 'a', image: 'a', resources: { limits: { cpu: '1' } } }],
+      }),
+    ],
+    [
+      'a Pod with a limit of its own',
+      'pass pass pass pass',
+      pod({ resources: { limits: { cpu: '1' } } }),
+    ],
   ],
-  [
-    'a default that overflows its int32',
-    'pass pass fail fail',
-    gadgets(withSpec({ type: 'integer', format: 'int32', default: 2 ** 31 })),
-  ],
-  [
-    'a negative tolerance',
-    'pass fail fail fail',
-    of('autoscaling/v2', 'HorizontalPodAutoscaler', {
-      spec: {
-        scaleTargetRef: { apiVersion: 'apps/v1', kind: 'Deployment', name: 'a' },
-        maxReplicas: 1,
-        behavior: { scaleDown: { tolerance: '-1' } },
-      },
-    }),
-  ],
-  ['maxUnavailable: 2', 'pass pass pass pass', statefulSet(2)],
-  ['maxUnavailable: 0', 'pass pass pass fail', statefulSet(0)],
-  [
-    'a field of 1.35',
-    'fail unknown unknown unknown',
-    of('storage.k8s.io/v1', 'CSIDriver', { spec: { serviceAccountTokenInSecrets: true } }),
-  ],
-  ['a field of 1.35 alone', 'fail unknown fail fail', deployment({ workloadRef: { name: 'a' } })],
-  [
-    'a field of 1.37',
-    'fail fail fail unknown',
-    deployment({ volumes: [{ name: 'a', emptyDir: { mode: 448 } }] }),
-  ],
-  [
-    'that field in the wrong place',
-    'fail fail fail fail',
-    deployment({ volumes: [{ name: 'a', mode: 448 }] }),
-  ],
-  [
-    'the status of a dump of 1.35',
-    'fail pass pass pass',
-    { ...pod(), status: { allocatedResources: { cpu: '1' } } },
-  ],
-  [
-    'a projected trust bundle',
-    'pass pass pass unknown',
-    pod({
-      volumes: [
-        { name: 'a', projected: { sources: [{ clusterTrustBundle: { name: 'a', path: 'a' } }] } },
-      ],
-    }),
-  ],
-  [
-    'a Pod with a request of its own',
-    'pass pass pass unknown',
-    pod({ resources: { requests: { cpu: '1' } } }),
-  ],
-  [
-    'a Pod that limits only its memory',
-    'pass pass pass pass',
-    pod({ resources: { requests: { cpu: '1' }, limits: { memory: '1Gi' } } }),
-  ],
-  [
-    'such a Pod whose containers all limit their CPU',
-    'pass pass pass unknown',
-    pod({
-      resources: { requests: { cpu: '1' }, limits: { memory: '1Gi' } },
-      containers: [{ name: 'a', image: 'a', resources: { limits: { cpu: '1' } } }],
-    }),
-  ],
-  [
-    'a Pod with a limit of its own',
-    'pass pass pass pass',
-    pod({ resources: { limits: { cpu: '1' } } }),
-  ],
-])('in 1.34 to 1.37, %s gets: %s', async (_, expected, manifest) => {
+  oneIn(3),
+)('in 1.34 to 1.37, %s gets: %s', async (_, expected, manifest) => {
   expect(await judge(manifest)).toBe(expected)
 })
 

@@ -187,7 +187,7 @@ describe('a tag that has changed', () => {
       owner: ['apps/v1', 'StatefulSet', 'web'],
     })
     const pods = [withMetadata(written, { annotations: { [OUTCOMES_ANNOTATION]: '{}' } })]
-    expect((await audit(pods)).found).toEqual([])
+    expect((await audit(pods, { cluster: { pin: 'workloads' } })).found).toEqual([])
     expect((await audit([written], { cluster: { pin: 'pods' } })).found).toEqual([])
     expect((await audit(pods, { cluster: { pin: 'pods' } })).findings).toMatchObject([
       { type: 'cannot-restart', message: expect.stringContaining(`has moved to ${digest}`) },

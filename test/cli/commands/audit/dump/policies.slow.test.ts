@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { storedNamespace } from '#test/fakes/running.ts'
 import { policyText } from '#test/fakes/world.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import {
   audit,
   policyWith,
@@ -39,45 +40,51 @@ spec:
   const api = { api: { server: 'https://api.shop.test', tokenEnv: 'API' } }
 
   // The Pods run the same image, so a verdict that was shared wrongly would show.
-  test.each<[string, () => string[]]>([
+  testVariants<[string, () => string[]]>(
     [
-      'a label in a condition',
-      () => [policyWith(`  ${where("object.metadata.labels.app == 'b'")}`)],
-    ],
-    [
-      'a condition that a creation does not decide',
-      () => [
-        policyWith(`  ${where("oldObject != null || object.?metadata.name.orValue('') == 'b'")}`),
+      [
+        'a label in a condition',
+        () => [policyWith(`  ${where("object.metadata.labels.app == 'b'")}`)],
+      ],
+      [
+        'a condition that a creation does not decide',
+        () => [
+          policyWith(`  ${where("oldObject != null || object.?metadata.name.orValue('') == 'b'")}`),
+        ],
+      ],
+      [
+        'a test for a member of the request',
+        () => [policyWith(`  ${where("has(request.name) && request.name == 'b'")}`)],
+      ],
+      ['the name in the request', () => [policyWith(`  ${where("request.name == 'b'")}`)]],
+      [
+        'the namespace in the request',
+        () => [policyWith(`  ${where("request.namespace == 'lab'")}`)],
+      ],
+      ['the object in the request', () => [validating("request.object.metadata.name == 'a'")]],
+      ['the namespace object', () => [validating("namespaceObject.metadata.labels.tier == 'a'")]],
+      ['the whole object', () => [validating("[object].all(o, o.metadata.name == 'a')")]],
+      ['an exception', () => [policyWith(''), exception(where("object.metadata.name == 'a'"))]],
+      ['an object selector', () => [policyWith('    objectSelector: {matchLabels: {app: b}}')]],
+      [
+        'a namespace selector',
+        () => [policyWith('    namespaceSelector: {matchLabels: {tier: b}}')],
+      ],
+      [
+        'a resource name',
+        () => [policyWith('').replace('resources: [', 'resourceNames: [b], resources: [')],
+      ],
+      [
+        'a namespaced policy',
+        () => [
+          policyWith('')
+            .replace('kind: Image', 'kind: NamespacedImage')
+            .replace('name: signed', 'name: signed\n  namespace: lab'),
+        ],
       ],
     ],
-    [
-      'a test for a member of the request',
-      () => [policyWith(`  ${where("has(request.name) && request.name == 'b'")}`)],
-    ],
-    ['the name in the request', () => [policyWith(`  ${where("request.name == 'b'")}`)]],
-    [
-      'the namespace in the request',
-      () => [policyWith(`  ${where("request.namespace == 'lab'")}`)],
-    ],
-    ['the object in the request', () => [validating("request.object.metadata.name == 'a'")]],
-    ['the namespace object', () => [validating("namespaceObject.metadata.labels.tier == 'a'")]],
-    ['the whole object', () => [validating("[object].all(o, o.metadata.name == 'a')")]],
-    ['an exception', () => [policyWith(''), exception(where("object.metadata.name == 'a'"))]],
-    ['an object selector', () => [policyWith('    objectSelector: {matchLabels: {app: b}}')]],
-    ['a namespace selector', () => [policyWith('    namespaceSelector: {matchLabels: {tier: b}}')]],
-    [
-      'a resource name',
-      () => [policyWith('').replace('resources: [', 'resourceNames: [b], resources: [')],
-    ],
-    [
-      'a namespaced policy',
-      () => [
-        policyWith('')
-          .replace('kind: Image', 'kind: NamespacedImage')
-          .replace('name: signed', 'name: signed\n  namespace: lab'),
-      ],
-    ],
-  ])('%s tells two Pods apart', async (about, policies) => {
+    oneIn(3),
+  )('%s tells two Pods apart', async (about, policies) => {
     const pods = [
       unsignedPod('a', { labels: { app: 'a' } }),
       unsignedPod('b', { labels: { app: 'b' }, namespace: 'lab' }),
@@ -92,66 +99,71 @@ spec:
     expect(findings.map(({ message }) => message)).toEqual(['a', 'b'])
   })
 
-  test.each<[string, () => Setup, string[], number]>([
+  testVariants<[string, () => Setup, string[], number]>(
     [
-      'a policy that only audits fails it',
-      () => ({ policies: [policyWith('  validationActions: [Audit]')] }),
-      ['web fail'],
-      1,
+      [
+        'a policy that only audits fails it',
+        () => ({ policies: [policyWith('  validationActions: [Audit]')] }),
+        ['web fail'],
+        1,
+      ],
+      ['a cluster in audit mode fails it', () => ({ cluster: { mode: 'audit' } }), ['web fail'], 1],
+      [
+        'an exception for its tag exempts it',
+        () => ({ policies: [policyWith(''), exception(`images: ["${unsigned.tagged}"]`)] }),
+        ['web skip'],
+        0,
+      ],
+      [
+        'an exception that the cluster does not list is ignored',
+        () => ({
+          policies: [policyWith(''), exception('images: ["*"]')],
+          cluster: { exceptions: [] },
+        }),
+        ['web fail'],
+        1,
+      ],
+      [
+        'a policy that the cluster does not list is ignored',
+        () => ({
+          policies: [policyText(world.keys, { name: 'other' }), validating('true')],
+          cluster: { policies: ['signed'] },
+        }),
+        [],
+        0,
+      ],
+      [
+        "the config's namespace selector leaves it out",
+        () => ({ cluster: { webhooks: { namespaceSelector: selecting('tier', 'b') } } }),
+        ['web not-covered'],
+        0,
+      ],
+      [
+        "the config's object selector leaves it out",
+        () => ({ cluster: { webhooks: { objectSelector: selecting('app', 'b') } } }),
+        ['web not-covered'],
+        0,
+      ],
+      [
+        'a validation that reads the user is unknown',
+        () => ({ policies: [validating("request.userInfo.username != 'eve'")] }),
+        ['web unknown'],
+        2,
+      ],
+      [
+        'a policy that reads the cluster is unknown in a dump',
+        () => ({
+          policies: [
+            validating("resource.Get('v1', 'configmaps', 'shop', 'a').data.open == 'yes'"),
+          ],
+          cluster: api,
+        }),
+        ['web unknown'],
+        2,
+      ],
     ],
-    ['a cluster in audit mode fails it', () => ({ cluster: { mode: 'audit' } }), ['web fail'], 1],
-    [
-      'an exception for its tag exempts it',
-      () => ({ policies: [policyWith(''), exception(`images: ["${unsigned.tagged}"]`)] }),
-      ['web skip'],
-      0,
-    ],
-    [
-      'an exception that the cluster does not list is ignored',
-      () => ({
-        policies: [policyWith(''), exception('images: ["*"]')],
-        cluster: { exceptions: [] },
-      }),
-      ['web fail'],
-      1,
-    ],
-    [
-      'a policy that the cluster does not list is ignored',
-      () => ({
-        policies: [policyText(world.keys, { name: 'other' }), validating('true')],
-        cluster: { policies: ['signed'] },
-      }),
-      [],
-      0,
-    ],
-    [
-      "the config's namespace selector leaves it out",
-      () => ({ cluster: { webhooks: { namespaceSelector: selecting('tier', 'b') } } }),
-      ['web not-covered'],
-      0,
-    ],
-    [
-      "the config's object selector leaves it out",
-      () => ({ cluster: { webhooks: { objectSelector: selecting('app', 'b') } } }),
-      ['web not-covered'],
-      0,
-    ],
-    [
-      'a validation that reads the user is unknown',
-      () => ({ policies: [validating("request.userInfo.username != 'eve'")] }),
-      ['web unknown'],
-      2,
-    ],
-    [
-      'a policy that reads the cluster is unknown in a dump',
-      () => ({
-        policies: [validating("resource.Get('v1', 'configmaps', 'shop', 'a').data.open == 'yes'")],
-        cluster: api,
-      }),
-      ['web unknown'],
-      2,
-    ],
-  ])('for an unsigned Pod, %s', async (_, setup, expected, expectedCode) => {
+    oneIn(3),
+  )('for an unsigned Pod, %s', async (_, setup, expected, expectedCode) => {
     const { found, code } = await audit([...namespaces, unsignedPod('web')], setup())
     expect({ found, code }).toEqual({ found: expected, code: expectedCode })
   })

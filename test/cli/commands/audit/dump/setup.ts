@@ -8,7 +8,7 @@ import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { runningPod, writeAuditProject } from '#test/fakes/running.ts'
 import { createWorld, type PushedImage, policyText, type World } from '#test/fakes/world.ts'
-import { runs } from '../setup.ts'
+import { runs, WIDE_EXCEPTIONS } from '../setup.ts'
 
 export let world: World
 export let folder: string
@@ -25,7 +25,14 @@ export interface Setup {
 export async function run(input: readonly JsonObject[] | string, setup: Setup = {}) {
   const { policies = [policyText(world.keys)], cluster, args = [], io } = setup
   const clusters = [{ name: 'prod', ...cluster }]
-  const config = await writeAuditProject(folder, world.registry.host, policies, clusters)
+  const config = await writeAuditProject(
+    folder,
+    world.registry.host,
+    policies,
+    clusters,
+    {},
+    WIDE_EXCEPTIONS,
+  )
   const dump = path.join(folder, 'dump.json')
   const list = { apiVersion: 'v1', kind: 'List', items: input }
   await writeFile(dump, typeof input === 'string' ? input : JSON.stringify(list, null, 4))

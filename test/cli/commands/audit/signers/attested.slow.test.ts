@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { parseAllDocuments } from 'yaml'
 import { keylessSigner, type Signer } from '#cli/emulators/publish/evidence.ts'
 import { attest, signImage } from '#cli/emulators/publish/sign.ts'
@@ -6,6 +6,7 @@ import { LocalSigstore } from '#cli/emulators/sigstore/authority.ts'
 import { PROVENANCE, pushSignedReferrer } from '#test/fakes/signed-referrer.ts'
 import { certificateOf } from '#test/fakes/signers.ts'
 import type { PushedImage } from '#test/fakes/world.ts'
+import { describeVariants } from '#test/runner/variants.ts'
 import { policyDocument } from '#test/shared/policy/documents.ts'
 import {
   audit,
@@ -45,7 +46,7 @@ async function pushAttested(by: Signer, form: Form, predicateType = PROVENANCE, 
   return image
 }
 
-describe.each<Form>(['dsse', 'tag', 'referrer'])(
+describeVariants<Form>(['dsse', 'tag', 'referrer'])(
   'an image with only an attestation as %s',
   (form) => {
     const kind = form === 'referrer' ? form : 'intoto'
@@ -79,7 +80,6 @@ describe.each<Form>(['dsse', 'tag', 'referrer'])(
       const pods = [podOf(await pushAttested(byRun(), form, type))]
       const { out, err } = await audit(pods, {
         policies: [JSON.stringify(SCANNED)],
-        config: { defaults: '0.9' },
         args: ['--print-policies', '--default-deny'],
       })
       const signers = parseAllDocuments(out).slice(0, -1)

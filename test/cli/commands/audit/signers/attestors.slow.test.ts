@@ -5,7 +5,7 @@ import { keylessSigner } from '#cli/emulators/publish/evidence.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { certificateOf, pasteAttestor, type SigningRun } from '#test/fakes/signers.ts'
 import { admit, type PushedImage, podWith } from '#test/fakes/world.ts'
-import { testVariants } from '#test/runner/variants.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import {
   audit,
   byRun,
@@ -177,48 +177,59 @@ testVariants<[string, SigningRun, SigningRun[], SigningRun[]]>(
   },
 )
 
-test.each<[string, SigningRun, SigningRun, string]>([
+testVariants<[string, SigningRun, SigningRun, string]>(
   [
-    'a tag that begins with its version',
-    tag('1.0.0@api'),
-    tag('1.1.0@api'),
-    'not match later releases',
+    [
+      'a tag that begins with its version',
+      tag('1.0.0@api'),
+      tag('1.1.0@api'),
+      'not match later releases',
+    ],
+    [
+      'a branch that is named after a build',
+      branch('build-41'),
+      branch('build-42'),
+      'not match later releases',
+    ],
+    [
+      'a pull request',
+      { ref: 'refs/pull/1/merge' },
+      { ref: 'refs/pull/2/merge' },
+      'not match later releases',
+    ],
+    [
+      'a release branch that calls a workflow',
+      { ...commit('a'), ...branch('release-1.0') },
+      branch('release-1.1'),
+      'accepts one branch only',
+    ],
+    [
+      'a scheduled build',
+      { ...branch('main'), trigger: 'schedule' },
+      NEXT,
+      'signed at a tag needs',
+    ],
+    [
+      'a release that calls a workflow',
+      { ...commit('a'), ...RELEASED },
+      { ...branch('main'), trigger: 'schedule' },
+      'no scheduled rebuild',
+    ],
   ],
-  [
-    'a branch that is named after a build',
-    branch('build-41'),
-    branch('build-42'),
-    'not match later releases',
-  ],
-  [
-    'a pull request',
-    { ref: 'refs/pull/1/merge' },
-    { ref: 'refs/pull/2/merge' },
-    'not match later releases',
-  ],
-  [
-    'a release branch that calls a workflow',
-    { ...commit('a'), ...branch('release-1.0') },
-    branch('release-1.1'),
-    'accepts one branch only',
-  ],
-  ['a scheduled build', { ...branch('main'), trigger: 'schedule' }, NEXT, 'signed at a tag needs'],
-  [
-    'a release that calls a workflow',
-    { ...commit('a'), ...RELEASED },
-    { ...branch('main'), trigger: 'schedule' },
-    'no scheduled rebuild',
-  ],
-])('the attestor for %s says that it may deny the next release', async (_, first, next, note) => {
+  oneIn(3),
+)('the attestor for %s says that it may deny the next release', async (_, first, next, note) => {
   const out = expect.stringContaining(note)
   expect(await admitsEach(first, [next])).toEqual({ admitsFirst: true, admitted: [false], out })
 })
 
-test.each<[string, (ref: string) => SigningRun, boolean]>([
-  ['its own repository', (ref) => ({ ref, reusable: `${OWN}/build.yml@${ref}` }), false],
-  ['another repository', (ref) => ({ ref, ...commit('a') }), true],
-  ['an older certificate', (ref) => ({ ref, ...commit('a'), isOld: true }), true],
-])(
+testVariants<[string, (ref: string) => SigningRun, boolean]>(
+  [
+    ['its own repository', (ref) => ({ ref, reusable: `${OWN}/build.yml@${ref}` }), false],
+    ['another repository', (ref) => ({ ref, ...commit('a') }), true],
+    ['an older certificate', (ref) => ({ ref, ...commit('a'), isOld: true }), true],
+  ],
+  oneIn(3),
+)(
   'the attestor for a pushed tag that calls a workflow, in %s, admits the next release and no other caller',
   async (_, at, admitsBranch) => {
     const others = [OTHERS.repository, OTHERS.workflow, { trigger: 'pull_request' }]

@@ -1,19 +1,23 @@
-import { writeFile } from 'node:fs/promises'
+import { generateKeyPairSync } from 'node:crypto'
+import { readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { keylessSigner } from '#cli/emulators/publish/evidence.ts'
+import { parse } from 'yaml'
+import { keylessSigner, localSigner } from '#cli/emulators/publish/evidence.ts'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { signImage } from '#cli/emulators/publish/sign.ts'
 import { startRegistry } from '#cli/emulators/registry/server.ts'
 import { LocalSigstore } from '#cli/emulators/sigstore/authority.ts'
 import { objectAt } from '#shared/json/fields.ts'
 import { countersign } from '#test/cli/harness.ts'
+import { blockUnder, readPage } from '#test/docs/pages.ts'
 import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
 import { mint, mintRoot, NOTARY_NAME, pemOf } from '#test/fakes/pki.ts'
 import { signNotary } from '#test/fakes/publish.ts'
 import { runningPod } from '#test/fakes/running.ts'
 import { certificateOf } from '#test/fakes/signers.ts'
 import { policyText } from '#test/fakes/world.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { policyDocument } from '#test/shared/policy/documents.ts'
 import {
   audit,
@@ -60,12 +64,15 @@ describe('the status of an image', () => {
     expect(report.exitCode).toBe(0)
   })
 
-  test.each([
-    ['of another Sigstore', () => keylessSigner(new LocalSigstore(sigstore.signedAt), { leaf })],
-    ['without a log entry', () => keylessSigner(sigstore, { leaf, rekor: 'none' })],
-    ['with a forged SCT', () => keylessSigner(sigstore, { leaf: { ...leaf, sct: 'forged' } })],
-    ['of another key', () => ({ ...byRun(), sign: world.signers.other.sign })],
-  ])('is unverified for a certificate %s, whose name is not shown', async (_, signer) => {
+  testVariants(
+    [
+      ['of another Sigstore', () => keylessSigner(new LocalSigstore(sigstore.signedAt), { leaf })],
+      ['without a log entry', () => keylessSigner(sigstore, { leaf, rekor: 'none' })],
+      ['with a forged SCT', () => keylessSigner(sigstore, { leaf: { ...leaf, sct: 'forged' } })],
+      ['of another key', () => ({ ...byRun(), sign: world.signers.other.sign })],
+    ],
+    oneIn(3),
+  )('is unverified for a certificate %s, whose name is not shown', async (_, signer) => {
     const report = await list([podOf(await push([signer()]))])
     expect(report).toMatchObject({ identities: [], images: [{ status: 'unverified' }] })
     expect(JSON.stringify(report)).not.toContain('acme/shop')
@@ -220,12 +227,15 @@ describe('what cannot be told is never unsigned, and gives exit code 2', () => {
     expect(report.err).toContain('Errors may hide signers of 1 image.')
   })
 
-  test.each([
-    ['has not started', ''],
-    ['has an imageID of an unknown form', 'md5:1'],
-    ['runs a config that its tag does not have', `sha256:${'0'.repeat(64)}`],
-    ['runs a digest that its repository does not have', `other@sha256:${'0'.repeat(64)}`],
-  ])('a container %s', async (_, id) => {
+  testVariants(
+    [
+      ['has not started', ''],
+      ['has an imageID of an unknown form', 'md5:1'],
+      ['runs a config that its tag does not have', `sha256:${'0'.repeat(64)}`],
+      ['runs a digest that its repository does not have', `other@sha256:${'0'.repeat(64)}`],
+    ],
+    oneIn(3),
+  )('a container %s', async (_, id) => {
     const image = await push([byRun()])
     const pod = runningPod('web', [[image.tagged, id.replace('other', image.reference)]])
     expect(await list([pod])).toMatchObject({ exitCode: 2, images: [{ status: 'unknown' }] })
@@ -267,12 +277,15 @@ test('images are listed by owner, also where no policy or webhook looks', async 
   expect(reads.filter(({ url }) => url.endsWith('.sig'))).toHaveLength(2)
 })
 
-test.each([
-  ['nginx', 'docker.io/library'],
-  ['docker.io/bitnami/redis:7', 'docker.io/bitnami'],
-  ['registry.k8s.io/pause:3', 'registry.k8s.io'],
-  ['not an image', '(invalid names)'],
-])('the owner of %s is %s', async (image, owner) => {
+testVariants(
+  [
+    ['nginx', 'docker.io/library'],
+    ['docker.io/bitnami/redis:7', 'docker.io/bitnami'],
+    ['registry.k8s.io/pause:3', 'registry.k8s.io'],
+    ['not an image', '(invalid names)'],
+  ],
+  oneIn(3),
+)('the owner of %s is %s', async (image, owner) => {
   // A container that has not started needs no registry.
   expect((await list([runningPod('web', [[image, '']])])).owners).toMatchObject([{ owner }])
 })
@@ -301,19 +314,69 @@ test('an attestor with an expression is named as not tried', async () => {
   expect(report.err).toContain('Attestor signed/release was not tried')
 })
 
-test.each([
-  ['--policies next', /cannot be used with option '-p, --policies/],
-  ['--html audit.html', /cannot be used with option '--html/],
-  ['-o csv', /cannot be written as csv: use -o text, json or yaml/],
-  ['-o html', /cannot be written as html/],
-  ['-o policyreport', /cannot be written as policyreport/],
-  ['--write-reports', /cannot be used with option '--write-reports/],
-  ['', /no Pods in/],
-])('--signers %s is refused', async (flags, message) => {
+testVariants(
+  [
+    ['--policies next', /cannot be used with option '-p, --policies/],
+    ['--html audit.html', /cannot be used with option '--html/],
+    ['-o csv', /cannot be written as csv: use -o text, json or yaml/],
+    ['-o html', /cannot be written as html/],
+    ['-o policyreport', /cannot be written as policyreport/],
+    ['--write-reports', /cannot be used with option '--write-reports/],
+    ['', /no Pods in/],
+  ],
+  oneIn(3),
+)('--signers %s is refused', async (flags, message) => {
   const args = ['--signers', ...flags.split(' ').filter(Boolean)]
   expect(await audit([], { args })).toEqual({
     code: 2,
     out: '',
     err: expect.stringMatching(message),
   })
+})
+
+test('the text groups images by signer, and every format has the caution', async () => {
+  const images = [await push([]), await push([world.signers.release]), await push([byRun()])]
+  const pods = images.map((image) => podOf(image))
+  const { out } = await audit(pods, { args: ['--signers'] })
+  const [unsigned, known, keyless] = images.map(
+    ({ tagged, digest }) => `    ${tagged}@${digest.slice(0, 19)}  1 Pod`,
+  )
+  expect(out.split('\n').slice(0, 7)).toEqual([
+    `${world.registry.host}/acme`,
+    '  signed keyless by acme_shop_release',
+    keyless,
+    '  signed by a known key (verified by signed/release)',
+    known,
+    '  unsigned',
+    unsigned,
+  ])
+  expect(out).toContain(
+    '3 images of 3 Pods in 1 cluster: 1 signed keyless, 1 signed by a known key, 1 unsigned.\nA signature shows who signed an image, not who should have.',
+  )
+  expect((await audit(pods, { args: ['--signers', '-v'] })).out).toContain('1 Pod in prod/shop')
+  const file = path.join(folder, 'signers.yaml')
+  await audit(pods, { args: ['--signers', '-o', 'yaml', '--output-file', file] })
+  const { images: _, err: __, ...report } = await list(pods)
+  expect(parse(await readFile(file, 'utf8'))).toEqual({ ...report, time: expect.any(String) })
+  expect(report.caution).toContain('not who should have')
+})
+
+test('the guide shows the real output', async () => {
+  const other = localSigner(generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey)
+  const byName = {
+    operator: [byRun({ repository: 'acme/operator' })],
+    exporter: [other],
+    tools: [],
+  }
+  const pods = [podOf(await world.push('shop/web', ['release']))]
+  for (const [name, signers] of Object.entries(byName)) {
+    const image = await world.push(`acme/${name}`, [])
+    if (signers.length > 0) await signImage(image.target, image, signers, 'tag')
+    pods.push(podOf(image))
+  }
+  const { out } = await audit(pods, { args: ['--signers'] })
+  // The guide's signer uses the public instance, which needs no `tuf`.
+  const shown = out.replaceAll(world.registry.host, 'ghcr.io').replace(/^ +tuf:\n.*\n/m, '')
+  const guide = readPage('docs/guides/known-signers.md')
+  expect(shown).toMatch(blockUnder(guide, 'See who signed what runs').output!)
 })

@@ -1,14 +1,8 @@
-import { generateKeyPairSync } from 'node:crypto'
-import { readFile } from 'node:fs/promises'
-import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { parse } from 'yaml'
-import { localSigner } from '#cli/emulators/publish/evidence.ts'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { signImage } from '#cli/emulators/publish/sign.ts'
 import { startRegistry } from '#cli/emulators/registry/server.ts'
-import { blockUnder, readPage } from '#test/docs/pages.ts'
-import { audit, byRun, DOWN, folder, list, podOf, push, useProject, world } from './project.ts'
+import { byRun, DOWN, list, podOf, push, useProject, world } from './project.ts'
 
 useProject()
 
@@ -76,51 +70,4 @@ test('a copy whose digest the origin lacks has a note that says so', async () =>
     const { images } = await list([podOf(image)], { config })
     expect(images).toMatchObject([{ status: 'unsigned', notes }])
   }
-})
-
-test('the text groups images by signer, and every format has the caution', async () => {
-  const images = [await push([]), await push([world.signers.release]), await push([byRun()])]
-  const pods = images.map((image) => podOf(image))
-  const { out } = await audit(pods, { args: ['--signers'] })
-  const [unsigned, known, keyless] = images.map(
-    ({ tagged, digest }) => `    ${tagged}@${digest.slice(0, 19)}  1 Pod`,
-  )
-  expect(out.split('\n').slice(0, 7)).toEqual([
-    `${world.registry.host}/acme`,
-    '  signed keyless by acme_shop_release',
-    keyless,
-    '  signed by a known key (verified by signed/release)',
-    known,
-    '  unsigned',
-    unsigned,
-  ])
-  expect(out).toContain(
-    '3 images of 3 Pods in 1 cluster: 1 signed keyless, 1 signed by a known key, 1 unsigned.\nA signature shows who signed an image, not who should have.',
-  )
-  expect((await audit(pods, { args: ['--signers', '-v'] })).out).toContain('1 Pod in prod/shop')
-  const file = path.join(folder, 'signers.yaml')
-  await audit(pods, { args: ['--signers', '-o', 'yaml', '--output-file', file] })
-  const { images: _, err: __, ...report } = await list(pods)
-  expect(parse(await readFile(file, 'utf8'))).toEqual({ ...report, time: expect.any(String) })
-  expect(report.caution).toContain('not who should have')
-})
-
-test('the guide shows the real output', async () => {
-  const other = localSigner(generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey)
-  const byName = {
-    operator: [byRun({ repository: 'acme/operator' })],
-    exporter: [other],
-    tools: [],
-  }
-  const pods = [podOf(await world.push('shop/web', ['release']))]
-  for (const [name, signers] of Object.entries(byName)) {
-    const image = await world.push(`acme/${name}`, [])
-    if (signers.length > 0) await signImage(image.target, image, signers, 'tag')
-    pods.push(podOf(image))
-  }
-  const { out } = await audit(pods, { args: ['--signers'] })
-  // The guide's signer uses the public instance, which needs no `tuf`.
-  const shown = out.replaceAll(world.registry.host, 'ghcr.io').replace(/^ +tuf:\n.*\n/m, '')
-  const guide = readPage('docs/guides/known-signers.md')
-  expect(shown).toMatch(blockUnder(guide, 'See who signed what runs').output!)
 })

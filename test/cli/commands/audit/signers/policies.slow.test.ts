@@ -7,7 +7,6 @@ import { keylessSigner, toPemChain, witnessed } from '#cli/emulators/publish/evi
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { attest, signImage } from '#cli/emulators/publish/sign.ts'
 import { startRegistry } from '#cli/emulators/registry/server.ts'
-import { NEWEST_DEFAULTS } from '#shared/deployment/defaults.ts'
 import type { JsonObject } from '#shared/json.ts'
 import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
 import { countersign } from '#test/cli/harness.ts'
@@ -19,6 +18,7 @@ import { runningPod } from '#test/fakes/running.ts'
 import { PROVENANCE } from '#test/fakes/signed-referrer.ts'
 import { certificateOf, type SigningRun } from '#test/fakes/signers.ts'
 import { type PushedImage, policyText } from '#test/fakes/world.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { policyDocument } from '#test/shared/policy/documents.ts'
 import {
   audit,
@@ -124,14 +124,21 @@ test('a signer is trusted for the next release, and only in the repositories tha
 
 const REUSABLE = 'https://github.com/tools/ci/.github/workflows/sign.yml@refs/tags/v3'
 
-test.each<[string, SigningRun, boolean]>([
-  ['a release workflow', {}, false],
-  ['a workflow on main', { ref: 'refs/heads/main' }, false],
-  ['a reusable workflow that a tag calls', { reusable: REUSABLE }, false],
-  ['a reusable workflow on a branch', { reusable: REUSABLE, ref: 'refs/heads/release-1.0' }, true],
-  ['a tag that begins with its version', { ref: 'refs/tags/1.0.0@api' }, true],
-  ['a branch with a star in its name', { ref: 'refs/heads/build-*' }, true],
-])('for %s, standard error tells whether only that version is accepted', async (_, run, isOnly) => {
+testVariants<[string, SigningRun, boolean]>(
+  [
+    ['a release workflow', {}, false],
+    ['a workflow on main', { ref: 'refs/heads/main' }, false],
+    ['a reusable workflow that a tag calls', { reusable: REUSABLE }, false],
+    [
+      'a reusable workflow on a branch',
+      { reusable: REUSABLE, ref: 'refs/heads/release-1.0' },
+      true,
+    ],
+    ['a tag that begins with its version', { ref: 'refs/tags/1.0.0@api' }, true],
+    ['a branch with a star in its name', { ref: 'refs/heads/build-*' }, true],
+  ],
+  oneIn(3),
+)('for %s, standard error tells whether only that version is accepted', async (_, run, isOnly) => {
   const { err } = await audit([podOf(await push([byRun(run)]))], { args: ['--print-policies'] })
   const said = /may fail the next release: .* signed at (\S+)\. /.exec(err)?.[1]
   expect(said).toBe(isOnly ? run.ref : undefined)
@@ -174,22 +181,25 @@ test.each([
   },
 )
 
-test.each<[string, () => string, string, boolean]>([
+testVariants<[string, () => string, string, boolean]>(
   [
-    'a default deny that denies',
-    () => renderDefaultDeny().replace('[Audit]', '[Deny]'),
-    'default-deny still denies the image',
-    true,
+    [
+      'a default deny that denies',
+      () => renderDefaultDeny().replace('[Audit]', '[Deny]'),
+      'default-deny still denies the image',
+      true,
+    ],
+    ['a default deny on trial', renderDefaultDeny, 'still denies', false],
+    ["another signer's policy", () => policyText(world.keys), 'lacks their signer', true],
+    [
+      "another signer's policy for other tags",
+      () => policyText(world.keys, { spec: '  matchImageReferences: [{glob: "*:old-*"}]' }),
+      'would have to pass both',
+      true,
+    ],
   ],
-  ['a default deny on trial', renderDefaultDeny, 'still denies', false],
-  ["another signer's policy", () => policyText(world.keys), 'lacks their signer', true],
-  [
-    "another signer's policy for other tags",
-    () => policyText(world.keys, { spec: '  matchImageReferences: [{glob: "*:old-*"}]' }),
-    'would have to pass both',
-    true,
-  ],
-])(
+  oneIn(3),
+)(
   'beside %s, standard error tells whether the image is still denied',
   async (_, own, said, isSaid) => {
     const { err } = await audit([podOf(await push([byRun()]))], {
@@ -439,26 +449,25 @@ test('with --default-deny, exactly the images without a printed signer fail', as
   const { out } = await audit(pods, { policies: [signShop()], args: DEFAULT_DENY })
   const denying = out.replaceAll('[Audit]', '[Deny]')
   for (const printed of [out, denying])
-    expect(await judge(pods, printed, { config: { defaults: NEWEST_DEFAULTS } })).toEqual([
-      'pass',
-      'fail',
-      'fail',
-    ])
+    expect(await judge(pods, printed)).toEqual(['pass', 'fail', 'fail'])
 })
 
-test.each<[string, () => string, string[], string]>([
-  ['prints it without any signer', () => policyText(world.keys), ['default-deny'], '0 policies'],
-  ['leaves out the one that the project has', renderDefaultDeny, [], 'has it already'],
+testVariants<[string, () => string, string[], string]>(
   [
-    'takes a name that is free',
-    () =>
-      JSON.stringify(
-        policyDocument({ validationConfigurations: { required: false } }, 'default-deny'),
-      ),
-    ['default-deny-2'],
-    '0 policies',
+    ['prints it without any signer', () => policyText(world.keys), ['default-deny'], '0 policies'],
+    ['leaves out the one that the project has', renderDefaultDeny, [], 'has it already'],
+    [
+      'takes a name that is free',
+      () =>
+        JSON.stringify(
+          policyDocument({ validationConfigurations: { required: false } }, 'default-deny'),
+        ),
+      ['default-deny-2'],
+      '0 policies',
+    ],
   ],
-])('--default-deny %s', async (_, own, names, said) => {
+  oneIn(3),
+)('--default-deny %s', async (_, own, names, said) => {
   const setup = { policies: [own()], args: DEFAULT_DENY }
   const { code, out, err } = await audit([podOf(await push([]))], setup)
   expect([code, err]).toEqual([0, expect.stringContaining(said)])

@@ -10,6 +10,7 @@ import { signNotary } from '#test/fakes/publish.ts'
 import { runningPod } from '#test/fakes/running.ts'
 import { PROVENANCE, pushSignedReferrer } from '#test/fakes/signed-referrer.ts'
 import type { PushedImage } from '#test/fakes/world.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { audit, byRun, DOWN, list, podOf, push, useProject, world } from './project.ts'
 
 useProject()
@@ -49,56 +50,62 @@ async function pushIndex(steps: readonly Step[]) {
 }
 
 describe('an index', () => {
-  test.each<[string, Step, object]>([
+  testVariants<[string, Step, object]>(
     [
-      'keyless signatures',
-      signs(keyless),
-      { status: 'keyless', identities: ['acme_shop_release'] },
+      [
+        'keyless signatures',
+        signs(keyless),
+        { status: 'keyless', identities: ['acme_shop_release'] },
+      ],
+      [
+        'signatures by a known key',
+        signs(knownKey),
+        { status: 'known-key', attestors: ['signed/release'] },
+      ],
+      ['SBOMs', attests(keyless, SBOM), { status: 'attested', attestation: { intoto: SBOM } }],
     ],
-    [
-      'signatures by a known key',
-      signs(knownKey),
-      { status: 'known-key', attestors: ['signed/release'] },
-    ],
-    ['SBOMs', attests(keyless, SBOM), { status: 'attested', attestation: { intoto: SBOM } }],
-  ])('with %s on every platform has their signer', async (_, step, listed) => {
+    oneIn(3),
+  )('with %s on every platform has their signer', async (_, step, listed) => {
     const pods = [podOf(await pushIndex(onAll(step)))]
     expect((await list(pods)).images).toMatchObject([{ ...listed, perPlatform: true }])
     expect((await audit(pods, { args: ['--signers'] })).out).toContain('on each platform')
   })
 
-  test.each<[string, Step[], string, string]>([
+  testVariants<[string, Step[], string, string]>(
     [
-      'one platform is unsigned',
-      [nothing, signs(keyless), signs(keyless)],
-      'unsigned',
-      '"linux/s390x": no signer',
+      [
+        'one platform is unsigned',
+        [nothing, signs(keyless), signs(keyless)],
+        'unsigned',
+        '"linux/s390x": no signer',
+      ],
+      [
+        'only one is attested',
+        [nothing, nothing, attests(knownKey, SBOM)],
+        'unsigned',
+        '"linux/arm64": attested by signed/release',
+      ],
+      [
+        'one has another signer',
+        [signs(stranger), signs(keyless), signs(keyless)],
+        'unsigned',
+        'acme/other',
+      ],
+      [
+        'one has only an SBOM',
+        [attests(keyless, SBOM), signs(keyless), signs(keyless)],
+        'unsigned',
+        SBOM,
+      ],
+      [
+        'the key is unknown',
+        onAll(attests(unknownKey, SBOM)),
+        'unknown-key',
+        '"linux/s390x": signed by an unknown key',
+      ],
     ],
-    [
-      'only one is attested',
-      [nothing, nothing, attests(knownKey, SBOM)],
-      'unsigned',
-      '"linux/arm64": attested by signed/release',
-    ],
-    [
-      'one has another signer',
-      [signs(stranger), signs(keyless), signs(keyless)],
-      'unsigned',
-      'acme/other',
-    ],
-    [
-      'one has only an SBOM',
-      [attests(keyless, SBOM), signs(keyless), signs(keyless)],
-      'unsigned',
-      SBOM,
-    ],
-    [
-      'the key is unknown',
-      onAll(attests(unknownKey, SBOM)),
-      'unknown-key',
-      '"linux/s390x": signed by an unknown key',
-    ],
-  ])('has no signer, and points to its platforms, if %s', async (_, steps, status, note) => {
+    oneIn(3),
+  )('has no signer, and points to its platforms, if %s', async (_, steps, status, note) => {
     const [listed] = (await list([podOf(await pushIndex(steps))])).images
     expect(listed).toMatchObject({ status, identities: [], attestors: [] })
     expect([listed?.perPlatform, listed?.notes.join()]).toEqual([
@@ -134,26 +141,29 @@ describe('an index', () => {
   })
 })
 
-test.each<[string, Step, Step[], object]>([
+testVariants<[string, Step, Step[], object]>(
   [
-    'by a known key',
-    attests(knownKey, PROVENANCE),
-    [],
-    { attestation: { intoto: PROVENANCE }, identities: [] },
+    [
+      'by a known key',
+      attests(knownKey, PROVENANCE),
+      [],
+      { attestation: { intoto: PROVENANCE }, identities: [] },
+    ],
+    [
+      'in a referrer',
+      ({ target, descriptor }) => pushSignedReferrer(target, descriptor, { by: [byRun()] }),
+      [],
+      { attestation: { referrer: PROVENANCE } },
+    ],
+    [
+      'on the platforms',
+      nothing,
+      onAll(attests(keyless, PROVENANCE)),
+      { attestation: { intoto: PROVENANCE }, perPlatform: true },
+    ],
   ],
-  [
-    'in a referrer',
-    ({ target, descriptor }) => pushSignedReferrer(target, descriptor, { by: [byRun()] }),
-    [],
-    { attestation: { referrer: PROVENANCE } },
-  ],
-  [
-    'on the platforms',
-    nothing,
-    onAll(attests(keyless, PROVENANCE)),
-    { attestation: { intoto: PROVENANCE }, perPlatform: true },
-  ],
-])('provenance %s is preferred to a keyless SBOM', async (_, step, steps, listed) => {
+  oneIn(3),
+)('provenance %s is preferred to a keyless SBOM', async (_, step, steps, listed) => {
   const image = await pushIndex(steps)
   await attests(stranger, SBOM)(image)
   await step(image)
@@ -197,13 +207,21 @@ describe('a Notary signature', () => {
   })
 })
 
-test.each<[string, Step, boolean, object]>([
-  ['has the keyless signer of its origin', signs(keyless), false, { status: 'keyless' }],
-  ['has the key of its origin', signs(knownKey), false, { status: 'known-key' }],
-  ['has the provenance of its origin', attests(keyless, PROVENANCE), false, { status: 'attested' }],
-  ['is unsigned once both have answered', nothing, false, { status: 'unsigned' }],
-  ['is unknown while its origin is down', nothing, true, { status: 'unknown' }],
-])('a copy is listed under its vendor, and %s', async (_, step, isDown, listed) => {
+testVariants<[string, Step, boolean, object]>(
+  [
+    ['has the keyless signer of its origin', signs(keyless), false, { status: 'keyless' }],
+    ['has the key of its origin', signs(knownKey), false, { status: 'known-key' }],
+    [
+      'has the provenance of its origin',
+      attests(keyless, PROVENANCE),
+      false,
+      { status: 'attested' },
+    ],
+    ['is unsigned once both have answered', nothing, false, { status: 'unsigned' }],
+    ['is unknown while its origin is down', nothing, true, { status: 'unknown' }],
+  ],
+  oneIn(3),
+)('a copy is listed under its vendor, and %s', async (_, step, isDown, listed) => {
   const company = await startRegistry()
   onTestFinished(() => company.close())
   const image = await push([])

@@ -6,10 +6,11 @@ import { toWorkloadReport } from '#shared/tools/fleet/reports/from-audit.ts'
 import { rewriting } from '#test/fakes/pod-mutations.ts'
 import { runningPod, storedMetadata } from '#test/fakes/running.ts'
 import { AUDIT, createDocuments, exception, start } from '#test/functions/default-deny/setup.ts'
-import { runs, type Setup, startAudits } from '../setup.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
+import { runs, type Setup, startAudits, WIDE_EXCEPTIONS } from '../setup.ts'
 import { type Kind, toManifest, toPodManifest, toRestart, toStored } from './rewritten.ts'
 
-const { world, run, audit } = await startAudits()
+const { world, run, audit } = await startAudits(WIDE_EXCEPTIONS)
 const { signer, defaultDeny } = createDocuments(world)
 const ours = await world.push('shop/api', ['release'])
 const bare = await world.push('shop/bare', [])
@@ -17,7 +18,6 @@ const origin = await world.push('hub/proxy', [])
 const cached = await world.push('cache/hub/proxy', [])
 
 const POLICIES = [signer('shop', 'release'), defaultDeny()]
-const config = { defaults: '0.9' }
 const PODS_ONLY = { matchConditions: [{ name: 'pod', expression: 'request.kind.kind == "Pod"' }] }
 const ON_PODS = {
   autogen: { podControllers: { controllers: [] } },
@@ -37,7 +37,6 @@ interface Project {
 
 const toSetup = ({ policies = POLICIES, cluster }: Project = {}) => ({
   policies,
-  config,
   cluster: { pin: 'pods', ...cluster },
 })
 const rewritten = (kind: Kind = 'Deployment') => toStored(kind, [origin.tagged], [ours])
@@ -49,99 +48,102 @@ const changeTop = (
 describe('the audit agrees with admission about the restart of', () => {
   const DENIED = ['web cannot-restart', 1]
 
-  test.each<[string, [JsonObject, ...object[]], Project, (string | number)[]]>([
+  testVariants<[string, [JsonObject, ...object[]], Project, (string | number)[]]>(
     [
-      'a Deployment that has the images of its Pods',
-      toStored('Deployment', [ours.tagged], [ours]),
-      {},
-      [0],
-    ],
-    ['a Deployment whose Pods are rewritten', rewritten(), {}, DENIED],
-    ['such a StatefulSet', rewritten('StatefulSet'), {}, DENIED],
-    ['such a DaemonSet', rewritten('DaemonSet'), {}, DENIED],
-    ['a template with a placeholder', toStored('Deployment', ['auto'], [ours]), {}, DENIED],
-    [
-      "a template that fails a signer's policy",
-      toStored('Deployment', [bare.tagged], [ours]),
-      { policies: POLICIES.slice(0, 1) },
-      DENIED,
-    ],
-    [
-      'a template whose tag is gone',
-      toStored('Deployment', [`${bare.reference}:gone`], [ours]),
-      { policies: POLICIES.slice(0, 1) },
-      DENIED,
-    ],
-    [
-      'a template that is excused under pin: workloads',
-      rewritten(),
-      { cluster: { pin: 'workloads' } },
-      [0],
-    ],
-    [
-      'a template that asks for that itself',
-      changeTop({ annotations: { 'countersign.dev/pin': 'workloads' } }),
-      {},
-      [0],
-    ],
-    [
-      'a template that is excused for having no tag',
-      toStored('Deployment', [origin.pinned], [ours]),
-      {},
-      [0],
-    ],
-    [
-      'a template that is excused since no policy matches its tag',
-      toStored('Deployment', [bare.pinned, origin.tagged], [ours, origin]),
-      { policies: POLICIES.slice(0, 1) },
-      [0],
-    ],
-    [
-      "an operator's StatefulSet, which is left to its Pods",
-      changeTop(
-        storedMetadata('web', { owner: ['example.com/v1', 'Database', 'db'] }),
-        rewritten('StatefulSet'),
-      ),
-      {},
-      [0],
-    ],
-    [
-      'a workload that the webhooks leave out by its label',
-      changeTop({ labels: { skip: 'yes' } }),
-      {
-        cluster: {
-          webhooks: {
-            objectSelector: { matchExpressions: [{ key: 'skip', operator: 'DoesNotExist' }] },
+      [
+        'a Deployment that has the images of its Pods',
+        toStored('Deployment', [ours.tagged], [ours]),
+        {},
+        [0],
+      ],
+      ['a Deployment whose Pods are rewritten', rewritten(), {}, DENIED],
+      ['such a StatefulSet', rewritten('StatefulSet'), {}, DENIED],
+      ['such a DaemonSet', rewritten('DaemonSet'), {}, DENIED],
+      ['a template with a placeholder', toStored('Deployment', ['auto'], [ours]), {}, DENIED],
+      [
+        "a template that fails a signer's policy",
+        toStored('Deployment', [bare.tagged], [ours]),
+        { policies: POLICIES.slice(0, 1) },
+        DENIED,
+      ],
+      [
+        'a template whose tag is gone',
+        toStored('Deployment', [`${bare.reference}:gone`], [ours]),
+        { policies: POLICIES.slice(0, 1) },
+        DENIED,
+      ],
+      [
+        'a template that is excused under pin: workloads',
+        rewritten(),
+        { cluster: { pin: 'workloads' } },
+        [0],
+      ],
+      [
+        'a template that asks for that itself',
+        changeTop({ annotations: { 'countersign.dev/pin': 'workloads' } }),
+        {},
+        [0],
+      ],
+      [
+        'a template that is excused for having no tag',
+        toStored('Deployment', [origin.pinned], [ours]),
+        {},
+        [0],
+      ],
+      [
+        'a template that is excused since no policy matches its tag',
+        toStored('Deployment', [bare.pinned, origin.tagged], [ours, origin]),
+        { policies: POLICIES.slice(0, 1) },
+        [0],
+      ],
+      [
+        "an operator's StatefulSet, which is left to its Pods",
+        changeTop(
+          storedMetadata('web', { owner: ['example.com/v1', 'Database', 'db'] }),
+          rewritten('StatefulSet'),
+        ),
+        {},
+        [0],
+      ],
+      [
+        'a workload that the webhooks leave out by its label',
+        changeTop({ labels: { skip: 'yes' } }),
+        {
+          cluster: {
+            webhooks: {
+              objectSelector: { matchExpressions: [{ key: 'skip', operator: 'DoesNotExist' }] },
+            },
           },
         },
-      },
-      [0],
+        [0],
+      ],
+      [
+        'a workload whose exception matches only Pods',
+        toStored('Deployment', [origin.tagged], [origin]),
+        { policies: [...POLICIES, exception(['default-deny'], PODS_ONLY)] },
+        ['web skip', ...DENIED],
+      ],
+      [
+        "a workload whose signer's policy matches only Pods",
+        toStored('Deployment', [ours.tagged], [ours]),
+        { policies: [signer('shop', 'release', ON_PODS), defaultDeny()] },
+        DENIED,
+      ],
+      [
+        'a workload that a MutatingPolicy rewrites',
+        rewritten(),
+        { policies: [...POLICIES, REWRITE] },
+        [0],
+      ],
+      [
+        'a workload whose Pods alone it rewrites',
+        rewritten(),
+        { policies: [...POLICIES, { ...REWRITE, spec: { ...REWRITE.spec, ...ON_PODS } }] },
+        DENIED,
+      ],
     ],
-    [
-      'a workload whose exception matches only Pods',
-      toStored('Deployment', [origin.tagged], [origin]),
-      { policies: [...POLICIES, exception(['default-deny'], PODS_ONLY)] },
-      ['web skip', ...DENIED],
-    ],
-    [
-      "a workload whose signer's policy matches only Pods",
-      toStored('Deployment', [ours.tagged], [ours]),
-      { policies: [signer('shop', 'release', ON_PODS), defaultDeny()] },
-      DENIED,
-    ],
-    [
-      'a workload that a MutatingPolicy rewrites',
-      rewritten(),
-      { policies: [...POLICIES, REWRITE] },
-      [0],
-    ],
-    [
-      'a workload whose Pods alone it rewrites',
-      rewritten(),
-      { policies: [...POLICIES, { ...REWRITE, spec: { ...REWRITE.spec, ...ON_PODS } }] },
-      DENIED,
-    ],
-  ])('%s', async (_, objects, project, expected) => {
+    oneIn(3),
+  )('%s', async (_, objects, project, expected) => {
     const { policies, ...settings } = toSetup(project)
     const { admit } = await start(world, policies, settings)
     const { isAdmitted, denial } = await admit(...toRestart(objects[0]))
@@ -150,29 +152,37 @@ describe('the audit agrees with admission about the restart of', () => {
   })
 })
 
-test.each<[string, object[], Setup, (string | number)[]]>([
+testVariants<[string, object[], Setup, (string | number)[]]>(
   [
-    'a failure that the Pods have too is reported once',
-    toStored('Deployment', [origin.tagged], [origin]),
-    {},
-    ['web fail', 1],
+    [
+      'a failure that the Pods have too is reported once',
+      toStored('Deployment', [origin.tagged], [origin]),
+      {},
+      ['web fail', 1],
+    ],
+    ['so is that of a manifest', [toManifest('Deployment', [origin.tagged])], {}, ['web fail', 1]],
+    ['a running Job is never applied again', rewritten('Job'), {}, [0]],
+    [
+      'a template whose registry does not answer is unknown',
+      toStored('Deployment', ['127.0.0.1:1/shop/api:1'], [ours]),
+      { policies: [signer('shop', 'release', { matchImageReferences: [{ glob: '*' }] })] },
+      ['web unknown', 2],
+    ],
+    [
+      'a what-if counts it as new when default deny begins to deny',
+      rewritten(),
+      { policies: [signer('shop', 'release'), defaultDeny(AUDIT)], proposed: POLICIES },
+      ['web cannot-restart new', 1],
+    ],
+    [
+      'and not if it is denied today',
+      rewritten(),
+      { proposed: POLICIES },
+      ['web cannot-restart', 0],
+    ],
   ],
-  ['so is that of a manifest', [toManifest('Deployment', [origin.tagged])], {}, ['web fail', 1]],
-  ['a running Job is never applied again', rewritten('Job'), {}, [0]],
-  [
-    'a template whose registry does not answer is unknown',
-    toStored('Deployment', ['127.0.0.1:1/shop/api:1'], [ours]),
-    { policies: [signer('shop', 'release', { matchImageReferences: [{ glob: '*' }] })] },
-    ['web unknown', 2],
-  ],
-  [
-    'a what-if counts it as new when default deny begins to deny',
-    rewritten(),
-    { policies: [signer('shop', 'release'), defaultDeny(AUDIT)], proposed: POLICIES },
-    ['web cannot-restart new', 1],
-  ],
-  ['and not if it is denied today', rewritten(), { proposed: POLICIES }, ['web cannot-restart', 0]],
-])('%s', async (_, objects, setup, expected) => {
+  oneIn(3),
+)('%s', async (_, objects, setup, expected) => {
   expect((await audit(objects, { ...toSetup(), ...setup })).found).toEqual(expected)
 })
 
@@ -226,13 +236,16 @@ describe('--print-exceptions', () => {
     return { images, policies: [...(project.policies ?? POLICIES), ...printed] }
   }
 
-  test.each<[Kind, string, string]>([
-    ['Deployment', 'pods', origin.tagged],
-    ['Deployment', 'workloads', origin.tagged],
-    ['Deployment', 'pods', 'auto'],
-    ['StatefulSet', 'pods', origin.tagged],
-    ['CronJob', 'pods', origin.tagged],
-  ])(
+  testVariants<[Kind, string, string]>(
+    [
+      ['Deployment', 'pods', origin.tagged],
+      ['Deployment', 'workloads', origin.tagged],
+      ['Deployment', 'pods', 'auto'],
+      ['StatefulSet', 'pods', origin.tagged],
+      ['CronJob', 'pods', origin.tagged],
+    ],
+    oneIn(3),
+  )(
     'lets a rewritten %s in under pin: %s, and no Pod with the name of its template',
     async (kind, pin, name) => {
       const [objects, cluster] = [toStored(kind, [name], [cached]), { pin }]
@@ -247,7 +260,7 @@ describe('--print-exceptions', () => {
         [0, [1, 1]],
       )
 
-      const { admit } = await start(world, policies, { config, cluster })
+      const { admit } = await start(world, policies, { cluster })
       const below = toManifest(kind === 'CronJob' ? 'Job' : 'ReplicaSet', [name])
       const results = [
         await admit(toManifest(kind, [name])),

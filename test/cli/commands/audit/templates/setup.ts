@@ -1,6 +1,6 @@
 import { type PodOptions, runningPod, storedMetadata } from '#test/fakes/running.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
-import { runs, startAudits } from '../setup.ts'
+import { runs, startAudits, WIDE_EXCEPTIONS } from '../setup.ts'
 
 export type Row = [string, object[], (string | number)[]]
 
@@ -28,7 +28,7 @@ export const ZERO = { replicas: 0 }
 
 /** What `startAudits` gives, and workloads with its images. */
 export async function startTemplates() {
-  const audits = await startAudits()
+  const audits = await startAudits(WIDE_EXCEPTIONS)
   const { signed, unsigned } = audits
 
   /** A workload whose template passes both policies, or neither. */

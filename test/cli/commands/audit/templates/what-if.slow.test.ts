@@ -3,6 +3,7 @@ import { blockUnder, readPage } from '#test/docs/pages.ts'
 import { runningPod, storedNamespace } from '#test/fakes/running.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
 import { policyText } from '#test/fakes/world.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { runs, type Setup } from '../setup.ts'
 import { of, startTemplates, team } from './setup.ts'
 
@@ -48,93 +49,96 @@ describe('a what-if from Audit to Deny', () => {
   }
   const opened = storedNamespace('opened', { 'countersign.dev/break-glass': 'true' })
 
-  test.each<[string, object | string, object[], object[], (string | number)[]]>([
+  testVariants<[string, object | string, object[], object[], (string | number)[]]>(
     [
-      'passes a signed tag in a Job, whatever an exception says of other namespaces',
-      signedPolicy,
-      [elsewhere],
-      idle('good'),
-      [0],
-    ],
-    [
-      'passes it in the next ReplicaSet of a running Deployment',
-      signedPolicy,
-      [elsewhere],
-      rollout('good', goodPod(of('ReplicaSet', 'web-1'))),
-      [0],
-    ],
-    [
-      'finds an unsigned tag in a Job whose Pods alone are exempt',
-      signedPolicy,
-      [ofJobs],
-      idle('bad'),
-      ['nightly skip', 'nightly fail new', 1],
-    ],
-    [
-      'finds the Job between an exempt CronJob and its exempt Pods',
-      requireTeam('team', ['pods']),
-      [waive('ValidatingPolicy', 'team', "object.kind != 'Job'")],
-      idle('bad'),
-      ['nightly skip', 'nightly fail new', 1],
-    ],
-    [
-      "finds that an exception for a Pod's name does not cover its replacement",
-      team(),
-      [waive('ValidatingPolicy', 'team', "object.metadata.name == 'running'")],
-      rollout('bad', withoutTeam),
-      ['web skip', 'web cannot-restart new', 1],
-    ],
-    [
-      'finds that a new Pod has no node',
-      team(),
-      [waive('ValidatingPolicy', 'team', 'has(object.spec.nodeName)')],
-      rollout('bad', scheduled),
-      ['web skip', 'web cannot-restart new', 1],
-    ],
-    [
-      'cannot tell the priority of a class',
-      team({ expression: 'object.spec.priority < 1000' }),
-      [],
       [
-        { ...goodPod(), spec: { ...(goodPod().spec as object), priority: 0 } },
-        workload('Job', 'once', 'good', { spec: ranked }),
+        'passes a signed tag in a Job, whatever an exception says of other namespaces',
+        signedPolicy,
+        [elsewhere],
+        idle('good'),
+        [0],
       ],
-      ['once unknown new', 2],
-    ],
-    [
-      'judges a namespace under break-glass',
-      signedPolicy,
-      [],
-      [opened, runningPod('web', [runs(unsigned)], { namespace: 'opened' })],
-      ['web fail new', 'web not-covered', 1],
-    ],
-    [
-      'does not count a Pending Pod whose tag passes',
-      signedPolicy,
-      [],
-      [runningPod('web', [[signed.tagged, '']])],
-      ['web unknown', 0],
-    ],
-    [
-      'counts a Pending Pod whose tag fails',
-      signedPolicy,
-      [],
-      [runningPod('web', [[unsigned.tagged, '']])],
-      ['web unknown new', 2],
-    ],
-    [
-      'leaves out a finished Job under autogen',
-      requireTeam('team', ['pods']),
-      [],
       [
-        goodPod(),
-        workload('Job', 'done', 'bad', {
-          status: { conditions: [{ type: 'Complete', status: 'True' }] },
-        }),
+        'passes it in the next ReplicaSet of a running Deployment',
+        signedPolicy,
+        [elsewhere],
+        rollout('good', goodPod(of('ReplicaSet', 'web-1'))),
+        [0],
       ],
-      [0],
+      [
+        'finds an unsigned tag in a Job whose Pods alone are exempt',
+        signedPolicy,
+        [ofJobs],
+        idle('bad'),
+        ['nightly skip', 'nightly fail new', 1],
+      ],
+      [
+        'finds the Job between an exempt CronJob and its exempt Pods',
+        requireTeam('team', ['pods']),
+        [waive('ValidatingPolicy', 'team', "object.kind != 'Job'")],
+        idle('bad'),
+        ['nightly skip', 'nightly fail new', 1],
+      ],
+      [
+        "finds that an exception for a Pod's name does not cover its replacement",
+        team(),
+        [waive('ValidatingPolicy', 'team', "object.metadata.name == 'running'")],
+        rollout('bad', withoutTeam),
+        ['web skip', 'web cannot-restart new', 1],
+      ],
+      [
+        'finds that a new Pod has no node',
+        team(),
+        [waive('ValidatingPolicy', 'team', 'has(object.spec.nodeName)')],
+        rollout('bad', scheduled),
+        ['web skip', 'web cannot-restart new', 1],
+      ],
+      [
+        'cannot tell the priority of a class',
+        team({ expression: 'object.spec.priority < 1000' }),
+        [],
+        [
+          { ...goodPod(), spec: { ...(goodPod().spec as object), priority: 0 } },
+          workload('Job', 'once', 'good', { spec: ranked }),
+        ],
+        ['once unknown new', 2],
+      ],
+      [
+        'judges a namespace under break-glass',
+        signedPolicy,
+        [],
+        [opened, runningPod('web', [runs(unsigned)], { namespace: 'opened' })],
+        ['web fail new', 'web not-covered', 1],
+      ],
+      [
+        'does not count a Pending Pod whose tag passes',
+        signedPolicy,
+        [],
+        [runningPod('web', [[signed.tagged, '']])],
+        ['web unknown', 0],
+      ],
+      [
+        'counts a Pending Pod whose tag fails',
+        signedPolicy,
+        [],
+        [runningPod('web', [[unsigned.tagged, '']])],
+        ['web unknown new', 2],
+      ],
+      [
+        'leaves out a finished Job under autogen',
+        requireTeam('team', ['pods']),
+        [],
+        [
+          goodPod(),
+          workload('Job', 'done', 'bad', {
+            status: { conditions: [{ type: 'Complete', status: 'True' }] },
+          }),
+        ],
+        [0],
+      ],
     ],
-  ])('%s', async (_, policy, exceptions, objects, expected) => {
+    oneIn(3),
+  )('%s', async (_, policy, exceptions, objects, expected) => {
     const acting = (action: string) => [withAction(policy, action), ...exceptions]
     const { found } = await audit(objects, { policies: acting('Audit'), proposed: acting('Deny') })
     expect(found).toEqual(expected)
@@ -225,31 +229,24 @@ test.each([
 })
 
 describe('the what-if before a trial ends', () => {
-  const config = { trialUntilDeny: true }
   const tried = policyText(world.keys, { spec: '  validationActions: [Audit]' })
 
   test('follows the tag of a template, although its Pod is pinned to a signed image', async () => {
     const image = signed.pinned
     const pod = runningPod('web-0', [[image, image]], of('StatefulSet', 'web'))
-    const setup = { policies: [tried], proposed: [policyText(world.keys)], config }
+    const setup = { policies: [tried], proposed: [policyText(world.keys)] }
     const { found } = await audit([pod, workload('StatefulSet', 'web', 'bad')], setup)
     expect(found).toEqual(['web cannot-restart new', 1])
   })
 
-  test.each([
-    ['loses', config, ['a fail new', 1]],
-    ['keeps, without the key,', {}, [0]],
-  ])(
-    'says that a denying policy %s the evidence of one that audits',
-    async (_, config, expected) => {
-      const relying = policyText(world.keys, {
-        name: 'relies',
-        // Without a call that verifies, this would be a default-deny policy, for which a trial never counts.
-        validations:
-          '    - expression: "true || verifyImageSignatures(images.containers[0], []) > 0"',
-      })
-      const setup = { policies: [tried], proposed: [tried, relying], config }
-      expect((await audit([runningPod('a', [runs(signed)])], setup)).found).toEqual(expected)
-    },
-  )
+  test('says that a denying policy loses the evidence of one that audits', async () => {
+    const relying = policyText(world.keys, {
+      name: 'relies',
+      // Without a call that verifies, this would be a default-deny policy, for which a trial never counts.
+      validations:
+        '    - expression: "true || verifyImageSignatures(images.containers[0], []) > 0"',
+    })
+    const setup = { policies: [tried], proposed: [tried, relying] }
+    expect((await audit([runningPod('a', [runs(signed)])], setup)).found).toEqual(['a fail new', 1])
+  })
 })

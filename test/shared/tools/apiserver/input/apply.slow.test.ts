@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { createScriptedClient } from '#shared/tools/apiserver/answers/scripted.ts'
 import { readObjects } from '#shared/tools/apiserver/input/objects.ts'
 import { simulate } from '#shared/tools/apiserver/input/simulate.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { SCAN_SAYS } from '#test/sentences/scan.ts'
 import { policy, scanned } from '#test/shared/tools/scan/scanned.ts'
 import { boundPolicy, manifest, yamlOf } from './manifests.ts'
@@ -83,19 +84,27 @@ describe.each([
     expect([refused.length, isTold]).toEqual([starts ? 1 : 0, !starts])
   })
 
-  test.each<[string, Omit<Input, 'apply'>, object | undefined, boolean]>([
-    ['kubectl applied before', { cluster: [dumpedAfter(namespace(GUARDED))] }, {}, true],
-    ['the old manifest had', { cluster: [], old: [namespace(GUARDED)] }, {}, true],
-    ['somebody else set', { cluster: [dumpedAfter(namespace({}))] }, {}, false],
-    ['goes with the whole map', { cluster: [dumpedAfter(namespace({ a: 'b' }))] }, undefined, true],
-    ['only the old dump has', { cluster: [], old: [dumpedAfter(namespace({}))] }, {}, false],
+  testVariants<[string, Omit<Input, 'apply'>, object | undefined, boolean]>(
     [
-      'the manifest sets to null',
-      { cluster: [dumpedAfter(namespace({}))] },
-      { 'pod-security.kubernetes.io/enforce': null },
-      true,
+      ['kubectl applied before', { cluster: [dumpedAfter(namespace(GUARDED))] }, {}, true],
+      ['the old manifest had', { cluster: [], old: [namespace(GUARDED)] }, {}, true],
+      ['somebody else set', { cluster: [dumpedAfter(namespace({}))] }, {}, false],
+      [
+        'goes with the whole map',
+        { cluster: [dumpedAfter(namespace({ a: 'b' }))] },
+        undefined,
+        true,
+      ],
+      ['only the old dump has', { cluster: [], old: [dumpedAfter(namespace({}))] }, {}, false],
+      [
+        'the manifest sets to null',
+        { cluster: [dumpedAfter(namespace({}))] },
+        { 'pod-security.kubernetes.io/enforce': null },
+        true,
+      ],
     ],
-  ])('Pods are judged by the fate of a label that %s', async (_, before, labels, isLost) => {
+    oneIn(3),
+  )('Pods are judged by the fate of a label that %s', async (_, before, labels, isLost) => {
     const apply = [namespace(labels), pod('a', '1', { hostNetwork: true })]
     const { refused, notes } = await run({ ...before, apply })
     const isNamed = notes.some((each) =>

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import type { ScanInput } from '#shared/tools/scan/input.ts'
 import type { ScanReport } from '#shared/tools/scan/report.ts'
 import { IS_FULL } from '#test/runner/full.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { fleetManifests, fleetPolicies } from '../fleet.ts'
 import { object, pod } from '../objects.ts'
 import { about, binding, policy, scanned, yamlOf } from '../scanned.ts'
@@ -45,33 +46,36 @@ const numbers = (count: number, last: number) => JSON.stringify([...Array(count)
 const long = (last: string) => JSON.stringify('x'.repeat(600) + last)
 
 describe('an object does not get the result of earlier ones that differ in', () => {
-  test.each([
-    ['a value', 'spec.a == 1', '{"a": 1}', '{"a": 2}'],
-    ['the type of a value', 'spec.a == 1', '{"a": 1}', '{"a": "1"}'],
-    ['int against double', 'type(spec.a) == int', '{"a": 1}', '{"a": 1.5}'],
-    ['null against absent', '!has(spec.a)', '{}', '{"a": null}'],
-    ['a map against a list', 'type(spec.a) == map', '{"a": {}}', '{"a": []}'],
-    ['the number of keys', 'size(spec) == 1', '{"a": 1}', '{"a": 1, "b": 1}'],
-    ['the name of a key', "spec.all(k, k != 'b')", '{"a": 1}', '{"b": 1}'],
-    ['a key that is tested with in', "!('b' in spec)", '{"a": 1}', '{"b": 1}'],
-    ['an optional field', 'spec.?b.orValue(1) == 1', '{"a": 1}', '{"b": 2}'],
-    ['a computed key', 'spec[spec.k] == 1', '{"k": "a", "a": 1}', '{"k": "b", "a": 1, "b": 2}'],
-    ['a key that objects inherit', '!has(spec.constructor)', '{}', '{"constructor": 1}'],
-    ['a key called length', 'spec.length == 1', '{"length": 1}', '{"length": 2}'],
-    ['the length of a list', 'spec.all(n, n == 1)', '[1]', '[1, 2]'],
-    ['an item that a function reads', 'spec.sum() == 3', '[1, 2]', '[1, 3]'],
-    ['an item of a joined list', '!(3 in spec + [0])', '[1, 2]', '[1, 3]'],
-    ['the order of a list', 'spec.isSorted()', '[1, 2]', '[2, 1]'],
+  testVariants(
     [
-      'what an equality compares',
-      'spec.a == spec.b',
-      '{"a": [{"x": 1}], "b": [{"x": 1}]}',
-      '{"a": [{"x": 1}], "b": [{"x": 2}]}',
+      ['a value', 'spec.a == 1', '{"a": 1}', '{"a": 2}'],
+      ['the type of a value', 'spec.a == 1', '{"a": 1}', '{"a": "1"}'],
+      ['int against double', 'type(spec.a) == int', '{"a": 1}', '{"a": 1.5}'],
+      ['null against absent', '!has(spec.a)', '{}', '{"a": null}'],
+      ['a map against a list', 'type(spec.a) == map', '{"a": {}}', '{"a": []}'],
+      ['the number of keys', 'size(spec) == 1', '{"a": 1}', '{"a": 1, "b": 1}'],
+      ['the name of a key', "spec.all(k, k != 'b')", '{"a": 1}', '{"b": 1}'],
+      ['a key that is tested with in', "!('b' in spec)", '{"a": 1}', '{"b": 1}'],
+      ['an optional field', 'spec.?b.orValue(1) == 1', '{"a": 1}', '{"b": 2}'],
+      ['a computed key', 'spec[spec.k] == 1', '{"k": "a", "a": 1}', '{"k": "b", "a": 1, "b": 2}'],
+      ['a key that objects inherit', '!has(spec.constructor)', '{}', '{"constructor": 1}'],
+      ['a key called length', 'spec.length == 1', '{"length": 1}', '{"length": 2}'],
+      ['the length of a list', 'spec.all(n, n == 1)', '[1]', '[1, 2]'],
+      ['an item that a function reads', 'spec.sum() == 3', '[1, 2]', '[1, 3]'],
+      ['an item of a joined list', '!(3 in spec + [0])', '[1, 2]', '[1, 3]'],
+      ['the order of a list', 'spec.isSorted()', '[1, 2]', '[2, 1]'],
+      [
+        'what an equality compares',
+        'spec.a == spec.b',
+        '{"a": [{"x": 1}], "b": [{"x": 1}]}',
+        '{"a": [{"x": 1}], "b": [{"x": 2}]}',
+      ],
+      ['what is formatted', "'%s'.format([spec]) == '[1]'", '[1]', '[2]'],
+      ['the end of a long text', "spec.endsWith('a')", long('a'), long('b')],
+      ['the end of a long list', 'spec.all(n, n < 2)', numbers(600, 1), numbers(600, 2)],
     ],
-    ['what is formatted', "'%s'.format([spec]) == '[1]'", '[1]', '[2]'],
-    ['the end of a long text', "spec.endsWith('a')", long('a'), long('b')],
-    ['the end of a long list', 'spec.all(n, n < 2)', numbers(600, 1), numbers(600, 2)],
-  ])('%s', async (_, expression, alike, other) => {
+    oneIn(3),
+  )('%s', async (_, expression, alike, other) => {
     const variables = [{ name: 'spec', expression: 'object.spec' }]
     const rules = ['object', 'variables'].map((root) =>
       policy(root, expression.replaceAll('spec', `${root}.spec`), { variables }),

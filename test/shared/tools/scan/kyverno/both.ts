@@ -10,6 +10,7 @@ import { SEAL_TTL_MS } from '#shared/limits/seal.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import { AUDIT_FAILED_OPEN, AUDIT_FINDINGS } from '#shared/policy/decide.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
+import { ANY_REACH } from '#shared/policy/types.ts'
 import { secretKeyRing } from '#shared/seal/keyring.ts'
 import { createKyvernoJudge } from '#shared/tools/scan/kyverno/judge.ts'
 import type { ScannedObject } from '#shared/tools/scan/report.ts'
@@ -25,7 +26,7 @@ export interface Scene {
   /** The stored versions, by name. */
   old?: JsonObject[]
   user?: UserInfo
-  cluster?: { pin: string; trialUntilDeny?: boolean | undefined; dropsSuppliedDigests?: boolean }
+  cluster?: { pin: string }
   load?: LoadOptions
   live: Live
 }
@@ -62,8 +63,6 @@ export async function playInEngine(scene: Scene): Promise<Verdicts> {
     callFor({
       scope,
       pin: getPinScope(scene.cluster ?? {}),
-      dropsSuppliedDigests: scene.cluster?.dropsSuppliedDigests,
-      trialUntilDeny: scene.cluster?.trialUntilDeny,
     })
   const verdicts: Verdicts = {}
   for (const written of scene.objects) {
@@ -139,5 +138,5 @@ function summarizeFindings({ findings }: ScannedObject): string[] {
 }
 
 function getLoadOptions({ load }: Scene): LoadOptions {
-  return { ...load, defaultNamespace: NAMESPACE }
+  return { exceptions: ANY_REACH, ...load, defaultNamespace: NAMESPACE }
 }

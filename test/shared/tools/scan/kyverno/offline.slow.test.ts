@@ -388,7 +388,7 @@ describe('tags that the cluster leaves as written', () => {
   const DEPLOYMENTS = { ...RULE, apiGroups: ['apps'], resources: ['deployments'] }
 
   test.each([
-    { cluster: {}, rule: DEPLOYMENTS, verdict: 'unknown' },
+    { cluster: { pin: 'workloads' }, rule: DEPLOYMENTS, verdict: 'unknown' },
     { cluster: { pin: 'pods' }, rule: RULE, verdict: 'unknown' },
     { cluster: { pin: 'pods' }, rule: DEPLOYMENTS, verdict: 'fail' },
     { cluster: { mode: 'audit' }, rule: DEPLOYMENTS, verdict: 'unknown' },

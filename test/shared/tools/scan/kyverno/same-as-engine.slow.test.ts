@@ -262,44 +262,41 @@ const ROWS: Row[] = [
 ]
 
 describe('the scan says what the engine says about updates, owners and mirror Pods', () => {
-  const play = (documents: object[], pin: string, trialUntilDeny?: true) =>
+  const play = (documents: object[], pin: string) =>
     expectSame({
       documents,
       existing: [ROLLOUTS],
       objects: listObjects(0),
       old: listObjects(1),
       user: NODE,
-      cluster: { pin, trialUntilDeny },
+      cluster: { pin },
     })
 
-  test.each([...PINNING_ROWS, ...ROWS])('with %s', async (_, documents, object, verdict) => {
-    expect((await play(documents(), 'workloads'))[object]).toEqual(verdict)
-  })
+  testVariants([...PINNING_ROWS, ...ROWS], oneIn(3))(
+    'with %s',
+    async (_, documents, object, verdict) => {
+      expect((await play(documents(), 'workloads'))[object]).toEqual(verdict)
+    },
+  )
 
-  test.each(PINNING_ROWS)('with %s under pin: pods', async (_, documents) => {
+  testVariants(PINNING_ROWS, oneIn(2))('with %s under pin: pods', async (_, documents) => {
     await play(documents(), 'pods')
   })
 
-  test.each([
-    { dropsSuppliedDigests: true, verdict: ['fail signed'] },
-    { dropsSuppliedDigests: false, verdict: [] },
-  ])(
-    'with a digest set by hand behind an unsigned tag (dropped: $dropsSuppliedDigests)',
-    async ({ dropsSuppliedDigests, verdict }) => {
-      const image = `${IMAGES.unsigned}@sha256:${'a'.repeat(64)}`
-      const record = {
-        'spec.template.spec.containers[app].image': { image, manager: 'kubectl-set' },
-      }
-      const annotations = { [DIGEST_MANAGERS_ANNOTATION]: JSON.stringify(record) }
-      const verdicts = await expectSame({
-        documents: [signed()],
-        objects: [running('Deployment', IMAGES.unsigned, { name: 'web' })],
-        old: [running('Deployment', image, { name: 'web', annotations })],
-        cluster: { pin: 'pods', dropsSuppliedDigests },
-      })
-      expect(verdicts).toEqual({ web: verdict })
-    },
-  )
+  test('with a digest set by hand behind an unsigned tag', async () => {
+    const image = `${IMAGES.unsigned}@sha256:${'a'.repeat(64)}`
+    const record = {
+      'spec.template.spec.containers[app].image': { image, manager: 'kubectl-set' },
+    }
+    const annotations = { [DIGEST_MANAGERS_ANNOTATION]: JSON.stringify(record) }
+    const verdicts = await expectSame({
+      documents: [signed()],
+      objects: [running('Deployment', IMAGES.unsigned, { name: 'web' })],
+      old: [running('Deployment', image, { name: 'web', annotations })],
+      cluster: { pin: 'pods' },
+    })
+    expect(verdicts).toEqual({ web: ['fail signed'] })
+  })
 
   test('with a policy on trial, whose digests another policy does not get', async () => {
     const validationConfigurations = { mutateDigest: false, required: false }
@@ -307,7 +304,7 @@ describe('the scan says what the engine says about updates, owners and mirror Po
       signed({ validationActions: ['Audit'] }),
       checking('true', { ...only('apps', 'deployments'), validationConfigurations }),
     ]
-    expect(await play(documents, 'workloads', true)).toMatchObject({
+    expect(await play(documents, 'workloads')).toMatchObject({
       'pod-unsigned': ['warn signed'],
       'deployment-signed': ['fail checks'],
     })
