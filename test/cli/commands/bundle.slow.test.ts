@@ -34,10 +34,10 @@ const bundle = (...args: string[]) =>
   countersign(['bundle', '--config', at('countersign.yaml'), ...args], { env: CREDENTIALS })
 const make = (...args: string[]) =>
   bundle('--key', at('policies.key'), '--out', at('out/prod.json'), ...args)
-const check = (...args: string[]) => bundle('--check', at('out/prod.json'), ...args)
+const check = (...args: string[]) => bundle('--inspect', at('out/prod.json'), ...args)
 
 describe('bundle', () => {
-  test('writes what --check finds good, and both say what is in it', async () => {
+  test('writes what --inspect finds good, and both say what is in it', async () => {
     const made = await make('--sequence', '7', '--expires-in', '30d', '--output', 'json')
     expect([made.code, made.err]).toEqual([0, ''])
     const data = JSON.parse(made.out)
@@ -66,16 +66,6 @@ describe('bundle', () => {
     expect(out).toContain(data.bundle)
   })
 
-  test('a signed bundle opens although the config now refuses a variable in it', async () => {
-    const policy = forbids('latest')
-    policy.spec.validations.push({ expression: `request.namespace != '\${HOME}'` })
-    await project({ policies: [policy], members: { defaults: '0.7' } })
-    expect(await make()).toMatchObject({ code: 0, err: expect.stringContaining('Flux variable') })
-    await project({ policies: [policy], members: { defaults: '0.8' } })
-    expect(await check()).toMatchObject({ code: 0 })
-    expect(await make()).toMatchObject({ code: 2, err: expect.stringContaining('Flux variable') })
-  })
-
   test('says that nothing checks the policies, and what to run before and after', async () => {
     const { out } = await make()
     expect(out.trimEnd().split('\n').at(-1)).toBe(
@@ -85,11 +75,7 @@ describe('bundle', () => {
 
   test.each([
     ['is carried apart from the others for a controller that audits', { audit: true }, ['later']],
-    [
-      'is left out if no controller audits, so that older functions take the bundle',
-      { sync: true },
-      [],
-    ],
+    ['is left out if no controller audits', { sync: true }, []],
   ])('a policy for the background only %s', async (_, tasks, carried) => {
     const controller = { server: 'https://api.shop.test', tokenEnv: 'KUBE', ...tasks }
     const later = forbids('b', { evaluation: { admission: { enabled: false } } }, 'later')
@@ -178,7 +164,7 @@ describe('bundle', () => {
   })
 })
 
-describe('bundle --check', () => {
+describe('bundle --inspect', () => {
   test.each<[string, (text: string) => string, RegExp]>([
     [
       'that was changed',
@@ -214,7 +200,7 @@ describe('bundle --check', () => {
   })
 
   test('of what has no end says no as well', async () => {
-    const { code, out } = await bundle('--check', '/dev/zero')
+    const { code, out } = await bundle('--inspect', '/dev/zero')
     expect(code).toBe(1)
     expect(out).toContain(
       '/dev/zero has more bytes than its reported size; functions read at most 4194304',
@@ -222,7 +208,7 @@ describe('bundle --check', () => {
   })
 
   test('of a folder is bad input', async () => {
-    const { code, err } = await bundle('--check', folder)
+    const { code, err } = await bundle('--inspect', folder)
     expect(code).toBe(2)
     expect(err).toMatch(/cannot read .*: is a folder/)
   })
@@ -268,7 +254,7 @@ describe('bundle with a key in KMS', () => {
     ['nobody', /KMS GetPublicKey of alias\/nobody/],
     ['ECC_NIST_EDWARDS25519', /an Ed25519 key, and KMS signs at most 4096 bytes/],
   ])('%s cannot', async (alias, message) => {
-    const many = Array.from({ length: 9 }, (_, index) => forbids('latest', {}, `p${index}`))
+    const many = Array.from({ length: 9 }, (_, index) => forbids(`tag-${index}`, {}, `p${index}`))
     await withKms(alias, { policies: many })
     const { code, err } = await sign()
     expect(code).toBe(2)

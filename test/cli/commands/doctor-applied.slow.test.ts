@@ -3,6 +3,7 @@ import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { parseAllDocuments } from 'yaml'
 import { tracing } from '#test/fakes/pod-mutations.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { DRY_RUN_SAYS } from '#test/sentences/sync.ts'
 import { countersign } from '../harness.ts'
 import {
@@ -68,11 +69,14 @@ describe('doctor, while policies change', () => {
     ],
   }
 
-  test.each<[string, (webhooks: object[]) => object[], RegExp]>([
-    ['as generated', (all) => all, /^ok/],
-    ['after the pin', (all) => all.toReversed(), /^fail.*after images are pinned.*out of order/],
-    ['twice', (all) => [all[0]!, ...all], /^fail: the webhooks run "b" more than once$/],
-  ])('sees MutatingPolicies run %s', async (_, change, expected) => {
+  testVariants<[string, (webhooks: object[]) => object[], RegExp]>(
+    [
+      ['as generated', (all) => all, /^ok/],
+      ['after the pin', (all) => all.toReversed(), /^fail.*after images are pinned.*out of order/],
+      ['twice', (all) => [all[0]!, ...all], /^fail: the webhooks run "b" more than once$/],
+    ],
+    oneIn(2),
+  )('sees MutatingPolicies run %s', async (_, change, expected) => {
     const mutations = ['b', 'shop/a', 'lab/a'].map((key) => JSON.stringify(tracing(key)))
     const pinning = POLICY.replace('mutateDigest: false', 'mutateDigest: true')
     await writeFile(
@@ -90,112 +94,81 @@ describe('doctor, while policies change', () => {
     })
   })
 
-  const MANY = Array.from({ length: 20 }, (_, index) => `p${index}`).join(' ')
-  const APPLICABLE = 'ok: all local policies are deployed: their webhooks can be applied'
+  const LONG = Array.from({ length: 8 }, (_, index) => `p${index}`).join(' ')
   const DEPLOYABLE = 'ok: the webhooks name all local policies'
-  const LACKS_B =
-    'fail: not deployed: "b"; webhooks generated from the local files would deny everything'
-  const UNASKED_B = 'warn: no validating webhook covers "b"'
-  const stillNames = (name: string) =>
-    `fail: the webhooks name "${name}", which the local files do not have`
-  const DENYING =
-    'fail: the webhooks name "b", which the functions do not have, so they deny everything'
-
-  // In the cluster, in the functions, in the files; then what "names" and "applied" say.
-  test.each([
-    ['nothing is to be done', 'a shop/b', 'a shop/b', 'a shop/b', undefined, DEPLOYABLE],
-    ['a new policy is deployed first', 'a', 'a', 'a b', LACKS_B, UNASKED_B],
-    ['one among many is new', MANY, MANY, `${MANY} b`, LACKS_B, UNASKED_B],
-    ['a deployed policy is not enforced yet', 'a', 'a b', 'a b', undefined, UNASKED_B],
-    ['a removal is applied first', 'a b', 'a b', 'a', APPLICABLE, stillNames('b')],
-    ['an applied removal can be deployed', 'a', 'a b', 'a', APPLICABLE, DEPLOYABLE],
-    ['a rename has no order in one step', 'a', 'a', 'b', LACKS_B, stillNames('a')],
-    ['a move into a namespace is a rename', 'b', 'b', 'shop/b', LACKS_B, stillNames('b')],
-    ['a removal was deployed too early', 'a b', 'a', 'a', undefined, DENYING],
-    ['a new policy was applied too early', 'a b', 'a', 'a b', LACKS_B, DENYING],
-  ])('says that %s', async (_, cluster, functions, files, ...expected) => {
-    await havePolicies(cluster)
-    const applied = await webhooks()
-    await havePolicies(functions)
-    const endpoint = await deploy()
-    await havePolicies(files)
-    const { of } = await doctorWith(endpoint, applied)
-    const said = [of('names'), of('applied')].map((each) => each && `${each.status}: ${each.found}`)
-    expect(said).toEqual(expected)
-  })
-
-  const LONG = Array.from({ length: 40 }, (_, index) => `${'x'.repeat(200)}${index}`).join(' ')
-
-  // In the cluster, in the functions, in the files; then what "names", "applied" and "coverage" say.
-  test.each([
-    ['is in order', LONG, LONG, LONG, undefined, 'ok', 'ok'],
-    ['would be lost by a deployment', LONG, LONG, `a ${LONG}`, 'fail', 'fail', 'warn'],
-    ['was lost by a deployment', LONG, `a ${LONG}`, `a ${LONG}`, undefined, 'fail', 'warn'],
-    ['is not yet known after a removal', 'a', `a ${LONG}`, LONG, 'fail', 'fail', 'fail'],
-  ])('says that a short name %s', async (_, cluster, functions, files, ...expected) => {
-    await havePolicies(cluster)
-    const applied = await webhooks()
-    await havePolicies(functions)
-    const endpoint = await deploy()
-    await havePolicies(files)
-    const { of } = await doctorWith(endpoint, applied)
-    expect(['names', 'applied', 'coverage'].map((check) => of(check)?.status)).toEqual(expected)
-  })
-
   const STALE = expect.stringMatching(/^warn: the webhooks were not generated from the local files/)
   const ACCEPTED = 'ok: the functions accept the webhooks of the local files: they can be applied'
+  const dropHashes = (applied: string) => applied.replace(/\/[\w-]+\.hash\.countersign\.dev/g, '')
 
-  /** Like `havePolicies`; a first word `deny` leaves `staleWebhooks: evaluate` out of the config. */
-  async function haveFiles(keys: string): Promise<void> {
-    const setting = keys.startsWith('deny ') ? '' : 'staleWebhooks: evaluate\n'
-    await writeFile(path.join(folder, 'countersign.yaml'), setting + CONFIG)
-    await havePolicies(keys.replace(/^deny /, ''))
-  }
-
-  test.each([
-    ['nothing is to be done', 'a shop/b', 'a shop/b', 'a shop/b', undefined, DEPLOYABLE],
-    ['a rename can begin with either step', 'a', 'a', 'b', ACCEPTED, STALE],
-    ['a deployed rename only needs a sync', 'a', 'b', 'b', undefined, STALE],
-    ['an applied rename only needs a deployment', 'b', 'a', 'b', ACCEPTED, DEPLOYABLE],
-    ['webhooks without hashes need a sync', 'deny a', 'a', 'a', undefined, STALE],
-    ['functions that still deny need the old order', 'a b', 'deny a', 'a b', LACKS_B, DENYING],
-  ])('says under evaluate that %s', async (_, cluster, functions, files, ...expected) => {
-    await haveFiles(cluster)
-    const applied = await webhooks()
-    await haveFiles(functions)
+  // In the cluster, in the functions, in the files; then what "names" and "applied" say. A first word
+  // `stored` stands for URLs without hashes.
+  testVariants(
+    [
+      ['nothing is to be done', 'a shop/b', 'a shop/b', 'a shop/b', undefined, DEPLOYABLE],
+      ['a rename can begin with either step', 'a', 'a', 'b', ACCEPTED, STALE],
+      ['a deployed rename only needs a sync', 'a', 'b', 'b', undefined, STALE],
+      ['an applied rename only needs a deployment', 'b', 'a', 'b', ACCEPTED, DEPLOYABLE],
+      ['webhooks without hashes need a sync', 'stored a', 'a', 'a', undefined, STALE],
+      ['a short name is in order', LONG, LONG, LONG, undefined, DEPLOYABLE],
+      ['a new short name can be applied first', LONG, LONG, `a ${LONG}`, ACCEPTED, STALE],
+      [
+        'a lost short name without hashes needs a sync',
+        `stored ${LONG}`,
+        'a',
+        'a',
+        undefined,
+        STALE,
+      ],
+    ],
+    oneIn(2),
+  )('says that %s', async (_, cluster, functions, files, ...expected) => {
+    await havePolicies(cluster.replace(/^stored /, ''))
+    const applied = cluster.startsWith('stored ') ? dropHashes(await webhooks()) : await webhooks()
+    await havePolicies(functions)
     const endpoint = await deploy()
-    await haveFiles(files)
+    await havePolicies(files)
     const { of } = await doctorWith(endpoint, applied)
     const said = [of('names'), of('applied')].map((each) => each && `${each.status}: ${each.found}`)
     expect(said).toEqual(expected)
     expect(of('coverage')?.status).toBe('ok')
-    expect(of('stale webhooks')).toBeUndefined()
   })
 
-  test('fails for functions that take the hashes in a URL for a name', async () => {
-    const rewrite = (url: string) => url.replace('.hash.countersign.dev', '')
-    await haveFiles('deny a')
-    const older = await deploy({ rewrite })
-    await haveFiles('a')
-    expect((await doctor(older)).of('stale webhooks')?.status).toBe('fail')
+  test('fails for a stored webhook without hashes whose MutatingPolicy the functions lack', async () => {
+    const have = (key: string) =>
+      writeFile(path.join(folder, 'policies/names.yaml'), JSON.stringify(tracing(key)))
+    await have('gone')
+    const applied = dropHashes(await webhooks())
+    await have('kept')
+    expect((await doctorWith(await deploy(), applied)).of('applied')).toMatchObject({
+      status: 'fail',
+      found: expect.stringContaining('"gone", which the functions do not have'),
+    })
   })
 
-  test.each([
-    ['a list in JSON', 'ok', () => webhooks('-o', 'json')],
-    ['calls of a Service', 'ok', () => webhooks('--service', 'edge/door')],
-    ['files of the API server', 'ok', () => webhooks('--flavour', 'static')],
+  test('fails for functions that explain nothing, and says to deploy them', async () => {
+    const { of } = await doctor(await deploy({ rewrite: (url) => url.replace('explain', 'other') }))
+    expect(of('validate')).toMatchObject({ status: 'fail', fix: expect.stringMatching(/^deploy/) })
+  })
+
+  testVariants(
     [
-      'a URL without names',
-      'ok',
-      async () => (await webhooks()).replace('validate/names', 'validate'),
+      ['a list in JSON', 'ok', () => webhooks('-o', 'json')],
+      ['calls of a Service', 'ok', () => webhooks('--service', 'edge/door')],
+      ['files of the API server', 'ok', () => webhooks('--flavour', 'static')],
+      [
+        'a URL without names',
+        'ok',
+        async () => (await webhooks()).replace('validate/names', 'validate'),
+      ],
+      [
+        'URLs of another cluster',
+        'warn',
+        async () => (await webhooks()).replaceAll('/prod/', '/lab/'),
+      ],
+      ['an empty list', 'warn', async () => '{"kind":"List","items":[]}'],
     ],
-    [
-      'URLs of another cluster',
-      'warn',
-      async () => (await webhooks()).replaceAll('/prod/', '/lab/'),
-    ],
-    ['an empty list', 'warn', async () => '{"kind":"List","items":[]}'],
-  ])('reads %s: %s', async (_, status, applied) => {
+    oneIn(2),
+  )('reads %s: %s', async (_, status, applied) => {
     const { of } = await doctorWith(await deploy(), await applied())
     expect(of('applied')?.status).toBe(status)
   })
@@ -243,11 +216,14 @@ describe('doctor, while policies change', () => {
     expect(of('applied')?.status).toBe('skip')
   })
 
-  test.each([
-    ['an empty file', ''],
-    ['other objects', POLICY],
-    ['broken YAML, without quoting it', `url: *${TOKEN}`],
-  ])('refuses %s', async (_, text) => {
+  testVariants(
+    [
+      ['an empty file', ''],
+      ['other objects', POLICY],
+      ['broken YAML, without quoting it', `url: *${TOKEN}`],
+    ],
+    oneIn(2),
+  )('refuses %s', async (_, text) => {
     const { code, err } = await doctorWith(await deploy(), text)
     expect([code, err]).toEqual([2, expect.stringContaining('--applied ')])
   })
@@ -271,10 +247,13 @@ describe('doctor, with ValidatingPolicies', () => {
     return ['--applied', `${folder}/applied`]
   }
 
-  test.each([
-    ['alone', [validating, namespaced]],
-    ['beside an image policy of the same name', [POLICY, validating, namespaced]],
-  ])('accepts their webhooks %s', async (_, documents) => {
+  testVariants(
+    [
+      ['alone', [validating, namespaced]],
+      ['beside an image policy of the same name', [POLICY, validating, namespaced]],
+    ],
+    oneIn(2),
+  )('accepts their webhooks %s', async (_, documents) => {
     await have(...documents)
     const { of, code } = await doctor(await deploy(), ...(await applyWebhooks()))
     const statuses = ['routes', 'applied', 'coverage'].map((check) => of(check)?.status)

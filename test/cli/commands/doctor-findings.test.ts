@@ -1,13 +1,9 @@
 import { expect, test } from 'vitest'
 import { checkDns } from '#cli/commands/doctor/connection.ts'
 import { diagnoseFindings } from '#cli/commands/doctor/findings.ts'
-import { readOlderProblems } from '#cli/commands/doctor/older-problems.ts'
 import { listProblems, type Problem } from '#cli/commands/doctor/problems.ts'
 import type { PolicyRecord } from '#shared/engine/messages/policy-record.ts'
 import { DOCTOR_SAYS } from '#test/sentences/status.ts'
-
-const UNVERIFIED =
-  'Policy p error: failed to evaluate policy: could not verify image a, attestor k:'
 
 const diagnose = (problems: Problem[]) =>
   [true, false].map(
@@ -40,18 +36,6 @@ test.each([
   ['an error before the policies ran', 'INTERNAL' as const, undefined],
 ])('doctor fails on %s', (_, error, refusal) => {
   expect(diagnose(listProblems({ policies: [], error }, refusal))).toEqual(['fail', 'fail'])
-})
-
-test.each([
-  ['fail', 'a key that KMS lacks', `${UNVERIFIED} GetPublicKey: no such key or alias`],
-  ['fail', 'a key service that is down', 'Policy p error: the key service is unavailable: …'],
-  ['fail', 'a seal that validate cannot open', 'Policy p failed: policy not evaluated'],
-  ['fail', 'an error after a rejection', `Policy o failed: unsigned; ${UNVERIFIED} answered 503`],
-  ['fail', 'a denial by no policy', 'annotations not present on object, image verification failed'],
-  ['warn', 'a field that the test Pod lacks', 'Policy p error: …: no such key: labels'],
-  ['warn', 'a policy that failed open', 'Policy p not applied: match condition a: …'],
-])('with the functions of an earlier release, doctor says %s of %s', (status, _, text) => {
-  expect(diagnose(readOlderProblems([text]))).toEqual([status, status])
 })
 
 test('a host behind a proxy is not looked up', async () => {

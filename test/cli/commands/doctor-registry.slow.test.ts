@@ -2,7 +2,8 @@ import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import type { InjectedFailure } from '#cli/emulators/registry/failures.ts'
-import { createWorld, policyText, type World } from '#test/fakes/world.ts'
+import { createWorld, type PushedImage, policyText, type World } from '#test/fakes/world.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import {
   CONFIG,
   type Diagnostics,
@@ -16,9 +17,10 @@ useDoctorProject()
 
 describe('doctor with a registry', () => {
   let world: World
+  let signed: PushedImage
   beforeAll(async () => {
     world = await createWorld()
-    await world.push('shop/signed', ['release'])
+    signed = await world.push('shop/signed', ['release'])
     await world.push('shop/unsigned', [])
   })
   afterAll(() => world.close())
@@ -32,6 +34,8 @@ describe('doctor with a registry', () => {
     action?: string
     mode?: string
     isAllowed?: boolean
+    /** A policy on trial pins no tag, so only such an image reaches the registry in an image review. */
+    hasDigest?: boolean
   }
 
   async function statuses(setting: Setting, errors?: Diagnostics) {
@@ -47,16 +51,26 @@ registries: { plainHttp: [${isAllowed ? `"${host}"` : ''}] }
 `,
     )
     if (error !== undefined) world.registry.failures.add(error, { on })
-    const args = image === undefined ? [] : ['--image', `${host}/shop/${image}:1.0`]
+    const named = setting.hasDigest ? signed.pinned : `${host}/shop/${image}:1.0`
+    const args = image === undefined ? [] : ['--image', named]
     const { code, of } = await doctor(await deploy(errors), ...args)
     return [code, of('validate')?.status, of('image-review')?.status]
   }
 
-  test.each([
-    { name: 'has the image', prefix: 'shop', image: true, status: 'ok', says: 'has the image' },
-    { name: 'lacks it', prefix: 'typo', image: true, status: 'warn', says: 'typo/signed: tag 1.0' },
-    { name: 'is not asked without --image', prefix: 'shop', status: 'skip', says: 'no mirror' },
-  ])('a mirror that $name: $status', async ({ prefix, image, status, says }) => {
+  testVariants(
+    [
+      { name: 'has the image', prefix: 'shop', image: true, status: 'ok', says: 'has the image' },
+      {
+        name: 'lacks it',
+        prefix: 'typo',
+        image: true,
+        status: 'warn',
+        says: 'typo/signed: tag 1.0',
+      },
+      { name: 'is not asked without --image', prefix: 'shop', status: 'skip', says: 'no mirror' },
+    ],
+    oneIn(3),
+  )('a mirror that $name: $status', async ({ prefix, image, status, says }) => {
     const { host } = world.registry
     const mirrors = [{ origin: `${host}/upstream`, endpoints: [`${host}/${prefix}`] }]
     const registries = JSON.stringify({ plainHttp: [host], mirrors })
@@ -71,26 +85,29 @@ registries: { plainHttp: [${isAllowed ? `"${host}"` : ''}] }
   const answers = (status: number): InjectedFailure => ({ kind: 'status', status })
   const BASIC = { ...answers(401), headers: { 'www-authenticate': 'Basic realm="r"' } }
 
-  test.each<[string, string, Setting]>([
-    ['ok', 'a signed image', { image: 'signed' }],
-    ['warn', 'an unsigned image', { image: 'unsigned' }],
-    ['fail', 'an image that does not exist', { image: 'absent' }],
-    ['fail', 'a missing login', { image: 'signed', error: BASIC }],
-    ['fail', 'a refused login', { image: 'signed', error: answers(403) }],
+  testVariants<[string, string, Setting]>(
     [
-      'fail',
-      'signatures that cannot be read',
-      { image: 'signed', error: answers(500), on: /sig$/ },
+      ['ok', 'a signed image', { image: 'signed' }],
+      ['warn', 'an unsigned image', { image: 'unsigned' }],
+      ['fail', 'an image that does not exist', { image: 'absent' }],
+      ['fail', 'a missing login', { image: 'signed', error: BASIC }],
+      ['fail', 'a refused login', { image: 'signed', error: answers(403) }],
+      [
+        'fail',
+        'signatures that cannot be read',
+        { image: 'signed', error: answers(500), on: /sig$/ },
+      ],
+      ['fail', 'a host that is not allowed', { image: 'signed', isAllowed: false }],
+      ['fail', 'an error under Audit', { image: 'signed', error: BASIC, action: 'Audit' }],
+      ['fail', 'an error under Warn', { image: 'signed', error: BASIC, action: 'Warn' }],
+      ['fail', 'an error in audit mode', { image: 'signed', error: BASIC, mode: 'audit' }],
+      ['ok', 'its own image, which does not exist', {}],
+      ['warn', 'its own image, which the registry hides', { error: answers(403) }],
+      ['fail', 'its own image and a missing login', { error: BASIC }],
+      ['fail', 'its own image and a registry that is down', { error: { kind: 'down' } }],
     ],
-    ['fail', 'a host that is not allowed', { image: 'signed', isAllowed: false }],
-    ['fail', 'an error under Audit', { image: 'signed', error: BASIC, action: 'Audit' }],
-    ['fail', 'an error under Warn', { image: 'signed', error: BASIC, action: 'Warn' }],
-    ['fail', 'an error in audit mode', { image: 'signed', error: BASIC, mode: 'audit' }],
-    ['ok', 'its own image, which does not exist', {}],
-    ['warn', 'its own image, which the registry hides', { error: answers(403) }],
-    ['fail', 'its own image and a missing login', { error: BASIC }],
-    ['fail', 'its own image and a registry that is down', { error: { kind: 'down' } }],
-  ])('says %s of %s', async (status, _, setting) => {
+    oneIn(3),
+  )('says %s of %s', async (status, _, setting) => {
     const [code, validate] = await statuses(setting)
     expect([code, validate]).toEqual([status === 'fail' ? 1 : 0, status])
   })
@@ -103,11 +120,14 @@ registries: { plainHttp: [${isAllowed ? `"${host}"` : ''}] }
     expect(reviews.filter((text) => text.includes('"allowed":false'))).toEqual([])
   })
 
-  test.each<[string, Setting]>([
-    ['ok', {}],
-    ['fail', { error: answers(500) }],
-    ['fail', { error: answers(500), action: 'Audit' }],
-  ])('says %s of an image review with %j', async (status, setting) => {
+  testVariants<[string, Setting]>(
+    [
+      ['ok', {}],
+      ['fail', { error: answers(500) }],
+      ['fail', { error: answers(500), action: 'Audit', hasDigest: true }],
+    ],
+    oneIn(3),
+  )('says %s of an image review with %j', async (status, setting) => {
     const [, , review] = await statuses({ image: 'signed', on: /sig$/, ...setting })
     expect(review).toBe(status)
   })

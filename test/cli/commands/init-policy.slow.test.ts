@@ -30,7 +30,7 @@ describe('the policy of init, set to Deny', () => {
     })
   })
 
-  test.each(['simulate -f', 'scan --images'])(
+  test.each(['simulate -f', 'scan --verify-images'])(
     'has `%s` refuse an unsigned image volume',
     async (command) => {
       const { write, run, registry } = await signedProject()

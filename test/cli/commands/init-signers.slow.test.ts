@@ -21,6 +21,7 @@ import { startRegistry } from '#cli/emulators/registry/server.ts'
 import { LocalSigstore } from '#cli/emulators/sigstore/authority.ts'
 import { setDateAroundPackagedRoot } from '#test/fakes/packaged-root.ts'
 import { certificateOf, type SigningRun } from '#test/fakes/signers.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { countersign } from '../harness.ts'
 import { saved } from './saved-project.ts'
 
@@ -96,65 +97,68 @@ const byPullRequest = signIn({ trigger: 'pull_request_target' })
 const ON_TAG = `${WORKFLOWS}/build.yml@refs/tags/v1.2`
 
 describe("init with the team's signer", () => {
-  test.each<[string, string, Signer | undefined, string]>([
-    ['a key accepts its signature outside any log', BY_KEY, byTeam, 'verified'],
-    ['a key accepts its signature in a log', BY_KEY, witnessed(byTeam, sigstore), 'verified'],
-    ['a key may come from Windows', '--public-key @/windows.pub', byTeam, 'verified'],
-    ['a key rejects another key', BY_KEY, localSigner(newPair().privateKey), 'rejected'],
-    ['a key rejects an unsigned image', BY_KEY, undefined, 'rejected'],
-    ['a workflow accepts its signature', BY_WORKFLOW, signAs(RELEASE), 'verified'],
-    ['a workflow rejects another branch', BY_WORKFLOW, signAs(`${RELEASE}-test`), 'rejected'],
+  testVariants<[string, string, Signer | undefined, string]>(
     [
-      'a workflow rejects another workflow',
-      BY_WORKFLOW,
-      signAs(RELEASE.replace('release', 'test')),
-      'rejected',
+      ['a key accepts its signature outside any log', BY_KEY, byTeam, 'verified'],
+      ['a key accepts its signature in a log', BY_KEY, witnessed(byTeam, sigstore), 'verified'],
+      ['a key may come from Windows', '--public-key @/windows.pub', byTeam, 'verified'],
+      ['a key rejects another key', BY_KEY, localSigner(newPair().privateKey), 'rejected'],
+      ['a key rejects an unsigned image', BY_KEY, undefined, 'rejected'],
+      ['a workflow accepts its signature', BY_WORKFLOW, signAs(RELEASE), 'verified'],
+      ['a workflow rejects another branch', BY_WORKFLOW, signAs(`${RELEASE}-test`), 'rejected'],
+      [
+        'a workflow rejects another workflow',
+        BY_WORKFLOW,
+        signAs(RELEASE.replace('release', 'test')),
+        'rejected',
+      ],
+      [
+        'a workflow rejects another issuer',
+        BY_WORKFLOW,
+        signAs(RELEASE, 'https://issuer.example.com'),
+        'rejected',
+      ],
+      ['a workflow rejects a key', BY_WORKFLOW, witnessed(byTeam, sigstore), 'rejected'],
+      [
+        'a workflow accepts a scheduled run',
+        BY_WORKFLOW,
+        signIn({ trigger: 'schedule' }),
+        'verified',
+      ],
+      ['a workflow rejects a pull request', BY_WORKFLOW, byPullRequest, 'rejected'],
+      ['a workflow rejects another caller', BY_WORKFLOW, callFrom('stranger/shop'), 'rejected'],
+      ['owners accept a caller of theirs', BY_OWNERS, callFrom('example/web'), 'verified'],
+      ['owners reject another caller', BY_OWNERS, callFrom('stranger/shop'), 'rejected'],
+      ['owners reject a pull request', BY_OWNERS, byPullRequest, 'rejected'],
+      ['a pattern rejects another caller', BY_TAGS, callFrom('stranger/shop', ON_TAG), 'rejected'],
+      [
+        'an identity of GitLab needs no extensions',
+        `--certificate-identity-regexp ^https://gitlab.com/shop/.+$ ${GITLAB}`,
+        keylessSigner(sigstore, {
+          leaf: {
+            names: { uri: ['https://gitlab.com/shop/api//ci.yml@refs/heads/main'] },
+            issuer: 'https://gitlab.com',
+          },
+        }),
+        'verified',
+      ],
+      ...['(?i)', '(?is)', '(?si)', '(?i-s)'].map((flags): [string, string, Signer, string] => [
+        `a pattern that ignores case with ${flags} accepts the repository as it is written there`,
+        `--certificate-identity-regexp ^${flags}https://github.com/Example/Shop/.+$ ${ISSUER}`,
+        signIn({ repository: 'Example/Shop' }),
+        'verified',
+      ]),
+      ['a pattern accepts a tag', BY_TAGS, signAs(ON_TAG), 'verified'],
+      ['a pattern rejects a branch', BY_TAGS, signAs(RELEASE), 'rejected'],
+      [
+        'a pattern rejects another repository',
+        BY_TAGS,
+        signAs(ON_TAG.replace('shop', 'shop-fork')),
+        'rejected',
+      ],
     ],
-    [
-      'a workflow rejects another issuer',
-      BY_WORKFLOW,
-      signAs(RELEASE, 'https://issuer.example.com'),
-      'rejected',
-    ],
-    ['a workflow rejects a key', BY_WORKFLOW, witnessed(byTeam, sigstore), 'rejected'],
-    [
-      'a workflow accepts a scheduled run',
-      BY_WORKFLOW,
-      signIn({ trigger: 'schedule' }),
-      'verified',
-    ],
-    ['a workflow rejects a pull request', BY_WORKFLOW, byPullRequest, 'rejected'],
-    ['a workflow rejects another caller', BY_WORKFLOW, callFrom('stranger/shop'), 'rejected'],
-    ['owners accept a caller of theirs', BY_OWNERS, callFrom('example/web'), 'verified'],
-    ['owners reject another caller', BY_OWNERS, callFrom('stranger/shop'), 'rejected'],
-    ['owners reject a pull request', BY_OWNERS, byPullRequest, 'rejected'],
-    ['a pattern rejects another caller', BY_TAGS, callFrom('stranger/shop', ON_TAG), 'rejected'],
-    [
-      'an identity of GitLab needs no extensions',
-      `--certificate-identity-regexp ^https://gitlab.com/shop/.+$ ${GITLAB}`,
-      keylessSigner(sigstore, {
-        leaf: {
-          names: { uri: ['https://gitlab.com/shop/api//ci.yml@refs/heads/main'] },
-          issuer: 'https://gitlab.com',
-        },
-      }),
-      'verified',
-    ],
-    ...['(?i)', '(?is)', '(?si)', '(?i-s)'].map((flags): [string, string, Signer, string] => [
-      `a pattern that ignores case with ${flags} accepts the repository as it is written there`,
-      `--certificate-identity-regexp ^${flags}https://github.com/Example/Shop/.+$ ${ISSUER}`,
-      signIn({ repository: 'Example/Shop' }),
-      'verified',
-    ]),
-    ['a pattern accepts a tag', BY_TAGS, signAs(ON_TAG), 'verified'],
-    ['a pattern rejects a branch', BY_TAGS, signAs(RELEASE), 'rejected'],
-    [
-      'a pattern rejects another repository',
-      BY_TAGS,
-      signAs(ON_TAG.replace('shop', 'shop-fork')),
-      'rejected',
-    ],
-  ])('%s', async (_, flags, signer, verdict) => {
+    oneIn(2),
+  )('%s', async (_, flags, signer, verdict) => {
     const registry = await startRegistry()
     onTestFinished(() => registry.close())
     await pushSigned(registry.url, signer)
@@ -221,11 +225,14 @@ describe("init with the team's signer", () => {
     },
   )
 
-  test.each([
-    [BY_KMS, ARN],
-    ['--public-key awskms:///alias/release --region eu-west-1', 'alias/release'],
-    [`--public-key awskms:///alias/release --images ${ECR}/*`, 'alias/release'],
-  ])("with %s, the roles may read that key, in the key's region", async (flags, key) => {
+  testVariants(
+    [
+      [BY_KMS, ARN],
+      ['--public-key awskms:///alias/release --region eu-west-1', 'alias/release'],
+      [`--public-key awskms:///alias/release --images ${ECR}/*`, 'alias/release'],
+    ],
+    oneIn(2),
+  )("with %s, the roles may read that key, in the key's region", async (flags, key) => {
     const deployment = await (await init(`${TARGETS.terraform} ${flags}`)).load()
     const { region, functions } = describeRequirements(deployment)
     const grants = functions.mutate?.permissions.filter(({ purpose }) => purpose === 'signing-keys')
@@ -244,10 +251,13 @@ describe("init with the team's signer", () => {
 })
 
 describe('init --registry-login', () => {
-  test.each([
-    ['the right password', 's3cr$t #1', 'verified'],
-    ['a wrong password', 'other', 'inconclusive'],
-  ])('saves %s where the config reads it', async (_, password, verdict) => {
+  testVariants(
+    [
+      ['the right password', 's3cr$t #1', 'verified'],
+      ['a wrong password', 'other', 'inconclusive'],
+    ],
+    oneIn(2),
+  )('saves %s where the config reads it', async (_, password, verdict) => {
     const open = await startRegistry()
     const locked = await startRegistry({
       auth: { kind: 'basic', username: 'robot$shop', password: 's3cr$t #1' },
@@ -269,15 +279,10 @@ describe('init --registry-login', () => {
     expect(out).not.toContain('without a login')
   })
 
-  test.each([
-    "it's",
-    "'",
-    "''a''",
-    `"'"`,
-    `'"'"'`,
-    "'$HOME `echo a` \\n & # %s",
-    "two'\nOTHER='lines\n",
-  ])('saves the password %j so that deploy and a shell read it back', async (password) => {
+  testVariants(
+    ["it's", "'", "''a''", `"'"`, `'"'"'`, "'$HOME `echo a` \\n & # %s", "two'\nOTHER='lines\n"],
+    oneIn(2),
+  )('saves the password %j so that deploy and a shell read it back', async (password) => {
     const { out, folder } = await init(`${TARGETS.server} --registry-login quay.io`)
     const shell = (script: string, env = {}) =>
       execFileSync('/bin/sh', ['-ec', script], { cwd: folder, env }).toString()
@@ -336,83 +341,94 @@ describe('init --registry-login', () => {
   )
 })
 
-test.each([
-  `^https://gitlab\\.com/shop/.*$ ${GITLAB}`,
-  `^https://gitlab\\.com/(shop\\.io|shop-labs)/api//.*$ ${GITLAB}`,
-  `^https://buildkite\\.com/shop/.*$ ${BUILDKITE}`,
-  '^https://gitlab\\.shop\\.test/.*$ --certificate-oidc-issuer https://gitlab.shop.test',
-])('init accepts the pattern %s, which names an owner or a private site', async (flags) => {
+testVariants(
+  [
+    `^https://gitlab\\.com/shop/.*$ ${GITLAB}`,
+    `^https://gitlab\\.com/(shop\\.io|shop-labs)/api//.*$ ${GITLAB}`,
+    `^https://buildkite\\.com/shop/.*$ ${BUILDKITE}`,
+    '^https://gitlab\\.shop\\.test/.*$ --certificate-oidc-issuer https://gitlab.shop.test',
+  ],
+  oneIn(2),
+)('init accepts the pattern %s, which names an owner or a private site', async (flags) => {
   const { code, err } = await init(`--certificate-identity-regexp ${flags}`)
   expect(code, err).toBe(0)
 })
 
-test.each([
-  ['--public-key @/plain.key', 'is a private key'],
-  ['--public-key @/cosign.key', 'cosign public-key --key'],
-  ['--public-key @/missing.pub', 'missing.pub'],
-  ['--public-key @/root.json', 'no PEM block'],
-  ['--public-key @/two.pub', '2 PEM blocks'],
-  ['--public-key @/damaged.pub', 'public key'],
-  ['--public-key awskms://alias/release', 'three slashes'],
-  ['--public-key awskms:///alias/release', 'or add --region'],
-  [`${TARGETS.cloudflare} --images ${ECR}/* --public-key awskms:///alias/release`, 'by its ARN'],
-  ['--public-key hashivault://release', 'cosign public-key --key hashivault://release'],
-  ['--public-key k8s://shop/cosign', 'Kubernetes Secrets are not read'],
-  ['--key @/cosign.pub', 'give it with --public-key'],
-  ['--key=awskms:///alias/release', 'give it with --public-key'],
-  [`${BY_KEY} --local-key`, 'cannot be used with'],
-  [`${BY_WORKFLOW} --key`, 'cannot be used with'],
-  [`${BY_KEY} ${BY_WORKFLOW}`, 'cannot be used with'],
-  [`${BY_WORKFLOW} --certificate-identity-regexp ^a$`, 'cannot be used with'],
-  [`${BY_KEY} --example key`, 'cannot be used with'],
-  [ISSUER, 'Add --certificate-identity'],
-  [`--certificate-identity ${RELEASE}`, `give ${GITHUB_ISSUER}`],
-  [`${BY_WORKFLOW}/`, `give ${GITHUB_ISSUER}`],
-  [`--certificate-identity ${WORKFLOWS}/* ${ISSUER}`, 'use --certificate-identity-regexp'],
-  [`--certificate-identity https://github.com/example/shop ${ISSUER}`, `such as ${RELEASE}`],
-  [`--certificate-identity ${WORKFLOWS}/release.yaml ${ISSUER}`, `such as ${RELEASE}`],
-  [`--certificate-identity-regexp ^https://github.com/example ${ISSUER}`, 'end it with $'],
-  [`--certificate-identity-regexp example/shop/.*$ ${ISSUER}`, 'Start it with ^'],
-  [`--certificate-identity-regexp ^${RELEASE}|tags/.*$ ${ISSUER}`, 'inside parentheses'],
-  [`--certificate-identity-regexp ^(?=a).*$ ${ISSUER}`, 'not RE2'],
+testVariants(
   [
-    `--certificate-identity-regexp ^https://github.com/example/shop/ ${ISSUER}`,
-    'example/shop/\\.github/workflows/[^@]+@',
+    ['--public-key @/plain.key', 'is a private key'],
+    ['--public-key @/cosign.key', 'cosign public-key --key'],
+    ['--public-key @/missing.pub', 'missing.pub'],
+    ['--public-key @/root.json', 'no PEM block'],
+    ['--public-key @/two.pub', '2 PEM blocks'],
+    ['--public-key @/damaged.pub', 'public key'],
+    ['--public-key awskms://alias/release', 'three slashes'],
+    ['--public-key awskms:///alias/release', 'or add --region'],
+    [`${TARGETS.cloudflare} --images ${ECR}/* --public-key awskms:///alias/release`, 'by its ARN'],
+    ['--public-key hashivault://release', 'cosign public-key --key hashivault://release'],
+    ['--public-key k8s://shop/cosign', 'Kubernetes Secrets are not read'],
+    ['--key @/cosign.pub', "unknown option '--key'"],
+    [`${BY_KEY} --local-key`, 'cannot be used with'],
+    [`${BY_WORKFLOW} --local-key`, 'cannot be used with'],
+    [`${BY_KEY} ${BY_WORKFLOW}`, 'cannot be used with'],
+    [`${BY_WORKFLOW} --certificate-identity-regexp ^a$`, 'cannot be used with'],
+    [`${BY_KEY} --example key`, 'cannot be used with'],
+    [ISSUER, 'Add --certificate-identity'],
+    [`--certificate-identity ${RELEASE}`, `give ${GITHUB_ISSUER}`],
+    [`${BY_WORKFLOW}/`, `give ${GITHUB_ISSUER}`],
+    [`--certificate-identity ${WORKFLOWS}/* ${ISSUER}`, 'use --certificate-identity-regexp'],
+    [`--certificate-identity https://github.com/example/shop ${ISSUER}`, `such as ${RELEASE}`],
+    [`--certificate-identity ${WORKFLOWS}/release.yaml ${ISSUER}`, `such as ${RELEASE}`],
+    [`--certificate-identity-regexp ^https://github.com/example ${ISSUER}`, 'end it with $'],
+    [`--certificate-identity-regexp example/shop/.*$ ${ISSUER}`, 'Start it with ^'],
+    [`--certificate-identity-regexp ^${RELEASE}|tags/.*$ ${ISSUER}`, 'inside parentheses'],
+    [`--certificate-identity-regexp ^(?=a).*$ ${ISSUER}`, 'not RE2'],
+    [
+      `--certificate-identity-regexp ^https://github.com/example/shop/ ${ISSUER}`,
+      'example/shop/\\.github/workflows/[^@]+@',
+    ],
+    [`--certificate-identity-regexp ^.*$ ${ISSUER}`, 'would trust strangers'],
+    [`--certificate-identity-regexp ^https://github.com/.*$ ${ISSUER}`, 'would trust strangers'],
+    [
+      `--certificate-identity-regexp ^https://github.com/example.*$ ${ISSUER}`,
+      'would trust strangers',
+    ],
+    [
+      `--certificate-identity-regexp ^https://github.com/example/*.*$ ${ISSUER}`,
+      'would trust strangers',
+    ],
+    [`--certificate-identity-regexp ^https://gitlab\\.com/.*$ ${GITLAB}`, 'gitlab\\.com/OWNER/'],
+    [`--certificate-identity-regexp ^https://gitlab\\.com/shop.*$ ${GITLAB}`, 'trust strangers'],
+    [
+      `--certificate-identity-regexp ^https://gitlab\\.com/.+/api//.*$ ${GITLAB}`,
+      'trust strangers',
+    ],
+    [`--certificate-identity-regexp ^https://.*$ ${GITLAB}`, 'trust strangers'],
+    [`--certificate-identity-regexp ^https://buildkite\\.com/.*$ ${BUILDKITE}`, 'trust strangers'],
+    [`--certificate-identity-regexp ^${RELEASE}$|^.*$ ${ISSUER}`, 'inside parentheses'],
+    [
+      '--certificate-identity-regexp ^\\S+$ --certificate-oidc-issuer https://id.example.com',
+      'would trust strangers',
+    ],
+    [
+      `--certificate-identity-regexp ^https://github.com/example/shop/$ ${ISSUER}`,
+      'matches no workflow',
+    ],
+    [
+      `--certificate-identity ${RELEASE} ${ISSUER.replace('https', 'http')}`,
+      `give ${GITHUB_ISSUER}`,
+    ],
+    [`${BY_KEY} ${BY_KEY}`, 'Give one signer'],
+    [`${BY_WORKFLOW} --certificate-identity ${RELEASE}`, 'Give one signer'],
+    ['--registry-login quay.io Quay.io', 'host 2'],
+    ['--registry-login https://registry.example.com', 'without a scheme or path'],
+    ['--registry-login registry.example.com/shop', 'without a scheme or path'],
+    ['--registry-login robot:s3cret', 'expected the host of a registry'],
+    [`--registry-login ${ECR}`, 'Name the registry in --images'],
+    ['--images quay.io/shop/* --registry-login quay.example.com', 'Name one of quay.io'],
   ],
-  [`--certificate-identity-regexp ^.*$ ${ISSUER}`, 'would trust strangers'],
-  [`--certificate-identity-regexp ^https://github.com/.*$ ${ISSUER}`, 'would trust strangers'],
-  [
-    `--certificate-identity-regexp ^https://github.com/example.*$ ${ISSUER}`,
-    'would trust strangers',
-  ],
-  [
-    `--certificate-identity-regexp ^https://github.com/example/*.*$ ${ISSUER}`,
-    'would trust strangers',
-  ],
-  [`--certificate-identity-regexp ^https://gitlab\\.com/.*$ ${GITLAB}`, 'gitlab\\.com/OWNER/'],
-  [`--certificate-identity-regexp ^https://gitlab\\.com/shop.*$ ${GITLAB}`, 'trust strangers'],
-  [`--certificate-identity-regexp ^https://gitlab\\.com/.+/api//.*$ ${GITLAB}`, 'trust strangers'],
-  [`--certificate-identity-regexp ^https://.*$ ${GITLAB}`, 'trust strangers'],
-  [`--certificate-identity-regexp ^https://buildkite\\.com/.*$ ${BUILDKITE}`, 'trust strangers'],
-  [`--certificate-identity-regexp ^${RELEASE}$|^.*$ ${ISSUER}`, 'inside parentheses'],
-  [
-    '--certificate-identity-regexp ^\\S+$ --certificate-oidc-issuer https://id.example.com',
-    'would trust strangers',
-  ],
-  [
-    `--certificate-identity-regexp ^https://github.com/example/shop/$ ${ISSUER}`,
-    'matches no workflow',
-  ],
-  [`--certificate-identity ${RELEASE} ${ISSUER.replace('https', 'http')}`, `give ${GITHUB_ISSUER}`],
-  [`${BY_KEY} ${BY_KEY}`, 'Give one signer'],
-  [`${BY_WORKFLOW} --certificate-identity ${RELEASE}`, 'Give one signer'],
-  ['--registry-login quay.io Quay.io', 'host 2'],
-  ['--registry-login https://registry.example.com', 'without a scheme or path'],
-  ['--registry-login registry.example.com/shop', 'without a scheme or path'],
-  ['--registry-login robot:s3cret', 'expected the host of a registry'],
-  [`--registry-login ${ECR}`, 'Name the registry in --images'],
-  ['--images quay.io/shop/* --registry-login quay.example.com', 'Name one of quay.io'],
-])('init %s is refused, and says %j', async (flags, advice) => {
+  oneIn(2),
+)('init %s is refused, and says %j', async (flags, advice) => {
   const { code, err, folder } = await init(flags)
   expect([code, err, existsSync(folder)]).toEqual([2, expect.stringContaining(advice), false])
   expect(err).not.toMatch(/s3cret|BEGIN .*PRIVATE/)

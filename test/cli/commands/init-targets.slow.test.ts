@@ -20,8 +20,7 @@ const init = (line: string) => countersign(['init', folder, ...line.split(' ').f
 const read = (name: string) => readFile(inside(name), 'utf8')
 const names = async (below = '') => (await readdir(inside(below))).sort()
 
-const COMMON =
-  '.gitignore COUNTERSIGN.md README.md countersign.yaml my-cluster.token policies tokens'
+const COMMON = '.gitignore COUNTERSIGN.md README.md countersign.yaml policies tokens'
 const PACKED = `countersign-${packageVersion()}.tgz`
 const COMMIT = 'a'.repeat(40)
 const LOCAL = 'image-signing.key image-signing.pub secrets.env'
@@ -146,7 +145,7 @@ describe('init --target', () => {
 
   test.each([
     ['package.json', '--target aws', /Use a new folder, such as .*admission$/m],
-    ['image-signing.pub', '--key', /Use a new folder, such as .*admission$/m],
+    ['image-signing.pub', '--local-key', /Use a new folder, such as .*admission$/m],
   ])('with %s in the way, says what to do and changes nothing', async (name, options, advice) => {
     await writeFile(inside(name), 'mine')
     await writeFile(inside('.gitignore'), 'mine')

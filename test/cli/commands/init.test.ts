@@ -58,8 +58,7 @@ describe('init', () => {
     const config = await read('countersign.yaml')
     expect(config).toContain(hashOf(tokenIn(out)))
     expect(config).toContain('\npin: pods\n')
-    expect(config).toContain('\ndefaults: "0.10"\n')
-    expect(config).not.toMatch(/staleWebhooks|trialUntilDeny|deployCheck/)
+    expect(config).not.toMatch(/defaults|staleWebhooks|trialUntilDeny|deployCheck/)
     expect(config).toContain('endpoint: https://a.example.com/x\n')
     expect(await read('policies/signed-images.yaml')).toContain('validationActions: [Audit]')
     const guide = await read('README.md')
@@ -71,8 +70,8 @@ describe('init', () => {
     }
   })
 
-  test('--key makes a pair, the private one for its owner alone and never to be committed', async () => {
-    expect((await init('--key')).code).toBe(0)
+  test('--local-key makes a pair, the private one for its owner alone and never to be committed', async () => {
+    expect((await init('--local-key')).code).toBe(0)
     expect(await names()).toEqual(
       [...PLAIN, ...listTokens(), 'image-signing.key', 'image-signing.pub'].sort(),
     )
@@ -86,7 +85,7 @@ describe('init', () => {
   })
 
   test('makes what dev serves at once, and no check of doctor fails', async () => {
-    await init('--key')
+    await init('--local-key')
     const config = path.join(folder, 'countersign.yaml')
     const state = path.join(folder, 'state')
     const stop = new AbortController()
@@ -136,7 +135,7 @@ describe('init', () => {
   test('writes over nothing: with one of the files there, none is written', async () => {
     await writeFile(path.join(folder, 'countersign.yaml'), 'mine')
     await symlink('/nowhere', path.join(folder, 'image-signing.key'))
-    const { code, err } = await init('--key')
+    const { code, err } = await init('--local-key')
     expect(code).toBe(2)
     expect(err).toBe(
       [
@@ -200,7 +199,7 @@ describe('init', () => {
 
   test('what cannot be finished leaves no file and no folder', async () => {
     await writeFile(path.join(folder, 'policies'), '')
-    expect((await init('--key')).code).toBe(2)
+    expect((await init('--local-key')).code).toBe(2)
     expect(await names()).toEqual(['policies'])
     await rm(path.join(folder, 'policies'))
     const deep = path.join(folder, 'new', 'x'.repeat(300))

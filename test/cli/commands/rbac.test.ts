@@ -43,7 +43,6 @@ async function rbac(
     file,
     JSON.stringify({
       ...(having('clusters.0', { ...minimal.clusters[0], ...cluster }) as object),
-      validatingPolicies: true,
       ...config,
     }),
   )
@@ -74,8 +73,6 @@ describe('rbac', () => {
         'Secret countersign-system/countersign-controller-token',
         'ClusterRole countersign-controller',
         'ClusterRoleBinding countersign-controller-system',
-        'ServiceAccount kube-system/countersign-controller',
-        'ClusterRoleBinding countersign-controller',
       ],
     ],
     [
@@ -100,38 +97,12 @@ describe('rbac', () => {
   })
 
   test.each([
-    ['controller', { controller: { ...LOGIN, sync: true } }, ''],
-    ['events', { platform: 'gke' }, '--for events'],
+    ['for the controller', { controller: { ...LOGIN, sync: true } }, ''],
+    ['for events', {}, '--for events'],
     [
-      'pull-secrets',
+      'for pull secrets',
       { cidrs: ['203.0.113.0/24'], pullSecrets: { ...LOGIN, namespaces: ['shop', 'lab'] } },
       '--for pull-secrets',
-    ],
-  ])(
-    'the account of version 0.3.0 for %s gets every role, and no token',
-    async (login, cluster, flags) => {
-      const { objects, names, roles } = await rbac(cluster, flags)
-      const bindings = objects.filter(({ subjects }) => subjects?.[0].namespace === 'kube-system')
-      expect(bindings.map(({ metadata }) => metadata)).toEqual(
-        roles.map(({ metadata }) => metadata),
-      )
-      expect(names.filter((name) => name.includes('kube-system'))).toEqual([
-        `ServiceAccount kube-system/countersign-${login}`,
-      ])
-    },
-  )
-
-  test.each([
-    ['on GKE Autopilot', { platform: 'gke-autopilot' }, '--for events'],
-    ['on AKS Automatic', { platform: 'aks-automatic' }, '--for events'],
-    ['for api', {}, '--for api'],
-    ['for a token file', { controller: { server, tokenFile: '/run/token', sync: true } }, ''],
-    ['for a login of another name', {}, '--for audit --name ci'],
-    ['for a group', {}, '--for audit --group auditors'],
-    [
-      'for a named account',
-      {},
-      '--for events --service-account countersign-system/countersign-events',
     ],
   ])('nothing is in kube-system %s', async (_, cluster, flags) => {
     expect(await rbac(cluster, flags)).toMatchObject({
@@ -419,15 +390,13 @@ describe('rbac with a MutatingPolicy', () => {
 })
 
 describe('the role for those who read reports', () => {
-  const NEW = { defaults: '0.10' }
   const noReports = { events: { sinks: [{ kind: 'kubernetes', reports: 'none' }] } }
 
   test.each<[string, string, object, string[]]>([
-    ['comes with the audit that writes them', 'audit reports', NEW, ['controller']],
-    ['comes with the event sink', 'events', NEW, ['events']],
-    ['is left out for an audit that writes none', 'audit', NEW, []],
-    ['is left out for a sink that writes none', 'events', { ...NEW, ...noReports }, []],
-    ['is left out under older defaults', 'audit reports', { defaults: '0.9' }, []],
+    ['comes with the audit that writes them', 'audit reports', {}, ['controller']],
+    ['comes with the event sink', 'events', {}, ['events']],
+    ['is left out for an audit that writes none', 'audit', {}, []],
+    ['is left out for a sink that writes none', 'events', noReports, []],
   ])('%s', async (_, tasks, config, logins) => {
     const { code, err, objects } = await rbac(
       'events' in config ? { events: LOGIN } : {},

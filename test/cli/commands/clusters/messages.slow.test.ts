@@ -145,9 +145,9 @@ test.each<[string, string | RegExp, Given?]>([
   ['add prod --with controller', CLUSTERS_SAYS.notOurs, { objects: [namespace('countersign-system')] }],
   ['add prod --with controller,replacements --dry-run', CLUSTERS_SAYS.earlierLibrary, { refusal: GP_11 }],
   [LIST, CLUSTERS_SAYS.createsList],
-  [LIST, CLUSTERS_SAYS.tagsDoNotComeBack],
+  [LIST, CLUSTERS_SAYS.tagsDoNotComeBack, { servesMap: false }],
   [LIST, CLUSTERS_SAYS.tooOldForMap, { entry: { replacements: { tags: true } }, servesMap: false }],
-  [LIST, 'replacements.tags is not set, because the cluster refuses', { config: { defaults: '0.7' }, refusal: 'no' }],
+  [LIST, 'replacements.tags is not set, because the cluster refuses', { refusal: 'no' }],
   [LIST, CLUSTERS_SAYS.oneList, { objects: [WITH_LIST] }],
   ['add prod --with controller --dry-run', CLUSTERS_SAYS.restoreList, { entry: LISTED, objects: [{ kind: 'ClusterRole', metadata: { name: 'countersign-verified' } }] }],
   ['remove nowhere', CLUSTERS_SAYS.noCluster('nowhere')],
@@ -191,7 +191,6 @@ test('the step after clusters add is a commit if Flux applies the webhooks', asy
   )
 })
 
-const NEW = { config: { defaults: '0.7' } }
 const MAPPED = { replacements: { tags: true } }
 const MAP = createMap({ name: 'prod' })
 const OF_LIST = Object.values(createList('prod'))
@@ -208,13 +207,12 @@ const SELECTING = { platform: 'rancher' }
 
 // biome-ignore format: one row per line
 test.each<[string, string, Given, string[]]>([
-  ['a new list gets the digest map', LIST, NEW, [SETS_KEY, ...CREATED]],
-  ['a new list gets no map without defaults', LIST, {}, []],
-  ['a new list gets no map on an older cluster', LIST, { ...NEW, servesMap: false }, []],
-  ['a new list gets no map under an emulated version', LIST, { ...NEW, version: { emulationMinor: '35' } }, []],
-  ['a new list gets no map where the policy is refused', LIST, { ...NEW, refusal: 'no' }, []],
-  ['a list that exists gets no map', LIST, { ...NEW, entry: LISTED }, []],
-  ['the key brings the map without defaults', LIST, { entry: MAPPED, ...having() }, CREATED],
+  ['a new list gets the digest map', LIST, {}, [SETS_KEY, ...CREATED]],
+  ['a new list gets no map on an older cluster', LIST, { servesMap: false }, []],
+  ['a new list gets no map under an emulated version', LIST, { version: { emulationMinor: '35' } }, []],
+  ['a new list gets no map where the policy is refused', LIST, { refusal: 'no' }, []],
+  ['a list that exists gets no map', LIST, { entry: LISTED }, []],
+  ['the key brings the map', LIST, { entry: MAPPED, ...having() }, CREATED],
   ['a complete map stays', LIST, { entry: MAPPED, ...ALL }, []],
   ['a policy with a further field is repaired', LIST, { entry: MAPPED, ...having(MAP.role, WIDENED, MAP.binding) }, [`update ${POLICY}`]],
   ['the binding follows the selectors', LIST, { entry: { ...MAPPED, ...SELECTING }, ...ALL }, [`update ${BINDING}`]],
@@ -231,5 +229,20 @@ test.each<[string, string, Given, string[]]>([
 })
 
 test('with the digest map, clusters add does not propose to pin workloads', async () => {
-  expect(await run(LIST, NEW)).not.toContain('pin')
+  expect(await run(LIST)).not.toContain('pin')
+})
+
+const NO_PIN = { config: { pin: undefined }, servesMap: false }
+
+test.each<[string, Given, boolean]>([
+  ['writes pin: pods if the list would change the default', NO_PIN, true],
+  ['writes no pin beside the digest map', { ...NO_PIN, servesMap: true }, false],
+  ["leaves the config's pin", { ...NO_PIN, config: { pin: 'workloads' } }, false],
+  ["leaves the entry's pin", { ...NO_PIN, entry: { pin: 'workloads' } }, false],
+  ['leaves the pinning of a list that exists', { ...NO_PIN, entry: LISTED }, false],
+])('clusters add --with replacements %s', async (_, given, isWritten) => {
+  const said = await run(LIST, given)
+  expect(said).toMatch(/^prod(?!: failed)/)
+  const texts = ['set pin to pods', 'under pin: pods']
+  expect(texts.map((text) => said.includes(text))).toEqual([isWritten, isWritten])
 })

@@ -8,10 +8,12 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { parse } from 'yaml'
 import { saveConfig } from '#cli/config/edit.ts'
 import { readYaml } from '#cli/files/yaml.ts'
+import { CHECK_KEY_VARIABLE } from '#shared/deployment/worker-version.ts'
 import { countersign } from '#test/cli/harness.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { HELM_SAYS } from '#test/sentences/deploy.ts'
 import { listen } from './setup.ts'
-import { useLaggingEdge } from './worker-setup.ts'
+import { DESCRIBED, useLaggingEdge } from './worker-setup.ts'
 
 // The tools are scripts here. The suites `infra` and `cluster` run the real ones.
 
@@ -114,16 +116,19 @@ describe('deploy --target terraform', () => {
     expect(await read('countersign.yaml')).toBe(recorded)
   })
 
-  test.each([
-    ['a domain in front', 'https://gate.shop.dev', 'https://gate.shop.dev', false],
-    ["another stage's URLs", { ...URLS, mutate: url('o') }, { ...URLS, mutate: url('o') }, true],
+  testVariants(
     [
-      'a new function',
-      { ...URLS, imageReview: PLACEHOLDER },
-      { ...URLS, imageReview: url('i') },
-      false,
+      ['a domain in front', 'https://gate.shop.dev', 'https://gate.shop.dev', false],
+      ["another stage's URLs", { ...URLS, mutate: url('o') }, { ...URLS, mutate: url('o') }, true],
+      [
+        'a new function',
+        { ...URLS, imageReview: PLACEHOLDER },
+        { ...URLS, imageReview: url('i') },
+        false,
+      ],
     ],
-  ])('replaces only placeholders, with %s', async (_, before, endpoint, isNoted) => {
+    oneIn(3),
+  )('replaces only placeholders, with %s', async (_, before, endpoint, isNoted) => {
     const tofu = printOutputs({ ...URLS, imageReview: url('i') })
     const { deploy, set } = await createProject('--target terraform', { tofu })
     await set(before, 'endpoint')
@@ -132,23 +137,33 @@ describe('deploy --target terraform', () => {
     expect(ran.err.includes(`"mutate": "${URLS.mutate}"`)).toBe(isNoted)
   })
 
-  test.each([
-    ['terraform', '', 'terraform'],
-    ['tofu terraform', '', 'tofu'],
-    ['tofu terraform', '# This file is maintained automatically by "terraform init".', 'terraform'],
-  ])('of %s, with the lock file %j, runs %s', async (installed, lock, chosen) => {
+  testVariants(
+    [
+      ['terraform', '', 'terraform'],
+      ['tofu terraform', '', 'tofu'],
+      [
+        'tofu terraform',
+        '# This file is maintained automatically by "terraform init".',
+        'terraform',
+      ],
+    ],
+    oneIn(3),
+  )('of %s, with the lock file %j, runs %s', async (installed, lock, chosen) => {
     const scripts = installed.split(' ').map((name) => [name, printOutputs(URLS)])
     const { deploy, write } = await createProject('--target terraform', Object.fromEntries(scripts))
     await write('.terraform.lock.hcl', lock)
     expect((await deploy()).calls).toContain(`${chosen} apply`)
   })
 
-  test.each([
-    ['no tool', {}, 'neither tofu nor terraform is on the PATH', 0],
-    ['a failed build', { npm: 'exit 2', tofu: '' }, 'npm run ended with exit code 2', 1],
-    ['a refused plan', { tofu: '[ $1 != apply ]' }, 'tofu apply ended with exit code 1', 3],
-    ['no output', { tofu: printOutputs(undefined) }, 'admission.example.com is a placeholder', 4],
-  ])('fails with %s, and records nothing', async (_, scripts, message, count) => {
+  testVariants(
+    [
+      ['no tool', {}, 'neither tofu nor terraform is on the PATH', 0],
+      ['a failed build', { npm: 'exit 2', tofu: '' }, 'npm run ended with exit code 2', 1],
+      ['a refused plan', { tofu: '[ $1 != apply ]' }, 'tofu apply ended with exit code 1', 3],
+      ['no output', { tofu: printOutputs(undefined) }, 'admission.example.com is a placeholder', 4],
+    ],
+    oneIn(3),
+  )('fails with %s, and records nothing', async (_, scripts, message, count) => {
     const { deploy } = await createProject('--target terraform', scripts)
     const { code, err, calls, endpoint } = await deploy('-var=password=hidden')
     const steps = calls.filter((call) => call !== 'tofu state pull')
@@ -182,12 +197,15 @@ describe('deploy --target aws sends the keys where the functions go', () => {
     return project
   }
 
-  test.each([
-    ['--stage staging', '--context stage=staging', 'test eu-central-1'],
-    ['-s=staging --verbose', '--context stage=staging', 'test eu-central-1'],
-    ['--param memory=512 -r eu-west-1', '--context region=eu-west-1', 'test eu-west-1'],
-    ['--aws-profile=shop', '--profile shop', 'shop eu-central-1'],
-  ])('with %s', async (args, passed, caller) => {
+  testVariants(
+    [
+      ['--stage staging', '--context stage=staging', 'test eu-central-1'],
+      ['-s=staging --verbose', '--context stage=staging', 'test eu-central-1'],
+      ['--param memory=512 -r eu-west-1', '--context region=eu-west-1', 'test eu-west-1'],
+      ['--aws-profile=shop', '--profile shop', 'shop eu-central-1'],
+    ],
+    oneIn(3),
+  )('with %s', async (args, passed, caller) => {
     const { deploy, account, read } = await prepare()
     const { code, calls } = await deploy(...args.split(' '))
     expect([code, ...calls.slice(3, 5)]).toEqual([0, `cdk deploy ${passed}`, `osls deploy ${args}`])
@@ -195,11 +213,18 @@ describe('deploy --target aws sends the keys where the functions go', () => {
     expect(await read('profile')).toBe(args.includes('shop') ? 'shop\n' : '\n')
   })
 
-  test.each([
-    ['shop', '', { code: 0, calls: expect.arrayContaining(['cdk deploy --profile shop']) }],
-    ['shop', 'test', { code: 0, calls: expect.arrayContaining(['cdk deploy']) }],
-    ['$' + '{env:TEAM}', '', { code: 2, calls: [], err: expect.stringContaining('--aws-profile') }],
-  ])('with provider.profile %s and the access key %j', async (profile, key, expected) => {
+  testVariants(
+    [
+      ['shop', '', { code: 0, calls: expect.arrayContaining(['cdk deploy --profile shop']) }],
+      ['shop', 'test', { code: 0, calls: expect.arrayContaining(['cdk deploy']) }],
+      [
+        '$' + '{env:TEAM}',
+        '',
+        { code: 2, calls: [], err: expect.stringContaining('--aws-profile') },
+      ],
+    ],
+    oneIn(3),
+  )('with provider.profile %s and the access key %j', async (profile, key, expected) => {
     const { deploy, write, login } = await prepare()
     await write('serverless.yml', `provider:\n  profile: ${profile}\n`)
     login.AWS_ACCESS_KEY_ID = key
@@ -218,39 +243,42 @@ describe("deploy reads the account's Lambda concurrency once, and goes on", () =
   const osls = `echo '${outputs}' > "$COUNTERSIGN_OUTPUTS_FILE"`
   const NEW = { quota: 10, unreserved: 10 }
 
-  test.each([
+  testVariants(
     [
-      'a new account',
-      'aws',
-      NEW,
-      PLACEHOLDER,
-      /run 10 .*least 1000\..*`validateConcurrency: -1`.*forceIgnore.*`memory: 512`.*29% of a vCPU/s,
+      [
+        'a new account',
+        'aws',
+        NEW,
+        PLACEHOLDER,
+        /run 10 .*least 1000\..*`validateConcurrency: -1`.*forceIgnore.*`memory: 512`.*29% of a vCPU/s,
+      ],
+      [
+        'a new account',
+        'terraform',
+        NEW,
+        PLACEHOLDER,
+        /= { mutate = -1, validate = -1 }.*`memory_size = 512`/s,
+      ],
+      ['a later deployment to it', 'aws', NEW, URLS, /run 10 /],
+      [
+        "others' reservations",
+        'aws',
+        { unreserved: 199 },
+        PLACEHOLDER,
+        /199 are unreserved.*least 1001/s,
+      ],
+      ['just enough', 'aws', { quota: 200, unreserved: 200 }, PLACEHOLDER, undefined],
+      [
+        'no right to read it',
+        'terraform',
+        { status: 403 },
+        URLS,
+        /not checked.*lambda:GetAccountSettings/,
+      ],
+      ['an outage', 'aws', { status: 503 }, URLS, /not checked: .*Lambda answered 503/],
     ],
-    [
-      'a new account',
-      'terraform',
-      NEW,
-      PLACEHOLDER,
-      /= { mutate = -1, validate = -1 }.*`memory_size = 512`/s,
-    ],
-    ['a later deployment to it', 'aws', NEW, URLS, /run 10 /],
-    [
-      "others' reservations",
-      'aws',
-      { unreserved: 199 },
-      PLACEHOLDER,
-      /199 are unreserved.*least 1001/s,
-    ],
-    ['just enough', 'aws', { quota: 200, unreserved: 200 }, PLACEHOLDER, undefined],
-    [
-      'no right to read it',
-      'terraform',
-      { status: 403 },
-      URLS,
-      /not checked.*lambda:GetAccountSettings/,
-    ],
-    ['an outage', 'aws', { status: 503 }, URLS, /not checked: .*Lambda answered 503/],
-  ])('with %s, for %s', async (_, target, settings, endpoint, advice) => {
+    oneIn(3),
+  )('with %s, for %s', async (_, target, settings, endpoint, advice) => {
     const scripts = { cdk: '', osls, tofu: printOutputs(URLS) }
     const { deploy, account, set } = await createProject(`--target ${target}`, scripts)
     Object.assign(account, settings)
@@ -268,12 +296,15 @@ describe('deploy --target cloudflare', () => {
 [ "$4" != --secrets-file ] || /bin/cat "$5" > "\${3#dist/}.secrets"`
   const DEV = 'https://countersign.shop.workers.dev'
 
-  test.each([
-    [[DEV], [], { code: 0, endpoint: DEV }],
-    [[DEV, 'gate.shop.dev (custom domain)'], [], { code: 0, endpoint: 'https://gate.shop.dev' }],
-    [[], ['--dry-run'], { code: 0, endpoint: PLACEHOLDER, out: '' }],
-    [['shop.dev/*'], [], { code: 2, endpoint: PLACEHOLDER }],
-  ])('with the addresses %j and the arguments %j', async (targets, args, expected) => {
+  testVariants(
+    [
+      [[DEV], [], { code: 0, endpoint: DEV }],
+      [[DEV, 'gate.shop.dev (custom domain)'], [], { code: 0, endpoint: 'https://gate.shop.dev' }],
+      [[], ['--dry-run'], { code: 0, endpoint: PLACEHOLDER, out: '' }],
+      [['shop.dev/*'], [], { code: 2, endpoint: PLACEHOLDER }],
+    ],
+    oneIn(3),
+  )('with the addresses %j and the arguments %j', async (targets, args, expected) => {
     const { deploy } = await createProject('--target cloudflare', { wrangler: report(...targets) })
     expect(await deploy(...args)).toMatchObject(expected)
   })
@@ -331,6 +362,27 @@ describe('deploy --target cloudflare', () => {
     expect(calls.at(-1)).toContain('wrangler.controller.json')
   })
 
+  test.each([
+    [
+      'has a check key',
+      [{ name: CHECK_KEY_VARIABLE, text: 'key' }],
+      'replaces functions of 0.10.0',
+    ],
+    ['is from a plain wrangler deploy', [], 'If they are from before 0.11.0'],
+  ])('says what an upgrade changes if the serving version %s', async (_, bindings, text) => {
+    const print = (value: object) => `echo '${JSON.stringify(value, null, 1)}'`
+    const wrangler = `case $1 in
+      deployments) ${print({ versions: [{ version_id: 'new', percentage: 100 }] })} ;;
+      versions) ${print({ resources: { bindings } })} ;;
+    esac`
+    const flags = `--target cloudflare --endpoint ${DEV}`
+    const { deploy, set } = await createProject(flags, { wrangler })
+    // Without a key, the check would send a review, which this edge does not answer.
+    await set(['192.0.2.0/24'], 'clusters', 0, 'cidrs')
+    useLaggingEdge('n')
+    expect((await deploy()).err).toContain(text)
+  })
+
   test("gives the controller its own variables and the registry's, but no sealing key", async () => {
     const flags = '--target cloudflare --images ghcr.io/shop/*'
     const { deploy, set, write, read } = await createProject(flags, { wrangler: report(DEV) })
@@ -349,11 +401,37 @@ describe('deploy --target cloudflare', () => {
 })
 
 test('deploy --target server names the revision that Helm has deployed', async () => {
-  const project = await createProject('--target server --key --endpoint https://admission.test', {
-    kubectl: 'case "$*" in *jsonpath*|config*) echo 1;; esac',
-    helm: 'echo REVISION: 7',
-  })
+  const project = await createProject(
+    '--target server --local-key --endpoint https://admission.test',
+    {
+      kubectl: 'case "$*" in *jsonpath*|config*) echo 1;; esac',
+      helm: 'echo REVISION: 7',
+    },
+  )
   await project.set('warn', 'deployCheck')
   const { out, err } = await project.deploy('--set', 'image.repository=a')
   expect(out, err).toContain(`${HELM_SAYS.deployedRevision} 7 `)
+})
+
+test('deploy --target server says what an upgrade changes', async () => {
+  const pod = {
+    kind: 'Pod',
+    metadata: { ownerReferences: [{ name: 'first' }] },
+    status: { conditions: [{ type: 'Ready', status: 'True' }] },
+  }
+  const serving = {
+    kind: 'List',
+    items: [{ kind: 'ReplicaSet', metadata: { name: 'first' } }, pod],
+  }
+  const project = await createProject('--target server --endpoint https://admission.test', {
+    kubectl: `case "$*" in
+      *jsonpath*|config*) echo 1;;
+      *replicasets,pods*) echo '${JSON.stringify(serving)}';;
+      exec*) while read -r line; do printf '%s,%s\\n' "\${line%%,*}" '${JSON.stringify(DESCRIBED).slice(1)}'; done;;
+    esac`,
+    helm: '',
+  })
+  await project.set('warn', 'deployCheck')
+  const { err } = await project.deploy('--set', 'image.repository=a')
+  expect(err).toMatch(/replaces functions of 0\.10\.0, and changes.*waiting for Helm/s)
 })

@@ -1,6 +1,7 @@
 import { json } from 'node:stream/consumers'
-import { expect, test } from 'vitest'
+import { expect } from 'vitest'
 import { REGION } from '#test/fakes/lambda/service.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { openDeployed, type Target, useRegistry } from './lambda-setup.ts'
 import { listen } from './setup.ts'
 
@@ -25,32 +26,44 @@ async function deploy(target: Target, sink: object, status = 200, error?: string
   return { asked, lines: said.match(/^.*event bus.*/gm) ?? [] }
 }
 
-test.each<[string, Target, object, string, string]>([
-  ["a name, in the functions' account and region", 'terraform', {}, toArn(REGION), REGION],
-  ["a name, in the sink's region", 'aws', { region: 'us-west-2' }, toArn('us-west-2'), 'us-west-2'],
-  ['an ARN, in its region', 'aws', { bus: SHARED }, SHARED, 'us-east-2'],
-])('deploy looks up the event bus of %s', async (_, target, sink, arn, region) => {
+testVariants<[string, Target, object, string, string]>(
+  [
+    ["a name, in the functions' account and region", 'terraform', {}, toArn(REGION), REGION],
+    [
+      "a name, in the sink's region",
+      'aws',
+      { region: 'us-west-2' },
+      toArn('us-west-2'),
+      'us-west-2',
+    ],
+    ['an ARN, in its region', 'aws', { bus: SHARED }, SHARED, 'us-east-2'],
+  ],
+  oneIn(3),
+)('deploy looks up the event bus of %s', async (_, target, sink, arn, region) => {
   expect(await deploy(target, sink)).toEqual({
     asked: [`AWSEvents.DescribeEventBus ${arn} ${region}`],
     lines: [],
   })
 })
 
-test.each([
+testVariants(
   [
-    'does not exist gets a warning',
-    400,
-    'ResourceNotFoundException',
-    /^warning: .*audit does not exist .* events\.sinks\[0\]/,
+    [
+      'does not exist gets a warning',
+      400,
+      'ResourceNotFoundException',
+      /^warning: .*audit does not exist .* events\.sinks\[0\]/,
+    ],
+    [
+      'the login may not describe gets a note',
+      400,
+      'AccessDeniedException',
+      /^note: .* was not checked: events:DescribeEventBus: answered 400 AccessDeniedException$/,
+    ],
+    ['cannot be looked up gets a note', 500, 'InternalException', /^note: .* was not checked/],
   ],
-  [
-    'the login may not describe gets a note',
-    400,
-    'AccessDeniedException',
-    /^note: .* was not checked: events:DescribeEventBus: answered 400 AccessDeniedException$/,
-  ],
-  ['cannot be looked up gets a note', 500, 'InternalException', /^note: .* was not checked/],
-])('an event bus that %s', async (_, status, error, line) => {
+  oneIn(3),
+)('an event bus that %s', async (_, status, error, line) => {
   const { lines } = await deploy('terraform', {}, status, error)
   expect(lines).toEqual([expect.stringMatching(line)])
 })

@@ -9,7 +9,7 @@ import { listReplacedKeys, type Secrets } from '#cli/commands/deploy/helm/secret
 import { CONTAINER } from '#cli/commands/deploy/helm/session.ts'
 import type { Job } from '#cli/commands/deploy/job.ts'
 import { Tools } from '#cli/commands/deploy/tools.ts'
-import { parseConfig } from '#cli/config/parse.ts'
+import { parseWholeConfig } from '#cli/config/parse.ts'
 import { minimal } from '#test/cli/config/parse-setup.ts'
 import { recorder } from '#test/cli/harness.ts'
 import { HELM_SAYS } from '#test/sentences/deploy.ts'
@@ -36,8 +36,16 @@ async function createJob(kubectl: string) {
     await writeFile(path.join(folder, name), `#!/bin/sh\n${script}\n`, { mode: 0o700 })
   const { io, ran } = recorder({ env: { PATH: folder } })
   const outcomes = { key: { secrets: [{ id: 'a', env: 'SEAL' }] } }
-  const config = parseConfig({ ...minimal, outcomes, deployCheck: 'stop' })
-  const job: Job = { io, tools: new Tools(io, folder), config, folder, configFile: '', args: [] }
+  const { config, written } = parseWholeConfig({ ...minimal, outcomes })
+  const job: Job = {
+    io,
+    tools: new Tools(io, folder),
+    config,
+    written,
+    folder,
+    configFile: '',
+    args: [],
+  }
   return { job, ran }
 }
 

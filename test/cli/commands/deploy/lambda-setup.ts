@@ -28,6 +28,8 @@ export interface Files {
   more?: object[]
   config?: object
   cluster?: object
+  /** The version of Countersign that the functions claim to be. */
+  claims?: string
   /** Runs whenever the published build is invoked. */
   onInvoke?: () => void
 }

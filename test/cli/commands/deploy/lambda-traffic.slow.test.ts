@@ -4,7 +4,8 @@ import { describe, expect, test } from 'vitest'
 import { printedBlock } from '#test/fakes/block.ts'
 import { FAULTS, KINDS, type LambdaFault } from '#test/fakes/lambda/service.ts'
 import { hashOf } from '#test/fakes/review.ts'
-import { describeVariants, testVariants } from '#test/runner/variants.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
+import { describeVariants, oneIn, testVariants } from '#test/runner/variants.ts'
 import { type Files, openDeployed, useRegistry } from './lambda-setup.ts'
 
 useRegistry()
@@ -26,30 +27,33 @@ describe('the move of the aliases', () => {
   const VALIDATE = { action: 'UpdateAlias', kind: 'validate' } as const
   const withTokens = (...tokens: string[]) => ({ cluster: { tokens: tokens.map(hashOf) } })
 
-  test.each<[string, LambdaFault, number, Files, object]>([
-    ['one fault', FAULTS.internal, 1, {}, { code: 0, serving: 'new new' }],
-    ['lost responses', FAULTS.lostResponse, 99, {}, { code: 0, serving: 'new new' }],
+  testVariants<[string, LambdaFault, number, Files, object]>(
     [
-      'a lasting fault, by moving mutate back',
-      FAULTS.internal,
-      99,
-      {},
-      { code: 2, serving: 'old old', said: says('moved back to countersign-prod-mutate:1') },
+      ['one fault', FAULTS.internal, 1, {}, { code: 0, serving: 'new new' }],
+      ['lost responses', FAULTS.lostResponse, 99, {}, { code: 0, serving: 'new new' }],
+      [
+        'a lasting fault, by moving mutate back',
+        FAULTS.internal,
+        99,
+        {},
+        { code: 2, serving: 'old old', said: says('moved back to countersign-prod-mutate:1') },
+      ],
+      [
+        'a lasting fault, without bringing a token back',
+        FAULTS.missingRight,
+        99,
+        withTokens('token', 'leaked'),
+        {
+          code: 2,
+          serving: 'new old',
+          said: says(
+            /bring back a token of cluster prod.*-validate --name live --function-version 2/,
+          ),
+        },
+      ],
     ],
-    [
-      'a lasting fault, without bringing a token back',
-      FAULTS.missingRight,
-      99,
-      withTokens('token', 'leaked'),
-      {
-        code: 2,
-        serving: 'new old',
-        said: says(
-          /bring back a token of cluster prod.*-validate --name live --function-version 2/,
-        ),
-      },
-    ],
-  ])('copes with %s', async (_, fault, times, old, expected) => {
+    oneIn(3),
+  )('copes with %s', async (_, fault, times, old, expected) => {
     const { project, failCalls } = await openDeployed('terraform', {}, old)
     failCalls(VALIDATE, fault, times)
     expect(await project.deploy(['--force'])).toMatchObject(expected)
@@ -71,10 +75,17 @@ describe('the move of the aliases', () => {
     expect(await project.deploy()).toMatchObject({ code: 2, serving: 'new old', said })
   })
 
-  test.each([
-    ['another version', '3', { code: 2, serving: 'theirs old', said: says('another deployment') }],
-    ['a new permission', '1', { code: 0, serving: 'new new' }],
-  ])('notices %s that comes at the last moment', async (_, version, expected) => {
+  testVariants(
+    [
+      [
+        'another version',
+        '3',
+        { code: 2, serving: 'theirs old', said: says('another deployment') },
+      ],
+      ['a new permission', '1', { code: 0, serving: 'new new' }],
+    ],
+    oneIn(3),
+  )('notices %s that comes at the last moment', async (_, version, expected) => {
     const { project, lambda } = await openDeployed('terraform')
     const interfere = once(() => {
       lambda.publish({ ...lambda.versions[0]!, id: 'theirs' })
@@ -93,10 +104,13 @@ describe('the move of the aliases', () => {
     expect(seen).toEqual(['old old', 'new new'])
   })
 
-  test.each([
-    [1, 3, { code: 0, serving: 'new new', said: says('Waiting for Lambda') }],
-    [0.1, 0, { code: 2, said: says(/splits its calls .*mutate:1 \(10% of the calls go to/) }],
-  ])('begins with an alias that has the weight %s', async (weight, readingsLeft, expected) => {
+  testVariants(
+    [
+      [1, 3, { code: 0, serving: 'new new', said: says('Waiting for Lambda') }],
+      [0.1, 0, { code: 2, said: says(/splits its calls .*mutate:1 \(10% of the calls go to/) }],
+    ],
+    oneIn(3),
+  )('begins with an alias that has the weight %s', async (weight, readingsLeft, expected) => {
     const { project, lambda } = await openDeployed('terraform')
     Object.assign(lambda.aliases.mutate!, { weights: { 7: weight }, readingsLeft })
     expect(await project.deploy()).toMatchObject(expected)
@@ -106,12 +120,15 @@ describe('the move of the aliases', () => {
 describeVariants(['terraform', 'aws'] as const)('what serves was checked, on %s', (target) => {
   const APPLY = target === 'aws' ? 'osls deploy' : 'tofu apply'
 
-  test.each<[string, Files, object | undefined]>([
-    ['fails its check', { key: 'other' }, undefined],
-    ['cannot invoke the new version', {}, { action: 'Invoke', version: '2' }],
-    ['cannot invoke the serving version', {}, { action: 'Invoke' }],
-    ['cannot even read the aliases', {}, { action: 'GetAlias' }],
-  ])('after a deployment that %s, a plain apply moves nothing', async (_, files, refused) => {
+  testVariants<[string, Files, object | undefined]>(
+    [
+      ['fails its check', { key: 'other' }, undefined],
+      ['cannot invoke the new version', {}, { action: 'Invoke', version: '2' }],
+      ['cannot invoke the serving version', {}, { action: 'Invoke' }],
+      ['cannot even read the aliases', {}, { action: 'GetAlias' }],
+    ],
+    oneIn(3),
+  )('after a deployment that %s, a plain apply moves nothing', async (_, files, refused) => {
     const { project, failCalls, listServing } = await openDeployed(target, files)
     if (refused) failCalls(refused, FAULTS.expiredLogin)
     expect((await project.deploy()).said).toMatch(
@@ -124,19 +141,23 @@ describeVariants(['terraform', 'aws'] as const)('what serves was checked, on %s'
     expect([project.applyPlainly(), listServing()]).toEqual([true, 'right right'])
   })
 
-  test('a plain apply during the check moves nothing, and works after the deployment', async () => {
-    const { project, lambda, listServing } = await openDeployed(target)
-    const seen: string[] = []
-    const apply = once(() => {
-      project.applyPlainly()
-      seen.push(listServing())
-    })
-    lambda.beforeCall = ({ version }) => apply(version === '2')
-    expect(await project.deploy()).toMatchObject({ code: 0, serving: 'new new' })
-    expect([seen, project.applyPlainly()]).toEqual([['old old'], true])
-  })
+  test(
+    'a plain apply during the check moves nothing, and works after the deployment',
+    FULL_ONLY,
+    async () => {
+      const { project, lambda, listServing } = await openDeployed(target)
+      const seen: string[] = []
+      const apply = once(() => {
+        project.applyPlainly()
+        seen.push(listServing())
+      })
+      lambda.beforeCall = ({ version }) => apply(version === '2')
+      expect(await project.deploy()).toMatchObject({ code: 0, serving: 'new new' })
+      expect([seen, project.applyPlainly()]).toEqual([['old old'], true])
+    },
+  )
 
-  test('Ctrl-C at each step leaves both aliases on one checked version', async () => {
+  test('Ctrl-C at each step leaves both aliases on one checked version', FULL_ONLY, async () => {
     const { project, account, lambda, listServing } = await openDeployed(target, {}, OLD_KEY)
     const seen = new Set<string>()
     for (let last = 1, isInterrupted = true; isInterrupted; last++) {
@@ -189,23 +210,30 @@ describeVariants(['terraform', 'aws'] as const)('what serves was checked, on %s'
     expect(KINDS.map((kind) => lambda.getServing(kind)?.id)).toEqual(['theirs', 'theirs'])
   })
 
-  test('a second deployment in the same folder is refused before it builds', async () => {
-    const { project, lambda, listCommands } = await openDeployed(target)
-    let second: unknown
-    const deployAgain = once(async () => {
-      second = await project.deploy()
-    })
-    lambda.beforeCall = ({ version }) => deployAgain(version === '2')
-    expect(await project.deploy()).toMatchObject({ code: 0 })
-    expect(second).toMatchObject({ code: 2, said: says('is running in this folder') })
-    expect(listCommands().filter((each) => each === 'npm run')).toHaveLength(1)
-  })
+  test(
+    'a second deployment in the same folder is refused before it builds',
+    FULL_ONLY,
+    async () => {
+      const { project, lambda, listCommands } = await openDeployed(target)
+      let second: unknown
+      const deployAgain = once(async () => {
+        second = await project.deploy()
+      })
+      lambda.beforeCall = ({ version }) => deployAgain(version === '2')
+      expect(await project.deploy()).toMatchObject({ code: 0 })
+      expect(second).toMatchObject({ code: 2, said: says('is running in this folder') })
+      expect(listCommands().filter((each) => each === 'npm run')).toHaveLength(1)
+    },
+  )
 })
 
-test.each([
-  ['this machine', hostname(), 0],
-  ['another machine, where it may still run', 'elsewhere', 2],
-])('the lock of a process that has ended on %s', async (_, host, code) => {
+testVariants(
+  [
+    ['this machine', hostname(), 0],
+    ['another machine, where it may still run', 'elsewhere', 2],
+  ],
+  oneIn(3),
+)('the lock of a process that has ended on %s', async (_, host, code) => {
   const { project } = await openDeployed('terraform')
   await project.write('dist/deploy.lock', `${spawnSync('true').pid} ${host}\n`)
   expect(await project.deploy()).toMatchObject({ code })
@@ -228,17 +256,25 @@ describe('Terraform, when an interrupted deployment from another folder has publ
     expect(await project.deploy(['--force'])).toMatchObject({ code: 2, serving: 'old old', said })
   })
 
-  test('does not move the aliases, since the roles have changed during the check', async () => {
-    const { project, lambda, deployOther } = await prepare()
-    lambda.beforeCall = ({ version }) => deployOther(version === '2')
-    const said = says('another deployment has published')
-    expect(await project.deploy()).toMatchObject({ code: 2, serving: 'old old', said })
-  })
+  test(
+    'does not move the aliases, since the roles have changed during the check',
+    FULL_ONLY,
+    async () => {
+      const { project, lambda, deployOther } = await prepare()
+      lambda.beforeCall = ({ version }) => deployOther(version === '2')
+      const said = says('another deployment has published')
+      expect(await project.deploy()).toMatchObject({ code: 2, serving: 'old old', said })
+    },
+  )
 
-  test('makes no second apply, which would take the rights of that version', async () => {
-    const { project, account, listServing, listRights, deployOther } = await prepare()
-    account.beforeTool = () => deployOther(listServing() === 'new new')
-    expect(await project.deploy()).toMatchObject({ code: 0, serving: 'new new' })
-    expect(listRights()).toEqual(expect.arrayContaining(['their key', 'new key']))
-  })
+  test(
+    'makes no second apply, which would take the rights of that version',
+    FULL_ONLY,
+    async () => {
+      const { project, account, listServing, listRights, deployOther } = await prepare()
+      account.beforeTool = () => deployOther(listServing() === 'new new')
+      expect(await project.deploy()).toMatchObject({ code: 0, serving: 'new new' })
+      expect(listRights()).toEqual(expect.arrayContaining(['their key', 'new key']))
+    },
+  )
 })

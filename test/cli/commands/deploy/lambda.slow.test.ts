@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { FAULTS, KINDS, type LambdaFault } from '#test/fakes/lambda/service.ts'
-import { describeVariants, testVariants } from '#test/runner/variants.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
+import { describeVariants, oneIn, testVariants } from '#test/runner/variants.ts'
 import { type Files, openAccount, openDeployed, useRegistry } from './lambda-setup.ts'
 
 useRegistry()
@@ -29,6 +30,12 @@ describeVariants(['terraform', 'aws'] as const)('deploy --target %s', (target) =
     expect(account.toolCalls.flatMap((each) => each.args)).not.toContain('--force')
   })
 
+  test('says what an upgrade changes before the tool runs', async () => {
+    const { project } = await openDeployed(target, { key: 'other' }, { claims: '0.10.0' })
+    const said = says(/replaces functions of 0\.10\.0, and changes.*Nothing was deployed/s)
+    expect(await project.deploy()).toMatchObject({ code: 1, said })
+  })
+
   test('keeps the rights of the previous version until the new one serves', async () => {
     const { project, lambda, listRights } = await openDeployed(
       target,
@@ -45,10 +52,13 @@ describeVariants(['terraform', 'aws'] as const)('deploy --target %s', (target) =
     expect(listRights()).toEqual(['new key'])
   })
 
-  test.each([
-    ['a stopped deployment', { key: 'other' } as Files, 'old new'],
-    ['a good one', {}, 'next next'],
-  ])('finds the aliases on two versions, before %s', async (_, files, after) => {
+  testVariants(
+    [
+      ['a stopped deployment', { key: 'other' } as Files, 'old new'],
+      ['a good one', {}, 'next next'],
+    ],
+    oneIn(3),
+  )('finds the aliases on two versions, before %s', async (_, files, after) => {
     const { project, lambda, listServing } = await openDeployed(target)
     await project.build()
     project.applyPlainly()
@@ -74,7 +84,7 @@ describeVariants(['terraform', 'aws'] as const)('deploy --target %s', (target) =
     ],
     ['warn', { code: 0, serving: 'new new' }],
   ])(
-    'takes a saved plan or package only without deployCheck: stop: %s',
+    'takes a saved plan or package only under deployCheck: warn: %s',
     async (deployCheck, expected) => {
       const { project } = await openDeployed(target, { config: { deployCheck } })
       const args = target === 'aws' ? ['--package', 'out'] : ['-var', 'a=b', 'saved.tfplan']
@@ -82,7 +92,7 @@ describeVariants(['terraform', 'aws'] as const)('deploy --target %s', (target) =
     },
   )
 
-  test('does not hold its own reservations against the quota', async () => {
+  test('does not hold its own reservations against the quota', FULL_ONLY, async () => {
     const { project, lambda } = await openDeployed(target)
     lambda.quota = { total: 200, unreserved: 100 }
     expect(await project.deploy()).toMatchObject({
@@ -91,7 +101,7 @@ describeVariants(['terraform', 'aws'] as const)('deploy --target %s', (target) =
     })
   })
 
-  test('shows the summary of a tool, and not its plan or its progress', async () => {
+  test('shows the summary of a tool, and not its plan or its progress', FULL_ONLY, async () => {
     const { project } = await openDeployed(target)
     const { said } = await project.deploy()
     expect(said).toMatch(target === 'aws' ? /✅.*Service deployed/s : /Plan: .*Apply complete/s)
@@ -109,10 +119,13 @@ describeVariants(['terraform', 'aws'] as const)('deploy --target %s', (target) =
       return { ...opened, project, urls }
     }
 
-    test.each<[string, Files, LambdaFault | undefined, number]>([
-      ['fails', { key: 'other' }, undefined, 1],
-      ['is not allowed', {}, FAULTS.missingRight, 2],
-    ])('records the endpoint although the check %s', async (_, files, fault, code) => {
+    testVariants<[string, Files, LambdaFault | undefined, number]>(
+      [
+        ['fails', { key: 'other' }, undefined, 1],
+        ['is not allowed', {}, FAULTS.missingRight, 2],
+      ],
+      oneIn(3),
+    )('records the endpoint although the check %s', async (_, files, fault, code) => {
       const { project, urls, failCalls } = await prepare(files)
       if (fault) failCalls({ action: 'GetAlias' }, fault)
       expect(await project.deploy()).toMatchObject({ code, said: says('deploy again before you') })
@@ -128,19 +141,22 @@ describeVariants(['terraform', 'aws'] as const)('deploy --target %s', (target) =
       expect(await project.deploy()).toMatchObject({ code: 1, serving: 'first first' })
     })
 
-    test.each([
+    testVariants(
       [
-        'the default in a new account',
-        10,
-        50,
-        { code: 2, serving: ' ', said: says('reserve 100') },
+        [
+          'the default in a new account',
+          10,
+          50,
+          { code: 2, serving: ' ', said: says('reserve 100') },
+        ],
+        ['one execution too many', 199, 50, { code: 2, serving: ' ', said: says('at least 1001') }],
+        ['more than the default', 300, 101, { code: 2, serving: ' ', said: says('reserve 202') }],
+        ['just enough', 200, 50, { code: 0 }],
+        ['less than the default', 120, 10, { code: 0, said: expect.not.stringMatching('429') }],
+        ['nothing', 10, -1, { code: 0, said: says(/answers 429.*\n.*\n.*forceIgnore/) }],
       ],
-      ['one execution too many', 199, 50, { code: 2, serving: ' ', said: says('at least 1001') }],
-      ['more than the default', 300, 101, { code: 2, serving: ' ', said: says('reserve 202') }],
-      ['just enough', 200, 50, { code: 0 }],
-      ['less than the default', 120, 10, { code: 0, said: expect.not.stringMatching('429') }],
-      ['nothing', 10, -1, { code: 0, said: says(/answers 429.*\n.*\n.*forceIgnore/) }],
-    ])('stops only at a quota that cannot fit: %s', async (_, unreserved, reserved, expected) => {
+      oneIn(3),
+    )('stops only at a quota that cannot fit: %s', async (_, unreserved, reserved, expected) => {
       const { project, account } = await prepare()
       account.lambda.quota.unreserved = unreserved
       account.tools.settings.reserved = reserved
@@ -181,7 +197,7 @@ describe('a fault of Lambda while the serving version is asked', () => {
   test.each([
     ['cannot start', undefined, 'cannot start .*KMSAccessDeniedException'],
     ['crashes', () => Promise.reject(new Error('exit status 1')), ':1 has crashed'],
-    ['is of an earlier release', async () => ({ statusCode: 400 }), 'earlier release'],
+    ['answers no check', async () => ({ statusCode: 400 }), 'do not report their policies'],
   ])('differs from a version that %s, which is replaced', async (_, invoke, note) => {
     const { project, failCalls, lambda } = await openDeployed('terraform')
     if (invoke) lambda.versions[0] = { id: 'old', invoke }
@@ -191,23 +207,26 @@ describe('a fault of Lambda while the serving version is asked', () => {
 })
 
 describe('Terraform', () => {
-  test.each([
-    [[], 1],
-    [['old key'], 2],
-  ])('applies again only if rights were kept: %j', async (rights, count) => {
+  testVariants(
+    [
+      [[], 1],
+      [['old key'], 2],
+    ],
+    oneIn(3),
+  )('applies again only if rights were kept: %j', async (rights, count) => {
     const { project, listCommands } = await openDeployed('terraform', {}, { rights })
     expect(await project.deploy(['-var', 'owner=shop'])).toMatchObject({ code: 0 })
     expect(listCommands().filter((each) => each === 'tofu apply')).toHaveLength(count)
   })
 
-  test('shows a plan that has to be approved, without the progress', async () => {
+  test('shows a plan that has to be approved, without the progress', FULL_ONLY, async () => {
     const { project } = await openDeployed('terraform')
     const { said } = await project.deploy(['-auto-approve=false'])
     expect(said).toContain('will be updated in-place')
     expect(said).not.toContain('Refreshing')
   })
 
-  test('does not stop at the quota if the provider has a login of its own', async () => {
+  test('does not stop at the quota if the provider has a login of its own', FULL_ONLY, async () => {
     const { account, checkOut } = await openAccount('terraform')
     const project = await checkOut()
     await project.edit('first')
@@ -217,11 +236,14 @@ describe('Terraform', () => {
   })
 
   const URL = 'https://mutate-prod.lambda-url.eu-central-1.on.aws'
-  test.each([
-    [{}, 2, 'replaced countersign-prod-mutate in eu-central-1 by countersign-live-mutate'],
-    [{ endpoint: URL }, 2, `deleted ${URL}, which the clusters call`],
-    [WARN, 0, 'warning: this deployment has replaced'],
-  ])('tells of functions that another stage has replaced: %j', async (config, code, text) => {
+  testVariants(
+    [
+      [{}, 2, 'replaced countersign-prod-mutate in eu-central-1 by countersign-live-mutate'],
+      [{ endpoint: URL }, 2, `deleted ${URL}, which the clusters call`],
+      [WARN, 0, 'warning: this deployment has replaced'],
+    ],
+    oneIn(3),
+  )('tells of functions that another stage has replaced: %j', async (config, code, text) => {
     const { project, account } = await openDeployed('terraform', { config }, { config })
     account.tools.settings.stage = 'live'
     expect(await project.deploy()).toMatchObject({ code, said: says(text) })
@@ -239,7 +261,7 @@ describe('osls', () => {
     ])
   })
 
-  test('packages one time in both runs, and gets --force only without deployCheck: stop', async () => {
+  test('packages one time in both runs, and gets --force only under deployCheck: warn', async () => {
     const { project, account } = await openDeployed('aws')
     await project.deploy()
     const runs = () => account.toolCalls.filter(({ command }) => command === 'osls deploy')
@@ -250,10 +272,13 @@ describe('osls', () => {
     expect(runs().slice(2)).toMatchObject([{ args: ['--force'] }])
   })
 
-  test.each([
-    [true, { code: 0, said: expect.not.stringContaining('TTY') }],
-    [false, { code: 2, said: says('TTY') }],
-  ])(
+  testVariants(
+    [
+      [true, { code: 0, said: expect.not.stringContaining('TTY') }],
+      [false, { code: 2, said: says('TTY') }],
+    ],
+    oneIn(3),
+  )(
     'and cdk get the terminal for a question, if there is one: %s',
     async (isInputTerminal, ran) => {
       const { project, account, listCommands } = await openDeployed('aws')

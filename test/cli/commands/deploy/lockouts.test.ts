@@ -191,7 +191,7 @@ describe('a change of the release', () => {
 test('a lockout stops the deployment, unless --force accepts it', () => {
   const { io, ran } = recorder()
   const lockouts = ['eu', 'us'].map((cluster) => ({ cluster, message: 'gone' }))
-  const job = { io, config: { deployCheck: 'stop' } } as Job
+  const job = { io, config: {} } as Job
   expect(() => refuseLockouts(job, lockouts)).toThrow(CheckFailed)
   refuseLockouts({ ...job, isForced: true }, lockouts)
   expect(ran.err).toMatch(/^error: eu, us: gone\n.*\nwarning, accepted by --force: eu, us: gone\n$/)

@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { describe, expect, test } from 'vitest'
+import { describe, expect } from 'vitest'
 import { FAULTS, type LambdaCall } from '#test/fakes/lambda/service.ts'
-import { testVariants } from '#test/runner/variants.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { openFleet } from './fleet/fleet.ts'
 import { useRegistries } from './fleet/registries.ts'
 import { openAccount, openDeployed, type Target, useRegistry } from './lambda-setup.ts'
@@ -18,21 +18,14 @@ describe('the check takes a quarter of the executions', () => {
   }
   const workloads = (['old', 'new', 'both'] as const).map((image) => ({ name: image, image }))
 
-  testVariants<[string, Account, number]>(
-    [
-      ['of a new account', { quota: 10 }, 2],
-      ['that each function reserves', { quota: 1000, reserved: 4 }, 2],
-      ['that provisioned instances leave', { quota: 1000, reserved: 50, provisioned: 45 }, 2],
-      ['of a new account, without a quota', { quota: 1000, forbidden: 'GetAccountSettings' }, 2],
-      [
-        'of the quota, without a reservation',
-        { quota: 12, forbidden: 'GetFunctionConcurrency' },
-        3,
-      ],
-      ['but at least one', { quota: 3 }, 1],
-    ],
-    (_, at) => at < 3,
-  )('%s', async (_, { quota, reserved, provisioned = 0, forbidden }, expected) => {
+  testVariants<[string, Account, number]>([
+    ['of a new account', { quota: 10 }, 2],
+    ['that each function reserves', { quota: 1000, reserved: 4 }, 2],
+    ['that provisioned instances leave', { quota: 1000, reserved: 50, provisioned: 45 }, 2],
+    ['of a new account, without a quota', { quota: 1000, forbidden: 'GetAccountSettings' }, 2],
+    ['of the quota, without a reservation', { quota: 12, forbidden: 'GetFunctionConcurrency' }, 3],
+    ['but at least one', { quota: 3 }, 1],
+  ])('%s', async (_, { quota, reserved, provisioned = 0, forbidden }, expected) => {
     const clusters = { east: {}, west: {} }
     const fleet = await openFleet({ clusters }, { east: workloads, west: workloads })
     const { lambda } = fleet.account
@@ -49,10 +42,13 @@ describe('the check takes a quarter of the executions', () => {
 })
 
 describe('provisioned instances that take all reserved executions', () => {
-  test.each<[string, Target, boolean, string]>([
-    ['are named', 'terraform', true, 'take 50 of its 50 reserved executions, which leaves 0'],
-    ['are suspected if they cannot be read', 'aws', false, 'or provisioned instances take them'],
-  ])('%s, and reserving more helps', async (_, target, mayRead, text) => {
+  testVariants<[string, Target, boolean, string]>(
+    [
+      ['are named', 'terraform', true, 'take 50 of its 50 reserved executions, which leaves 0'],
+      ['are suspected if they cannot be read', 'aws', false, 'or provisioned instances take them'],
+    ],
+    oneIn(3),
+  )('%s, and reserving more helps', async (_, target, mayRead, text) => {
     const { project, account, lambda, failCalls } = await openDeployed(target)
     Object.assign(lambda, { reserved: 50, provisioned: 50 })
     if (!mayRead) failCalls({ action: 'GetProvisionedConcurrencyConfig' }, FAULTS.missingRight, 99)
@@ -69,25 +65,28 @@ describe('a first deployment that fails', () => {
   const refusal = (mb: number, space = ' ') =>
     `ValidationException: 'MemorySize' value failed to satisfy constraint: Member must have value less than or${space}equal to ${mb}`
 
-  test.each<[string, Target, string[], string, RegExp | undefined]>([
+  testVariants<[string, Target, string[], string, RegExp | undefined]>(
     [
-      'at the memory',
-      'terraform',
-      [],
-      refusal(512),
-      /only 512 MB in .*`memory_size = 512`.*29% of/,
+      [
+        'at the memory',
+        'terraform',
+        [],
+        refusal(512),
+        /only 512 MB in .*`memory_size = 512`.*29% of/,
+      ],
+      ['at the memory', 'aws', [], refusal(512), /only 512 MB in .*`memory: 512`.*29% of a vCPU/],
+      [
+        'at a higher limit, after an approval',
+        'terraform',
+        ['-auto-approve=false'],
+        refusal(3008, '\n│ '),
+        /only 3008 MB in .*`memory_size = 3008`, and deploy again\.\n/,
+      ],
+      ['in a tool that has the terminal', 'aws', ['--verbose'], 'no', /If Lambda .*`memory: 512`/],
+      ['at something else', 'terraform', [], 'AccessDenied', undefined],
     ],
-    ['at the memory', 'aws', [], refusal(512), /only 512 MB in .*`memory: 512`.*29% of a vCPU/],
-    [
-      'at a higher limit, after an approval',
-      'terraform',
-      ['-auto-approve=false'],
-      refusal(3008, '\n│ '),
-      /only 3008 MB in .*`memory_size = 3008`, and deploy again\.\n/,
-    ],
-    ['in a tool that has the terminal', 'aws', ['--verbose'], 'no', /If Lambda .*`memory: 512`/],
-    ['at something else', 'terraform', [], 'AccessDenied', undefined],
-  ])('%s gets the advice that fits: %s', async (_, target, args, error, advice) => {
+    oneIn(3),
+  )('%s gets the advice that fits: %s', async (_, target, args, error, advice) => {
     const { account, checkOut } = await openAccount(target)
     const project = await checkOut()
     await project.edit('first')

@@ -6,7 +6,7 @@ import { FAULTS } from '#test/fakes/lambda/service.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
 import { Random } from '#test/generator/random.ts'
 import { listSeeds } from '#test/runner/random.ts'
-import { firstOfEach, testVariants } from '#test/runner/variants.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import type { Workload } from './fleet/cluster.ts'
 import type { Files } from './fleet/files.ts'
 import { type Fleet, openFleet } from './fleet/fleet.ts'
@@ -175,41 +175,44 @@ const CASES = [...SEEDS].map((seed) => {
   return { seed, change: changes[seed % changes.length]!, fault }
 })
 
-testVariants(
-  CASES,
-  firstOfEach(({ fault }) => fault),
-)('a deployment $change while $fault (seed $seed)', async ({ seed, change, fault }) => {
-  const random = new Random(seed)
-  const cluster = random.pick(CLUSTERS)
-  const [before, changed] = CHANGES[change]!(drawFiles(random), cluster, random)
-  // A harmless edit often comes with the other one.
-  const isAlone = random.chance(0.7)
-  const after = isAlone
-    ? changed
-    : { ...changed, exempt: { ...changed.exempt, both: true as const } }
-  const fleet = await openFleet(
-    before,
-    Object.fromEntries(
-      CLUSTERS.map((name) => [name, drawWorkloads(random, name === cluster || random.chance(0.2))]),
-    ),
-  )
-  if (before.clusters?.[cluster]?.tokens?.includes('next') && random.chance(0.5))
-    await fleet.sync(cluster, 'next')
-  const worked = await fleet.replay()
-  const build = await fleet.edit(after)
-  // The first MutatingPolicy has no webhook yet, so its harm shows only after the sync.
-  const outcomes = [await fleet.replay(build), await fleet.replay(build, after.clusters)]
-  const lost = worked.filter((each) => outcomes.some((works) => !works.includes(each)))
-  const isLasting = FAULTY[fault]!(fleet, cluster, random)
+testVariants(CASES, (_, at) => at < 3)(
+  'a deployment $change while $fault (seed $seed)',
+  async ({ seed, change, fault }) => {
+    const random = new Random(seed)
+    const cluster = random.pick(CLUSTERS)
+    const [before, changed] = CHANGES[change]!(drawFiles(random), cluster, random)
+    // A harmless edit often comes with the other one.
+    const isAlone = random.chance(0.7)
+    const after = isAlone
+      ? changed
+      : { ...changed, exempt: { ...changed.exempt, both: true as const } }
+    const fleet = await openFleet(
+      before,
+      Object.fromEntries(
+        CLUSTERS.map((name) => [
+          name,
+          drawWorkloads(random, name === cluster || random.chance(0.2)),
+        ]),
+      ),
+    )
+    if (before.clusters?.[cluster]?.tokens?.includes('next') && random.chance(0.5))
+      await fleet.sync(cluster, 'next')
+    const worked = await fleet.replay()
+    const build = await fleet.edit(after)
+    // The first MutatingPolicy has no webhook yet, so its harm shows only after the sync.
+    const outcomes = [await fleet.replay(build), await fleet.replay(build, after.clusters)]
+    const lost = worked.filter((each) => outcomes.some((works) => !works.includes(each)))
+    const isLasting = FAULTY[fault]!(fleet, cluster, random)
 
-  const { code, hasMoved, said } = await fleet.deploy({ hasPassword: random.chance(0.5) })
+    const { code, hasMoved, said } = await fleet.deploy({ hasPassword: random.chance(0.5) })
 
-  const unnamed = lost.filter((each) => !listUnknown(said).includes(each))
-  expect({ hasMoved, lost: code === 0 ? unnamed : [] }, said).toEqual({
-    hasMoved: code === 0,
-    lost: [],
-  })
-  // Nobody is to learn to type --force: a harmless deployment passes, unless it cannot be told to be one.
-  const isHarmless = lost.length === 0 && !breaksSecret(after, fleet)
-  if (EMERGENCIES.includes(change) || (isHarmless && !isLasting)) expect(code, said).toBe(0)
-})
+    const unnamed = lost.filter((each) => !listUnknown(said).includes(each))
+    expect({ hasMoved, lost: code === 0 ? unnamed : [] }, said).toEqual({
+      hasMoved: code === 0,
+      lost: [],
+    })
+    // Nobody is to learn to type --force: a harmless deployment passes, unless it cannot be told to be one.
+    const isHarmless = lost.length === 0 && !breaksSecret(after, fleet)
+    if (EMERGENCIES.includes(change) || (isHarmless && !isLasting)) expect(code, said).toBe(0)
+  },
+)

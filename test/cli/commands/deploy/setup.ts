@@ -31,6 +31,8 @@ export interface Release {
   cluster?: object
   env?: Record<string, string>
   fetch?: typeof fetch
+  /** The version of Countersign that the functions claim to be. */
+  claims?: string
 }
 
 export async function listen(answer: RequestListener): Promise<string> {
@@ -69,12 +71,11 @@ export async function createProject(
   await write('bin/kubectl', `#!/bin/sh\necho '${view}'\n`)
 
   /** Writes the files, and returns real functions that were built from them. */
-  async function release(name: string, { policies, config, cluster, env, fetch }: Release) {
+  async function release(name: string, { policies, config, cluster, env, fetch, claims }: Release) {
     const texts = policies.map((each) => (typeof each === 'string' ? each : JSON.stringify(each)))
     await write('policies/all.yaml', texts.join('\n---\n'))
     const document = {
       policies: 'policies',
-      deployCheck: 'stop',
       endpoint: 'https://admission.shop.dev',
       outcomes: { key: { secrets: [{ id: 'a', env: 'SEAL' }] } },
       registries: { plainHttp: [world.registry.host] },
@@ -95,11 +96,13 @@ export async function createProject(
       name,
       send: ({ name: cluster }: { name: string }, pod: JsonObject) =>
         checkDirectly(app, { cluster, pod }),
-      describe: async () => [
-        JSON.parse(JSON.stringify(await describeVersion(deployment, platform))),
-      ],
+      async describe() {
+        const { trusted, description } = await describeVersion(deployment, platform)
+        const claimed = { ...description, version: claims ?? description.version }
+        return [JSON.parse(JSON.stringify({ trusted, description: claimed }))]
+      },
     } satisfies Version
-    return { version, config: deployment.config }
+    return { version }
   }
 
   return { folder, configFile, write, release, env: { PATH: path.join(folder, 'bin') } }

@@ -8,8 +8,13 @@ import { skipPauses } from '#test/fakes/timers.ts'
 const PASSED = formatCheckResults('00', [
   { phase: 'validate', type: 'call', name: '', state: 'ok' },
 ])
+/** What functions of 0.10.0 say about themselves. */
+export const DESCRIBED = {
+  trusted: [],
+  description: { version: '0.10.0', clusters: [], policies: [] },
+}
 /** It answers both questions of the check. */
-const ANSWER = { trusted: [], allowed: true, message: '', warnings: PASSED.join('\n') }
+const ANSWER = { ...DESCRIBED, allowed: true, message: '', warnings: PASSED.join('\n') }
 
 const RESPONSES: Record<string, () => Response> = {
   n: () => Response.json(ANSWER, { headers: { [VERSION_HEADER]: 'new' } }),

@@ -63,6 +63,6 @@ test('the check of coverage advises a commit for webhooks from Git', async () =>
   const printed = await webhooks()
   await edit(envs('a, b'))
   const { cluster, applied } = await load(printed, { labels })
-  const [found] = checkCoverage({ cluster, hasUrlHashes: false, policySet: '' }, applied)
+  const [found] = checkCoverage({ cluster, policySet: '' }, applied)
   expect(found?.fix).toMatch(/commit them for Flux's Kustomization hooks$/)
 })

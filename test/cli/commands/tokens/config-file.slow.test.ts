@@ -75,9 +75,9 @@ describe('tokens', () => {
   test.each([
     {
       name: 'no list of clusters',
-      clusters: 'staleWebhooks: deny\n',
+      clusters: 'pin: pods\n',
       after: (hash: string) =>
-        `staleWebhooks: deny\nclusters:\n  - name: new\n    tokens:\n      - "${hash}"\n`,
+        `pin: pods\nclusters:\n  - name: new\n    tokens:\n      - "${hash}"\n`,
     },
     {
       name: 'a list without a value',

@@ -82,3 +82,14 @@ test.each([
   const { io } = recorder({ ask: answer === undefined ? undefined : async () => answer })
   expect(await confirm(io, 'Go on?')).toBe(expected)
 })
+
+test.each([
+  ['follows a rotation, and adds no token', ['one', 'two'], ['two', 'one']],
+  ['causes no warning once tokens/ is deleted', [], []],
+])('a stored link NAME.token %s', async (_, tokens, expected) => {
+  await symlink('tokens/east.token', at('east.token'))
+  for (const token of tokens) await saveToken(config, 'east', token)
+  expect(await saved('east')).toEqual(expected)
+  await removeTokens(config, 'east')
+  expect(await readdir(folder)).not.toContain('east.token')
+})

@@ -35,7 +35,10 @@ const EXCEPTION = {
   metadata: { name: 'legacy', namespace: 'shop' },
   spec: {
     policyRefs: [{ kind: 'ImageValidatingPolicy', name: 'signed' }],
-    matchConditions: [{ name: 'old', expression: "object.metadata.name == 'unsigned'" }],
+    matchConditions: [
+      { name: 'shop', expression: "request.namespace == 'shop'" },
+      { name: 'old', expression: "object.metadata.name == 'unsigned'" },
+    ],
   },
 }
 
@@ -84,10 +87,10 @@ describe('the new version gets traffic', () => {
       /serving version fails: crashed.*warning: prod: policy signed cannot verify/s,
     ],
     [
-      'if the serving one is of an earlier release, and the new one admits all',
+      'if the serving one answers no check, and the new one admits all',
       () => ({ after: good(), serving: TOO_OLD }),
       PASSES,
-      /earlier release of Countersign, so the check cannot find out what it admits/,
+      /does not report its clusters.*replaces functions that do not report their policies/s,
     ],
     [
       'if --force accepts its rejections',
@@ -183,22 +186,28 @@ describe('the deployment is stopped', () => {
       /error: crashed/,
     ],
     [
-      'by an unsigned workload that an earlier release cannot be asked about',
+      'by an unsigned workload that the serving version cannot be asked about',
       () => ({ after: good(), serving: TOO_OLD, pods: ['signed', 'unsigned'] }),
       STOPS_EARLY,
       /denies Pod shop\/unsigned, which the serving version may admit/,
     ],
     [
-      'by a fault that an earlier release cannot be asked about',
+      'by a fault that the serving version cannot be asked about',
       () => ({ after: good(REFUSED), serving: TOO_OLD }),
       STOPS,
       /previous version \(v1\)\.\nAny key, token or exception that you have removed stays valid/,
     ],
     [
+      'if the new version answers no check either, despite --force',
+      () => ({ after: good(), serving: TOO_OLD, next: TOO_OLD, isForced: true }),
+      STOPS,
+      /error: the functions do not support this check/,
+    ],
+    [
       'before anything is changed, if the serving version cannot be asked',
       () => ({ after: good(), serving: failWith(new CommandError('no right')) }),
       '2',
-      /nothing was deployed.*no right.*deployCheck: warn.*`stop` after this deployment.*no finding stops/,
+      /nothing was deployed.*no right.*deployCheck: warn.*remove it after this deployment.*no finding stops/,
     ],
     [
       'if the new version cannot be asked',
@@ -233,19 +242,19 @@ test('a version that was not built from the files gets no traffic', async () => 
   })
 })
 
-describe('without deployCheck: stop, deploy only warns', () => {
+describe('under deployCheck: warn, deploy only warns', () => {
   testRows([
     [
       'of a wrong key',
       () => ({ after: wrongKey(WARNS) }),
       '0 deploy',
-      /^warning: prod: policy signed denies .*deployCheck: stop.*Serving now: the new version/s,
+      /^warning: prod: policy signed denies .*Without `deployCheck: warn`.*Serving now: the new version/s,
     ],
     [
       'that it cannot ask',
       () => ({ after: good(WARNS), serving: failWith(new CommandError('no right')) }),
       '0 deploy',
-      /^warning: the new version is not checked: no right\n$/,
+      /^warning: the new version is not checked: no right\nwarning: the serving functions do not say their version/,
     ],
   ])
 })
@@ -253,7 +262,7 @@ describe('without deployCheck: stop, deploy only warns', () => {
 test('a denial counts as new where the serving version cannot be asked about the cluster', async () => {
   expect(
     await deploy({
-      after: good({ cluster: { pin: 'pods' } }),
+      after: good({ cluster: { pin: 'workloads' } }),
       pods: ['unsigned'],
       obstacle: 'no token',
     }),

@@ -3,6 +3,7 @@ import { CheckFailed, deployChecked } from '#cli/commands/deploy/check.ts'
 import type { Rollout, Version } from '#cli/commands/deploy/rollout.ts'
 import { Tools } from '#cli/commands/deploy/tools.ts'
 import { CommandError } from '#cli/common/errors.ts'
+import { readConfig } from '#cli/config/files.ts'
 import { recorder } from '#test/cli/harness.ts'
 import { runningPod } from '#test/fakes/running.ts'
 import { createWorld, type PushedImage, policyText, type World } from '#test/fakes/world.ts'
@@ -22,7 +23,7 @@ export const REFUSED = {
   fetch: async () => Response.json({ errors: [{ code: 'DENIED' }] }, { status: 403 }),
 }
 export const NO_SEAL = { env: { SEAL: '' } }
-export const WARNS = { config: { deployCheck: undefined } }
+export const WARNS = { config: { deployCheck: 'warn' } }
 
 export const TOO_OLD: Partial<Version> = {
   send: async () => ({ allowed: false, message: '', warnings: '' }),
@@ -78,7 +79,8 @@ export async function deploy(scenario: Scenario) {
     toWebhooks(scenario),
   )
   const old = before && { ...(await release('v1', before)).version, ...scenario.serving }
-  const { version, config } = await release('v2', after)
+  const { version } = await release('v2', after)
+  const { config, written } = await readConfig(configFile)
   const steps: string[] = []
   const step = (name: 'deploy' | 'promote' | 'goBack') => async () => {
     steps.push(name)
@@ -107,7 +109,16 @@ export async function deploy(scenario: Scenario) {
   }
   const { io, ran } = recorder({ env })
   const { isForced = false } = scenario
-  const job = { io, tools: new Tools(io, folder), configFile, folder, config, args: [], isForced }
+  const job = {
+    io,
+    tools: new Tools(io, folder),
+    configFile,
+    folder,
+    config,
+    written,
+    args: [],
+    isForced,
+  }
   const code = await deployChecked(job, rollout).then(
     () => 0,
     (thrown) => {

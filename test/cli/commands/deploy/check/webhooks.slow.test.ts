@@ -19,9 +19,8 @@ describe('a digest map that cannot work', () => {
   ])
 })
 
-describe('a webhook that names a policy which the new version lacks', () => {
+describe('a stored webhook without hashes that names a MutatingPolicy which the new version lacks', () => {
   const route = 'mpol/mutate/first'
-  const evaluating = () => good({ config: { staleWebhooks: 'evaluate' } })
   const advice = 'prod: the webhooks name first, .* Run `countersign sync` first'
   testRows([
     [
@@ -39,16 +38,10 @@ describe('a webhook that names a policy which the new version lacks', () => {
       /name first, .* First, generate .*--cluster prod`.*commit them for Flux/,
     ],
     [
-      'stops it under evaluate too, if it is from before evaluate',
-      () => ({ after: evaluating(), route }),
-      '1',
-      new RegExp(advice),
-    ],
-    [
-      'stops nothing under evaluate',
-      () => ({ after: evaluating(), route: `${route}/a-b-c-d-10${URL_HASH_SUFFIX}` }),
+      'stops nothing if its URL has hashes',
+      () => ({ after: good(), route: `${route}/a-b-c-d-10${URL_HASH_SUFFIX}` }),
       PASSES,
-      /^Comparing/,
+      /^Checked/,
     ],
     [
       'stops nothing if it only pins',
@@ -57,17 +50,17 @@ describe('a webhook that names a policy which the new version lacks', () => {
       /^Checked/,
     ],
     [
-      'is assumed if a policy is removed and the webhooks cannot be read',
+      'is not assumed if a policy is removed and the webhooks cannot be read',
       () => ({
         before: { policies: [signed(), signed({ name: 'first' })] },
         after: good(),
         route: null,
       }),
-      '2',
-      /^error: prod: its webhooks may still name first, .* could not be read: .*403/,
+      PASSES,
+      /^Comparing/,
     ],
     [
-      'is warned of without deployCheck',
+      'is only warned of under deployCheck: warn',
       () => ({ after: good(WARNS), route }),
       '0 deploy',
       new RegExp(`^warning: ${advice}`),
@@ -77,31 +70,5 @@ describe('a webhook that names a policy which the new version lacks', () => {
 
 describe('a webhook with a short name of other policies', () => {
   const route = `ivpol/validate/0123456789abcdef.p000-001${SHORT_NAME_SUFFIX}`
-  const advice = 'Set `staleWebhooks: evaluate` in the config, and deploy again'
-  const long = () =>
-    Array.from({ length: 40 }, (_, at) => signed({ name: `${'x'.repeat(200)}-${at}` }))
-  testRows([
-    [
-      'stops the deployment under deny',
-      () => ({ after: good(), route }),
-      '1',
-      new RegExp(`^error: prod: the webhooks have a short name .* ${advice}`),
-    ],
-    [
-      'stops nothing under evaluate',
-      () => ({ after: good({ config: { staleWebhooks: 'evaluate' } }), route }),
-      PASSES,
-      /^Comparing/,
-    ],
-    [
-      'is assumed if many policies change and the webhooks cannot be read',
-      () => ({
-        before: { policies: long() },
-        after: { policies: [...long(), signed()] },
-        route: null,
-      }),
-      '2',
-      new RegExp(`^error: prod: its webhooks may have a short name .* ${advice}`, 'm'),
-    ],
-  ])
+  testRows([['stops nothing', () => ({ after: good(), route }), PASSES, /^Checked/]])
 })

@@ -2,6 +2,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { printedBlock } from '#test/fakes/block.ts'
 import { toSpec } from '#test/fakes/workloads.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { getImage, type Workload } from './cluster.ts'
 import type { Files } from './files.ts'
 import { openFleet } from './fleet.ts'
@@ -42,30 +43,33 @@ const edit = (document: ReturnType<typeof block>) => ({
   spec: { ...document.spec, validations: [{ expression: 'images.containers == []' }] },
 })
 
-test.each<[string, Files, () => Files, number, string]>([
-  ['an edited block', {}, () => ({ more: [edit(block())] }), 1, 'policy block denies'],
+testVariants<[string, Files, () => Files, number, string]>(
   [
-    'another denial of the same workloads',
-    {},
-    () => ({ keys: ['other'] }),
-    1,
-    'policy signed denies',
+    ['an edited block', {}, () => ({ more: [edit(block())] }), 1, 'policy block denies'],
+    [
+      'another denial of the same workloads',
+      {},
+      () => ({ keys: ['other'] }),
+      1,
+      'policy signed denies',
+    ],
+    [
+      'another change in an unread cluster',
+      UNREAD,
+      () => ({ keys: ['release'] }),
+      2,
+      'error: west: this deployment changes policy signed',
+    ],
+    [
+      'a cluster that leaves the block out',
+      { clusters: { east: { policies: ['signed'] } } },
+      () => ({}),
+      1,
+      'add block to that list',
+    ],
   ],
-  [
-    'another change in an unread cluster',
-    UNREAD,
-    () => ({ keys: ['release'] }),
-    2,
-    'error: west: this deployment changes policy signed',
-  ],
-  [
-    'a cluster that leaves the block out',
-    { clusters: { east: { policies: ['signed'] } } },
-    () => ({}),
-    1,
-    'add block to that list',
-  ],
-])('it stops for %s', async (_, first, change, code, text) => {
+  oneIn(3),
+)('it stops for %s', async (_, first, change, code, text) => {
   const fleet = await openFleet(first, { east })
   await fleet.edit({ ...first, more: [block()], ...change() })
   const said = expect.stringContaining(text)
@@ -76,44 +80,51 @@ const exempt = (name: string, images: string[]) => ({
   apiVersion: 'policies.kyverno.io/v1',
   kind: 'PolicyException',
   metadata: { name: 'vendor', namespace: 'shop' },
-  spec: { policyRefs: [{ kind: 'ImageValidatingPolicy', name }], images },
+  spec: {
+    policyRefs: [{ kind: 'ImageValidatingPolicy', name }],
+    matchConditions: [{ name: 'shop', expression: "request.namespace == 'shop'" }],
+    images,
+  },
 })
 const cache: Workload = { name: 'cache', image: 'unsigned' }
 const idle: Workload = { ...cache, name: 'idle', kind: 'CronJob' }
 const hide = (workload: Workload) => ({ ...workload, isLocked: true })
 const getNextTag = () => `${getImage(cache)}.1`
 
-test.each<[string, () => Workload[], ImageName, number, string]>([
+testVariants<[string, () => Workload[], ImageName, number, string]>(
   [
-    'goes on if a deleted tag has held the blocked digest',
-    () => [cache, idle],
-    'unsigned',
-    0,
-    'blocks an image of CronJob shop/idle, Deployment shop/cache',
+    [
+      'goes on if a deleted tag has held the blocked digest',
+      () => [cache, idle],
+      'unsigned',
+      0,
+      'blocks an image of CronJob shop/idle, Deployment shop/cache',
+    ],
+    ['stops for any other deleted tag', () => [cache], 'old', 1, 'denies Deployment shop/cache'],
+    [
+      'stops for the tag that is to replace the blocked one',
+      () => [{ ...cache, isRollingOut: true, spec: toSpec([getNextTag()]) }],
+      'unsigned',
+      1,
+      'denies Deployment shop/cache',
+    ],
+    [
+      'goes on without a login if the workload runs the blocked digest',
+      () => [hide(cache)],
+      'unsigned',
+      0,
+      'also denies the good tags of that repository',
+    ],
+    [
+      'stops without a login for another workload',
+      () => [cache, idle].map(hide),
+      'unsigned',
+      1,
+      'denies CronJob shop/idle,',
+    ],
   ],
-  ['stops for any other deleted tag', () => [cache], 'old', 1, 'denies Deployment shop/cache'],
-  [
-    'stops for the tag that is to replace the blocked one',
-    () => [{ ...cache, isRollingOut: true, spec: toSpec([getNextTag()]) }],
-    'unsigned',
-    1,
-    'denies Deployment shop/cache',
-  ],
-  [
-    'goes on without a login if the workload runs the blocked digest',
-    () => [hide(cache)],
-    'unsigned',
-    0,
-    'also denies the good tags of that repository',
-  ],
-  [
-    'stops without a login for another workload',
-    () => [cache, idle].map(hide),
-    'unsigned',
-    1,
-    'denies CronJob shop/idle,',
-  ],
-])('with an exempt tag that does not resolve, it %s', async (_, list, image, code, text) => {
+  oneIn(3),
+)('with an exempt tag that does not resolve, it %s', async (_, list, image, code, text) => {
   const exception = exempt('signed', [getImage(cache), getImage(hide(cache)), getNextTag()])
   const env = { PASSWORD: 'wrong' }
   const fleet = await openFleet({ env, more: [exception] }, { east: list() })
@@ -126,10 +137,13 @@ test.each<[string, () => Workload[], ImageName, number, string]>([
   expect(await fleet.deploy()).toEqual({ code, hasMoved: code === 0, said })
 })
 
-test.each([
-  ['goes on while the tag stays exempt', true, 0],
-  ['stops if the exception is removed', false, 1],
-])('with an earlier build of an exempt tag, it %s', async (_, isKept, code) => {
+testVariants(
+  [
+    ['goes on while the tag stays exempt', true, 0],
+    ['stops if the exception is removed', false, 1],
+  ],
+  oneIn(3),
+)('with an earlier build of an exempt tag, it %s', async (_, isKept, code) => {
   const more = [exempt('signed', [getImage(cache)])]
   const fleet = await openFleet({ more }, { east: [{ ...cache, isUnpinned: true }] })
   const { target } = await world.push('shop/unsigned', [])

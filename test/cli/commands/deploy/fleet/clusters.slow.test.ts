@@ -92,7 +92,7 @@ describe('an unsigned workload stops nothing where it is not denied', () => {
   testRows([
     [
       'in an upgrade of a cluster that audits',
-      { before: { ...auditing, version: '0.5.9' }, after: auditing, workloads },
+      { before: { ...auditing, version: '0.10.0' }, after: auditing, workloads },
       0,
       DEPLOYED,
     ],

@@ -44,6 +44,7 @@ export function toPolicies({ keys = ['release', 'other'], action = 'Deny', ...fi
     spec: {
       policyRefs: [{ kind: 'ImageValidatingPolicy', name: 'signed' }],
       matchConditions: [
+        { name: 'shop', expression: "request.namespace == 'shop'" },
         { name: 'image', expression: `object.spec.containers[0].image.contains('/${name}:')` },
       ],
       ...(expiresAt !== true && { expiresAt }),
@@ -61,8 +62,6 @@ export function toConfig({ clusters = { east: {} }, config, bundled }: Files) {
   const login = { host: locked.host, usernameEnv: 'ROBOT', passwordEnv: 'PASSWORD' }
   return {
     policies: 'policies',
-    ...{ deployCheck: 'stop', staleWebhooks: 'evaluate', trialUntilDeny: true, pin: 'pods' },
-    mutatingPolicies: true,
     endpoint: 'https://admission.shop.test',
     outcomes: { key: { secrets: [{ id: 'a', env: 'SEAL' }] } },
     registries: { plainHttp: [world.registry.host, locked.host], credentials: [login] },

@@ -30,10 +30,10 @@ const tagOf = (image: ImageName) => getImage({ name: '', image })
 const all = (test: string) => `object.spec.containers.all(c, ${test})`
 
 export const VERSION_AT_END = all("c.image.matches(':[0-9.]+$')")
-const HAS_DIGEST = all("c.image.contains('@')")
+export const HAS_DIGEST = all("c.image.contains('@')")
 const POD_ONLY = { autogen: { podControllers: { controllers: [] } } }
 
-function validating(expression: string, spec: object = POD_ONLY) {
+export function validating(expression: string, spec: object = POD_ONLY) {
   const validations = [{ expression }]
   return requireTeam('names', ['pods'], {
     spec: { validationActions: ['Deny'], validations, ...spec },
@@ -81,31 +81,18 @@ const blocking = () =>
     },
   )
 
-const files = (
-  action: 'Audit' | 'Deny',
-  more: object[] = [],
-  defaults = '0.10',
-  spec = NO_AUTOGEN,
-): Files => ({
+const files = (action: 'Audit' | 'Deny', more: object[] = [], spec = NO_AUTOGEN): Files => ({
   ...{ action, more, spec },
-  config: { defaults, validatingPolicies: true, exceptions: { clusterWide: ['shop'] } },
+  config: { exceptions: { clusterWide: ['shop'] } },
 })
 
 export const toDeny = (more: object[] = [], spec?: string) => ({
-  before: files('Audit', more, '0.10', spec),
-  after: files('Deny', more, '0.10', spec),
+  before: files('Audit', more, spec),
+  after: files('Deny', more, spec),
 })
 export const toTrial = (more: object[] = []) => ({
   before: files('Deny', more),
   after: files('Audit', more),
-})
-const toNewDefaults = (more: object[] = []) => ({
-  before: files('Audit', more, '0.9'),
-  after: files('Audit', more),
-})
-const toOldTrial = (more: object[] = []) => ({
-  before: files('Audit', more, '0.9', `${NO_AUTOGEN}\n  matchImageReferences: [{ glob: other/* }]`),
-  after: files('Audit', more, '0.9'),
 })
 const adding = (policy: object, more: object[] = [], action: 'Audit' | 'Deny' = 'Deny') => ({
   before: files(action, more),
@@ -123,14 +110,10 @@ export const ROWS: Row[] = [
   ['Deny beside a list that has the digest too', 'runs', () => toDeny(allowing([tagOf('both'), `${tagOf('both')}@${digests.get('both')}`]))],
   ['Deny beside a new rule for digests', 'runs', () => ({ ...toDeny(), after: files('Deny', [validating(HAS_DIGEST)]) }), 1],
   ["Deny beside the cluster's rule for digests", 'runs again', () => ({ ...toDeny(), native: requiring(HAS_DIGEST) }), 1],
-  ['a trial of older defaults beside a list of allowed tags', 'is denied', () => ({ ...toOldTrial(allowing([tagOf('both')])), ...ADDED }), 1],
-  ["a trial of older defaults beside the cluster's rule for version tags", 'is denied', () => ({ ...toOldTrial(), native: requiring(VERSION_AT_END), ...ADDED }), 1],
   ['a trial again beside a rule for digests', 'is denied', () => ({ ...toTrial([validating(HAS_DIGEST)]), ...MISSING }), 1],
   ["a trial again beside the cluster's rule for digests", 'is denied', () => ({ ...toTrial(), native: requiring(HAS_DIGEST), ...MISSING }), 1],
-  ['new defaults beside a rule for digests', 'is denied', () => ({ ...toNewDefaults([validating(HAS_DIGEST)]), ...MISSING }), 1],
-  ["new defaults beside the cluster's rule for digests", 'is denied', () => ({ ...toNewDefaults(), native: requiring(HAS_DIGEST), ...MISSING }), 1],
-  ['new defaults beside an image policy that only requires digests', 'is denied', () => toNewDefaults([other({ mutateDigest: false })]), 1],
-  ['new defaults with a new rule for version tags', 'runs', () => ({ ...toNewDefaults(), after: files('Audit', [validating(VERSION_AT_END)]) })],
+  ['a trial again beside an image policy that only requires digests', 'is denied', () => toTrial([other({ mutateDigest: false })]), 1],
+  ['a trial again with a new rule for version tags', 'runs', () => ({ ...toTrial(), after: files('Audit', [validating(VERSION_AT_END)]) })],
   ['a ban of a digest that a denying policy adds', 'is denied', () => adding(blocking())],
   ['a ban of a digest that only a trial resolves', 'runs', () => ({ ...adding(blocking(), [], 'Audit'), isIdle: true })],
   ['Deny for release tags, of a signed image', 'runs', () => toDeny([], RELEASES)],

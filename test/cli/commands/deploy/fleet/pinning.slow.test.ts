@@ -1,6 +1,7 @@
 import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { expect, test } from 'vitest'
+import type { Description } from '#shared/deployment/description.ts'
 import { isPinned } from '#shared/image/pin.ts'
 import { withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
@@ -10,12 +11,20 @@ import { workload } from '#test/cluster/parts/objects.ts'
 import { requiring } from '#test/fakes/native-policies.ts'
 import { storedNamespace, writePolicies } from '#test/fakes/running.ts'
 import { podWith } from '#test/fakes/world.ts'
-import { testVariants } from '#test/runner/variants.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { DIGEST_SAYS } from '#test/sentences/digests.ts'
 import { admit, getImage, type Workload } from './cluster.ts'
 import { toPolicies } from './files.ts'
 import { type Fleet, openFleet } from './fleet.ts'
-import { type Change, ROWS, toDeny, toTrial, VERSION_AT_END } from './pinning-rows.ts'
+import {
+  type Change,
+  HAS_DIGEST,
+  ROWS,
+  toDeny,
+  toTrial,
+  VERSION_AT_END,
+  validating,
+} from './pinning-rows.ts'
 import { useRegistries, world } from './registries.ts'
 
 useRegistries()
@@ -70,7 +79,7 @@ async function scan(fleet: Fleet, objects: readonly object[], flags = '') {
 const deployment = (image: string): JsonObject =>
   withMetadata(JSON.parse(JSON.stringify(workload('Deployment', image))), { namespace: 'shop' })
 
-const MAIN_ROWS = [0, 1, 9, 12, 17, 18]
+const MAIN_ROWS = [0, 7, 13]
 
 testVariants(ROWS, (_, at) => MAIN_ROWS.includes(at))(
   'after %s, every command says as admission does that the Pod %s',
@@ -122,31 +131,60 @@ testVariants(ROWS, (_, at) => MAIN_ROWS.includes(at))(
   },
 )
 
-test.each<[string, (fleet: Fleet) => unknown, Partial<Workload>, number, string]>([
+testVariants<[string, (fleet: Fleet) => unknown, Partial<Workload>, number, string]>(
   [
-    'stops although it may not read the registry',
-    () => undefined,
-    { isLocked: true },
-    1,
-    DIGEST_SAYS.added,
+    [
+      'stops although it may not read the registry',
+      () => undefined,
+      { isLocked: true },
+      1,
+      DIGEST_SAYS.added,
+    ],
+    ["stops for an operator's Pod", () => undefined, { kind: 'Database' }, 1, 'Database shop/web'],
+    [
+      'says that it may not read the admission policies',
+      (fleet) => {
+        fleet.clusters.east!.refuse = (asked) =>
+          asked.includes('admissionpolic') ? 403 : undefined
+      },
+      {},
+      0,
+      'ValidatingAdmissionPolicies, which may read image names, were not read',
+    ],
   ],
-  ["stops for an operator's Pod", () => undefined, { kind: 'Database' }, 1, 'Database shop/web'],
-  [
-    'says that it may not read the admission policies',
-    (fleet) => {
-      fleet.clusters.east!.refuse = (asked) => (asked.includes('admissionpolic') ? 403 : undefined)
-    },
-    {},
-    0,
-    'ValidatingAdmissionPolicies, which may read image names, were not read',
-  ],
-])('the check of deploy %s', async (_, prepare, more, code, said) => {
+  oneIn(3),
+)('the check of deploy %s', async (_, prepare, more, code, said) => {
   const change = { ...toDeny(), native: requiring(VERSION_AT_END) }
   const { fleet } = await start(change, more)
   prepare(fleet)
   await fleet.edit(change.after)
   expect(await fleet.deploy()).toMatchObject({ code, said: expect.stringContaining(said) })
 })
+
+testVariants<[string, () => Change]>([
+  ["the cluster's rule", () => ({ ...toTrial(), native: requiring(HAS_DIGEST) })],
+  ['a ValidatingPolicy', () => toTrial([validating(HAS_DIGEST)])],
+])(
+  'an upgrade of functions whose trial pins is stopped if %s wants that digest',
+  async (_, getChange) => {
+    const change = getChange()
+    const { fleet } = await start(change)
+    const serving = fleet.getServing()
+    const { invoke } = serving
+    const next = await fleet.edit(change.after)
+    // The serving functions pin, and describe the same policies as the new ones, with other settings.
+    serving.invoke = async (kind, question) => {
+      if (question.countersign !== 'trusted') return invoke(kind, question)
+      const { description, ...rest } = (await next.invoke(kind, question)) as {
+        description: Description
+      }
+      const clusters = description.clusters.map((each) => ({ ...each, settings: 'other' }))
+      return { ...rest, description: { ...description, version: '0.10.0', clusters } }
+    }
+    const said = expect.stringContaining(DIGEST_SAYS.missing)
+    expect(await fleet.deploy()).toMatchObject({ code: 1, said })
+  },
+)
 
 test('a policy goes back to a trial although the workloads cannot be listed', async () => {
   const change = { ...toTrial(), native: requiring("object.spec.containers.all(c, c.image != '')") }

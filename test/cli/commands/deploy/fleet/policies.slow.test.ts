@@ -1,12 +1,8 @@
-import { describe, expect } from 'vitest'
-import { parse } from 'yaml'
-import { renderPolicy } from '#cli/common/sample-policies/init.ts'
+import { describe } from 'vitest'
 import { applying, labelling, rewriting } from '#test/fakes/pod-mutations.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
-import { testVariants } from '#test/runner/variants.ts'
 import type { Workload } from './cluster.ts'
-import { openFleet } from './fleet.ts'
-import { useRegistries, world } from './registries.ts'
+import { useRegistries } from './registries.ts'
 import { east, expireLogin, testRows, WEB } from './rows.ts'
 
 useRegistries()
@@ -22,27 +18,6 @@ const inNamespaces = (policy: ReturnType<typeof requireTeam>, env: string) => {
   return { ...policy, spec: { ...policy.spec, matchConstraints } }
 }
 
-describe('raising defaults, after which policies share a webhook,', () => {
-  const copy = (name: string, matchConstraints: object = {}) => {
-    const policy = parse(renderPolicy({ publicKey: world.keys.release, action: 'Deny' }))
-    Object.assign(policy.spec.matchConstraints, matchConstraints)
-    return { ...policy, metadata: { name } }
-  }
-  const unset = { deployCheck: undefined, staleWebhooks: undefined, trialUntilDeny: undefined }
-  const inProd = { namespaceSelector: { matchLabels: { env: 'prod' } } }
-
-  testVariants([
-    ['none of its keys', unset],
-    ['its keys', {}],
-  ])('does not stop the deployment of a project with %s', async (_, config) => {
-    const more = [copy('a'), copy('b'), copy('c', inProd), copy('d', inProd)]
-    const fleet = await openFleet({ more, config }, { east: [WEB] })
-    await fleet.edit({ more, config: { ...unset, defaults: '0.7' } })
-    const { code, hasMoved, said } = await fleet.deploy({})
-    expect({ code, hasMoved }, said).toEqual({ code: 0, hasMoved: true })
-  })
-})
-
 describe('a denial is found', () => {
   const mesh: Workload[] = [{ name: 'web', image: 'new', sidecar: 'old' }]
   const idle: Workload[] = [{ ...WEB, kind: 'CronJob' }]
@@ -54,7 +29,10 @@ describe('a denial is found', () => {
     metadata: { name: 'team', namespace: 'shop' },
     spec: {
       policyRefs: [{ kind: 'ValidatingPolicy', name: 'rule' }],
-      matchConditions: [{ name: 'team', expression: "object.metadata.labels.team == 'a'" }],
+      matchConditions: [
+        { name: 'shop', expression: "request.namespace == 'shop'" },
+        { name: 'team', expression: "object.metadata.labels.team == 'a'" },
+      ],
     },
   }
   const ofJobs = { apiGroups: ['batch'], resources: ['jobs'] }
@@ -82,7 +60,7 @@ describe('a denial is found', () => {
     ],
     [
       'for a rewrite that comes with an upgrade',
-      { before: { rewrite: 'cache', version: '0.5.9' }, after: { rewrite: 'cahce' } },
+      { before: { rewrite: 'cache', version: '0.10.0' }, after: { rewrite: 'cahce' } },
       1,
       denied,
     ],

@@ -34,20 +34,18 @@ interface Annotated {
   bundle?: boolean
 }
 
-function toFiles(defaults: string, { files, bundle }: Annotated): Files {
+function toFiles({ files, bundle }: Annotated): Files {
   return {
-    config: { defaults },
     spec: '  matchImageReferences: [{ glob: "*/both:*" }]',
     more: createPolicies(files),
     ...(bundle !== undefined && { bundled: createPolicies(bundle) }),
   }
 }
 
-const STOPPED =
-  /policy default-deny denies CronJob shop\/nightly, which the serving version admits.*changes the settings in the config/s
+const STOPPED = /policy default-deny denies CronJob shop\/nightly, which the serving version admits/
 
 test.each<[string, Annotated, number, RegExp]>([
-  ['is stopped if the annotation was forgotten', { files: false }, 1, STOPPED],
+  ['is stopped if the files lack the annotation', { files: false }, 1, STOPPED],
   [
     'is stopped if only the bundle lacks the annotation',
     { files: true, bundle: false },
@@ -55,15 +53,19 @@ test.each<[string, Annotated, number, RegExp]>([
     STOPPED,
   ],
   ['is deployed once the bundle has the annotation', { files: true, bundle: true }, 0, DEPLOYED],
-])('a change of only defaults to "0.9" %s', async (_, annotated, code, said) => {
-  const fleet = await openFleet(toFiles('0.8', annotated), { east: [WEB, NIGHTLY] })
-  const running = ['east calls', 'east/web', 'east/nightly']
-  expect(await fleet.replay()).toEqual(running)
-  await fleet.edit(toFiles('0.9', annotated))
-  expect(await fleet.deploy()).toEqual({
-    code,
-    hasMoved: code === 0,
-    said: expect.stringMatching(said),
-  })
-  expect(await fleet.replay()).toEqual(running)
-})
+])(
+  'an upgrade of functions that count a provenance for default deny %s',
+  async (_, annotated, code, said) => {
+    const counted = toFiles({ files: true, ...('bundle' in annotated && { bundle: true }) })
+    const fleet = await openFleet({ ...counted, version: '0.10.0' }, { east: [WEB, NIGHTLY] })
+    const running = ['east calls', 'east/web', 'east/nightly']
+    expect(await fleet.replay()).toEqual(running)
+    await fleet.edit(toFiles(annotated))
+    expect(await fleet.deploy()).toEqual({
+      code,
+      hasMoved: code === 0,
+      said: expect.stringMatching(said),
+    })
+    expect(await fleet.replay()).toEqual(running)
+  },
+)
