@@ -71,6 +71,8 @@ export async function createCluster(
     endpoint: 'https://admission.example.com',
     outcomes: { key: { secrets: [{ id: 'a', env: 'SEAL' }] } },
     events: { log: true },
+    // Kyverno pins templates too, and its cases expect that.
+    pin: 'workloads',
     clusters: [
       {
         name: 'prod',

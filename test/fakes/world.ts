@@ -198,13 +198,14 @@ export function requestFor(
   return toAdmissionRequest({ operation: 'CREATE', object, ...submission })
 }
 
-/** A call of a cluster with `pin: workloads`, so that a test of a template sees what mutate writes. */
+/** A call of a cluster with `pin: workloads`, also in audit mode, so that a test of a template sees what mutate writes. */
 export function callFor(overrides: Partial<EngineCall> = {}): EngineCall {
   return {
     cluster: 'prod',
     scope: 'ivpol',
     policies: [],
     pin: 'workloads',
+    hasPinWorkloads: overrides.pin === 'nothing',
     signal: new AbortController().signal,
     ...overrides,
   }

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { ABSENCES, anyHabits, drawCases, type Habits } from '#test/fakes/front-end.ts'
-import { describeVariants } from '#test/runner/variants.ts'
+import { describeVariants, oneIn, testVariants } from '#test/runner/variants.ts'
 import {
   admitBoth,
   ERROR,
@@ -23,7 +23,7 @@ useBlockedImages()
 const keysOf = <T extends object>(table: T) => Object.keys(table) as (keyof T)[]
 
 describe('an image that is not on the list is admitted', () => {
-  test.each(keysOf(ABSENCES))('in the words of %s', async (absence) => {
+  testVariants(keysOf(ABSENCES), oneIn(3))('in the words of %s', async (absence) => {
     const habits = { absence, referrers: '404' } as const
     expect(await admitBoth({ habits, list: LIST })).toEqual(['blocked', 'admitted'])
   })
@@ -204,7 +204,7 @@ const anyWorkingScene = fc.record({
   name: fc.constantFrom('tagged' as const, 'pinned' as const),
 })
 
-test.each(await drawCases(anyWorkingScene, 20, 10))(
+testVariants(await drawCases(anyWorkingScene, 20, 10), oneIn(3))(
   'no habit of a registry changes a verdict: case %#',
   async (scene) => {
     expect(await admitBoth(scene, scene.name), fc.stringify(scene)).toEqual(['blocked', 'admitted'])

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { Habits } from '#test/fakes/front-end.ts'
+import { describeVariants } from '#test/runner/variants.ts'
 import { world } from '#test/shared/engine/attestations/setup.ts'
 import {
   admitBoth,
@@ -52,7 +53,7 @@ describe('a registry that answers the referrers API with a page', () => {
 })
 
 describe('a list in a private repository', () => {
-  describe.each<Habits['stranger']>(['401', '403', '404'])(
+  describeVariants<Habits['stranger']>(['401', '403', '404'])(
     'that gives strangers %s',
     (stranger) => {
       test.each<[Scene['login'] & string, unknown[]]>([

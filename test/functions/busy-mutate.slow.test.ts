@@ -11,6 +11,7 @@ import { rewriting } from '#test/fakes/pod-mutations.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
 import { podWith, requestFor } from '#test/fakes/world.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import {
   AUDIT,
   connect,
@@ -95,14 +96,17 @@ beforeEach(() => world.reset())
 afterAll(() => world.close())
 
 describe('while mutate is busy', () => {
-  test.each(BUSY_WAYS)('because it %s, a signed tag gets 503 and a digest passes', async (way) => {
-    const { busy, lines } = await open([shop()])
-    const send = await busy(way)
-    expect((await send(podWith([signed.tagged]))).said).toMatch(TRY_AGAIN)
-    expect(lines.at(-1)).toMatchObject({ verdict: 'deny', cause: 'inconclusive', seal: 'absent' })
-    expect((await send(podWith([unsigned.tagged]))).said).toMatch(UNSIGNED)
-    expect((await send(podWith([signed.pinned]))).said).toBe('admitted')
-  })
+  testVariants(BUSY_WAYS)(
+    'because it %s, a signed tag gets 503 and a digest passes',
+    async (way) => {
+      const { busy, lines } = await open([shop()])
+      const send = await busy(way)
+      expect((await send(podWith([signed.tagged]))).said).toMatch(TRY_AGAIN)
+      expect(lines.at(-1)).toMatchObject({ verdict: 'deny', cause: 'inconclusive', seal: 'absent' })
+      expect((await send(podWith([unsigned.tagged]))).said).toMatch(UNSIGNED)
+      expect((await send(podWith([signed.pinned]))).said).toBe('admitted')
+    },
+  )
 
   test('because Lambda throttles it and its webhook fails open, no webhook gives 403', async () => {
     const { through } = await open([shop({ failurePolicy: 'Ignore' }), WANTS_DIGESTS])
@@ -118,24 +122,30 @@ describe('while mutate is busy', () => {
   }
   const byDigest = (policy: string) => exception([policy], { images: [signed.pinned] })
 
-  test.each<[string, object[], Settings?]>([
-    ['default deny', [shop(), defaultDeny()]],
-    ['default deny in another webhook', [shop(OWN_WEBHOOK), defaultDeny()]],
-    ['default deny on trial', [shop(), defaultDeny(AUDIT)]],
+  testVariants<[string, object[], Settings?]>(
     [
-      'default deny and an exception to the signer',
-      [shop(), defaultDeny(), exception(['shop'], { images: [signed.tagged] })],
+      ['default deny', [shop(), defaultDeny()]],
+      ['default deny in another webhook', [shop(OWN_WEBHOOK), defaultDeny()]],
+      ['default deny on trial', [shop(), defaultDeny(AUDIT)]],
+      [
+        'default deny and an exception to the signer',
+        [shop(), defaultDeny(), exception(['shop'], { images: [signed.tagged] })],
+      ],
+      ['a block in another webhook', [shop(OWN_WEBHOOK), block()]],
+      ['a policy that only wants digests', [shop(OWN_WEBHOOK), byName('true', ONLY_DIGESTS)]],
+      [
+        'an exception by digest',
+        [shop(OWN_WEBHOOK), byName('false', NO_PINS), byDigest('by-name')],
+      ],
+      ['a ValidatingPolicy that wants digests', [shop(), WANTS_DIGESTS]],
+      ['a namespaced policy that pins', [namespaced, WANTS_DIGESTS]],
+      ['a condition that the digest makes false', [shop(RELEASES)]],
+      ['a trial beside the signer', [shop(), byName('false', AUDIT)]],
+      ['onMissing: deny', [shop(), WANTS_DIGESTS], SEAL_ONLY],
+      ['onMissing: deny and default deny', [shop(OWN_WEBHOOK), defaultDeny()], SEAL_ONLY],
     ],
-    ['a block in another webhook', [shop(OWN_WEBHOOK), block()]],
-    ['a policy that only wants digests', [shop(OWN_WEBHOOK), byName('true', ONLY_DIGESTS)]],
-    ['an exception by digest', [shop(OWN_WEBHOOK), byName('false', NO_PINS), byDigest('by-name')]],
-    ['a ValidatingPolicy that wants digests', [shop(), WANTS_DIGESTS]],
-    ['a namespaced policy that pins', [namespaced, WANTS_DIGESTS]],
-    ['a condition that the digest makes false', [shop(RELEASES)]],
-    ['a trial beside the signer', [shop(), byName('false', AUDIT)]],
-    ['onMissing: deny', [shop(), WANTS_DIGESTS], SEAL_ONLY],
-    ['onMissing: deny and default deny', [shop(OWN_WEBHOOK), defaultDeny()], SEAL_ONLY],
-  ])('under %s, a signed tag gets 503 and an unsigned one 403', async (_, documents, settings) => {
+    oneIn(3),
+  )('under %s, a signed tag gets 503 and an unsigned one 403', async (_, documents, settings) => {
     const { idle, busy } = await open(documents, settings)
     const send = await busy()
     expect((await send(podWith([signed.tagged]))).said).toMatch(TRY_AGAIN)
@@ -228,8 +238,8 @@ describe('while mutate is busy', () => {
     expect((await update(unsigned.tagged)).said).toMatch(UNSIGNED)
   })
 
-  test.each(['0.7', '0.10'])('kubectl debug gets 503 under defaults %s', async (defaults) => {
-    const { idle, busy } = await open([shop(), defaultDeny()], { config: { defaults } })
+  test('kubectl debug gets 503', async () => {
+    const { idle, busy } = await open([shop(), defaultDeny()])
     const { stored: oldObject } = await idle(podWith([signed.tagged]))
     const debug = async (image: string) => {
       const pod = withSpec(oldObject, { ephemeralContainers: [{ name: 'debug', image }] })

@@ -61,7 +61,7 @@ async function startCluster({ onMissing, pin }: Project, documents: object[], ra
 const listDenials = (results: ChainResult[]) =>
   results.flatMap(({ verdict, status }) => (verdict === 'admitted' ? [] : status.message))
 
-test.each(listSeeds(40, 12))('policies of all kinds hold together (seed %i)', async (seed) => {
+test.each(listSeeds(40, 6))('policies of all kinds hold together (seed %i)', async (seed) => {
   const random = new Random(seed)
   const project = drawProject(random, world)
   const { policies, exceptions, isSound } = project

@@ -13,6 +13,7 @@ import {
   said,
   type World,
 } from '#test/fakes/world.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { serve } from './serving.ts'
 
 useHeldTimers()
@@ -42,23 +43,29 @@ beforeAll(async () => {
 })
 afterAll(() => world.close())
 
-test('images whose SBOMs do not fit the memory together are judged one after the other', async () => {
-  let [underWay, most] = [0, 0]
-  const counting: FetchPort = async (url, init) => {
-    if (!url.includes('/blobs/')) return fetch(url, init)
-    most = Math.max(most, ++underWay)
-    const response = await fetch(url, init)
-    const body = await response.arrayBuffer()
-    underWay--
-    return new Response(body, response)
-  }
-  const platform = { sharesQuestions: true, maxReviewMemoryBytes: 2 * MIB, fetch: counting }
-  const { send } = await serve(world, { spec, validations: requiring(READS), platform })
-  const answers = await Promise.all([...images, ...images].map((image) => send('validate', image)))
-  const verdicts = [true, true, true, false]
-  expect(answers.map(({ allowed }) => allowed)).toEqual([...verdicts, ...verdicts])
-  expect(most).toBe(1)
-})
+test(
+  'images whose SBOMs do not fit the memory together are judged one after the other',
+  FULL_ONLY,
+  async () => {
+    let [underWay, most] = [0, 0]
+    const counting: FetchPort = async (url, init) => {
+      if (!url.includes('/blobs/')) return fetch(url, init)
+      most = Math.max(most, ++underWay)
+      const response = await fetch(url, init)
+      const body = await response.arrayBuffer()
+      underWay--
+      return new Response(body, response)
+    }
+    const platform = { sharesQuestions: true, maxReviewMemoryBytes: 2 * MIB, fetch: counting }
+    const { send } = await serve(world, { spec, validations: requiring(READS), platform })
+    const answers = await Promise.all(
+      [...images, ...images].map((image) => send('validate', image)),
+    )
+    const verdicts = [true, true, true, false]
+    expect(answers.map(({ allowed }) => allowed)).toEqual([...verdicts, ...verdicts])
+    expect(most).toBe(1)
+  },
+)
 
 const full = (): never => {
   throw new AdmissionError('TOO_MANY_REVIEWS', 'no room')

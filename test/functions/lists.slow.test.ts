@@ -94,14 +94,14 @@ const saying = (messageExpression: string) => ({
 const requiring = (expression: string) => ({ validations: [{ expression }] })
 
 describe('a policy for unique hosts among 10,000 Ingresses', () => {
-  test.each([
+  testVariants([
     ['admits a new host', 'new', 'admitted'],
     ['denies a host on the last page', 'app-9999', 'Policy rule failed: the host is taken'],
   ])('%s', async (_, host, said) => {
     expect(await (await serve({}))(host)).toBe(said)
   })
 
-  test.each<[string, Response, string]>([
+  testVariants<[string, Response, string]>([
     ['the list has expired', new Response('{}', { status: 410 }), 'unexpected response (410)'],
     ['a page is no list', Response.json({ kind: 'Status' }), 'it is not a list'],
   ])('denies if %s after the first page', async (_, response, reason) => {
@@ -168,7 +168,7 @@ describe('a list', () => {
     )
   })
 
-  test.each([
+  testVariants([
     ['of objects that grow is read in shorter pages', '', 400],
     ['selects by labels on every page', ", {'half': '1'}", 200],
   ])('%s', async (_, labels, count) => {

@@ -9,6 +9,7 @@ import { ask } from '#test/fakes/ask.ts'
 import { review } from '#test/fakes/review.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
 import { createWorld, type World } from '#test/fakes/world.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { FAILING, inContainers, label, mark, mutating } from '#test/shared/engine/mutating/setup.ts'
 import { matching } from '#test/shared/engine/validating/setup.ts'
 import { listed, load, policyDocument } from '#test/shared/policy/documents.ts'
@@ -60,7 +61,7 @@ async function trail(functions: string, webhooks: string, options?: ReleaseOptio
   return result.status?.message || fieldAt(result.object, 'metadata', 'labels', 'trail')
 }
 
-test.each([
+testVariants([
   ['by name, whatever their webhooks', 'e d:own c b:ignore a', 'abcde'],
   ['with the cluster-wide ones first', 'shop/a z lab/b', 'zshop.a'],
   ['where their selectors match', 'a:prod b:dev c:prod', 'ac'],
@@ -72,23 +73,26 @@ test.each([
 describe('under stale webhooks', () => {
   const UNSURE = expect.stringContaining('might not run exactly once')
 
-  test.each([
-    ['new policies run once, in their place', 'a b c d:own e', 'b d:own', 'abcde'],
-    ['a removed policy denies nothing', 'd:own', 'b d:own', 'd'],
-    ['a renamed policy runs once', 'z', 'a', 'z'],
-    ['a policy that is split runs whole', 'a1 a2 m:own', 'a m:own', 'a1a2m'],
-    ['a policy that moves to a webhook of its own runs once', 'a b:own c', 'a b c', 'abc'],
-    ['namespaced policies run once', 'z shop/a shop/b', 'z shop/b', 'zshop.ashop.b'],
-    ['selectors still hold', 'a:prod b:dev c d', 'a:prod b:dev c', 'acd'],
-    ['a rename past another webhook is denied', 'm:services z', 'a m:services', UNSURE],
-    ['a policy that may no longer run twice is denied', 'a', 'a:again', UNSURE],
+  testVariants(
     [
-      'a selector that nobody can decide is denied',
-      'a:dev',
-      'a',
-      expect.stringContaining('failed to execute matching'),
+      ['new policies run once, in their place', 'a b c d:own e', 'b d:own', 'abcde'],
+      ['a removed policy denies nothing', 'd:own', 'b d:own', 'd'],
+      ['a renamed policy runs once', 'z', 'a', 'z'],
+      ['a policy that is split runs whole', 'a1 a2 m:own', 'a m:own', 'a1a2m'],
+      ['a policy that moves to a webhook of its own runs once', 'a b:own c', 'a b c', 'abc'],
+      ['namespaced policies run once', 'z shop/a shop/b', 'z shop/b', 'zshop.ashop.b'],
+      ['selectors still hold', 'a:prod b:dev c d', 'a:prod b:dev c', 'acd'],
+      ['a rename past another webhook is denied', 'm:services z', 'a m:services', UNSURE],
+      ['a policy that may no longer run twice is denied', 'a', 'a:again', UNSURE],
+      [
+        'a selector that nobody can decide is denied',
+        'a:dev',
+        'a',
+        expect.stringContaining('failed to execute matching'),
+      ],
     ],
-  ])('%s', async (_, functions, webhooks, expected) => {
+    (_, at) => at === 0 || at >= 7,
+  )('%s', async (_, functions, webhooks, expected) => {
     expect(await trail(functions, webhooks)).toEqual(expected)
   })
 

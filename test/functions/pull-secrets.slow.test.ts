@@ -7,6 +7,7 @@ import type { ClusterError } from '#test/fakes/cluster-api.ts'
 import { review } from '#test/fakes/review.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
 import { createWorld, type PushedImage, policyText, type World } from '#test/fakes/world.ts'
+import { describeVariants, testVariants } from '#test/runner/variants.ts'
 import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
 import {
   account,
@@ -94,7 +95,7 @@ describe('a pull secret', () => {
     expect(JSON.stringify([logs, patch])).not.toContain(PASSWORD)
   })
 
-  test.each([
+  testVariants([
     ['the default service account', 'default', {}],
     ['serviceAccountName', 'web', { serviceAccountName: 'web' }],
     ['the older serviceAccount', 'web', { serviceAccount: 'web' }],
@@ -103,7 +104,7 @@ describe('a pull secret', () => {
     expect(await validate(podIn('a', [], image.pinned, spec))).toBe('admitted')
   })
 
-  test.each<[string, string, string, (template: JsonObject) => JsonObject]>([
+  testVariants<[string, string, string, (template: JsonObject) => JsonObject]>([
     ['apps', 'Deployment', 'deployments', (template) => ({ template })],
     ['batch', 'CronJob', 'cronjobs', (template) => ({ jobTemplate: { spec: { template } } })],
     ['argoproj.io', 'Rollout', 'rollouts', (template) => ({ template })],
@@ -127,7 +128,7 @@ describe('a pull secret', () => {
     expect(await create([])).toContain('answered 401')
   })
 
-  test.each([
+  testVariants([
     ["OpenShift's user", { auth: btoa(`<token>:${PASSWORD}`) }],
     ['line breaks', { auth: btoa(`${USER}:${PASSWORD}`).replace(/.{8}/g, '$&\n') }],
     ['names in upper case', { Username: USER, PASSWORD }],
@@ -382,7 +383,7 @@ describe('what namespace a has read with its secret gives nothing to', () => {
     ['namespace a of another cluster', () => [], 'a', ['regcred'], 'other'],
   ]
 
-  describe.each(STRANGERS)('%s', (_, create, namespace, secrets, cluster) => {
+  describeVariants(STRANGERS)('%s', (_, create, namespace, secrets, cluster) => {
     const askAll = (
       { send }: Awaited<ReturnType<typeof serve>>,
       ...who: [string, string[], string?]

@@ -1,5 +1,6 @@
 import { generateKeyPairSync } from 'node:crypto'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { describeVariants, oneIn } from '#test/runner/variants.ts'
 import { useWorld, world } from '#test/shared/engine/attestations/setup.ts'
 import { type Scene, startInstance } from './round-trips-setup.ts'
 
@@ -47,107 +48,110 @@ async function expectTrips(
   expect(status).toBe(expected)
 }
 
-describe.each<[string, Scene, string[]]>([
+describeVariants<[string, Scene, string[]]>(
   [
-    'a signature under its tag',
-    {},
     [
-      'challenge seal-key secret > token > tag > .sig referrers > blob key',
-      'challenge seal-key secret > token > manifest .sig referrers > blob key',
-      'manifest .sig > blob',
-      'token > tag > .sig > blob',
-      'tag > .sig > blob',
+      'a signature under its tag',
+      {},
+      [
+        'challenge seal-key secret > token > tag > .sig referrers > blob key',
+        'challenge seal-key secret > token > manifest .sig referrers > blob key',
+        'manifest .sig > blob',
+        'token > tag > .sig > blob',
+        'tag > .sig > blob',
+      ],
+    ],
+    [
+      "ECR's login",
+      { login: 'ecr' },
+      [
+        'ecr seal-key > tag > .sig referrers > blob key',
+        'ecr seal-key > manifest .sig referrers > blob key',
+        'manifest .sig > blob',
+        'tag > .sig > blob',
+        'tag > .sig > blob',
+      ],
+    ],
+    [
+      'a registry without logins',
+      { login: 'none' },
+      [
+        'tag seal-key > .sig referrers > blob key',
+        'manifest seal-key > .sig referrers > blob key',
+        'manifest .sig > blob',
+        'tag > .sig > blob',
+        'tag > .sig > blob',
+      ],
+    ],
+    [
+      'a bundle of cosign 3',
+      { signed: 'bundle' },
+      [
+        'challenge seal-key secret > token > tag > .sig referrers > manifest > blob key',
+        'challenge seal-key secret > token > manifest .sig referrers > manifest > blob key',
+        'manifest referrers > manifest > blob',
+        'token > tag > referrers > manifest > blob',
+        'tag > referrers > manifest > blob',
+      ],
+    ],
+    [
+      'a bundle without the referrers API',
+      { signed: 'bundle', referrersApi: false },
+      [
+        'challenge seal-key secret > token > tag > .sig referrers > index > manifest > blob key',
+        'challenge seal-key secret > token > manifest .sig referrers > index > manifest > blob key',
+        'manifest index referrers > manifest > blob',
+        'token > tag > index referrers > manifest > blob',
+        'tag > index referrers > manifest > blob',
+      ],
+    ],
+    [
+      'an attestation under its tag',
+      { signed: 'attestation tag' },
+      [
+        'challenge seal-key secret > token > tag > .att referrers > blob key',
+        'challenge seal-key secret > token > manifest .att referrers > blob key',
+        'manifest .att referrers > blob',
+        'token > tag > .att referrers > blob',
+        'tag > .att referrers > blob',
+      ],
+    ],
+    [
+      'an attestation in a bundle',
+      { signed: 'attestation bundle' },
+      [
+        'challenge seal-key secret > token > tag > .att referrers > manifest > blob key',
+        'challenge seal-key secret > token > manifest .att referrers > manifest > blob key',
+        'manifest .att referrers > manifest > blob',
+        'token > tag > .att referrers > manifest > blob',
+        'tag > .att referrers > manifest > blob',
+      ],
+    ],
+    [
+      'a Notary signature',
+      { signed: 'notary' },
+      [
+        'challenge seal-key secret > token > tag > referrers > manifest > blob',
+        'challenge seal-key secret > token > manifest referrers > manifest > blob',
+        'manifest referrers > manifest > blob',
+        'token > tag > referrers > manifest > blob',
+        'tag > referrers > manifest > blob',
+      ],
+    ],
+    [
+      'an attestation that Notary signed',
+      { signed: 'notary attestation' },
+      [
+        'challenge seal-key secret > token > tag > referrers > manifest referrers > manifest > blob > blob',
+        'challenge seal-key secret > token > manifest referrers > manifest referrers > manifest > blob > blob',
+        'manifest referrers > manifest referrers > manifest > blob > blob',
+        'token > tag > referrers > manifest referrers > manifest > blob > blob',
+        'tag > referrers > manifest referrers > manifest > blob > blob',
+      ],
     ],
   ],
-  [
-    "ECR's login",
-    { login: 'ecr' },
-    [
-      'ecr seal-key > tag > .sig referrers > blob key',
-      'ecr seal-key > manifest .sig referrers > blob key',
-      'manifest .sig > blob',
-      'tag > .sig > blob',
-      'tag > .sig > blob',
-    ],
-  ],
-  [
-    'a registry without logins',
-    { login: 'none' },
-    [
-      'tag seal-key > .sig referrers > blob key',
-      'manifest seal-key > .sig referrers > blob key',
-      'manifest .sig > blob',
-      'tag > .sig > blob',
-      'tag > .sig > blob',
-    ],
-  ],
-  [
-    'a bundle of cosign 3',
-    { signed: 'bundle' },
-    [
-      'challenge seal-key secret > token > tag > .sig referrers > manifest > blob key',
-      'challenge seal-key secret > token > manifest .sig referrers > manifest > blob key',
-      'manifest referrers > manifest > blob',
-      'token > tag > referrers > manifest > blob',
-      'tag > referrers > manifest > blob',
-    ],
-  ],
-  [
-    'a bundle without the referrers API',
-    { signed: 'bundle', referrersApi: false },
-    [
-      'challenge seal-key secret > token > tag > .sig referrers > index > manifest > blob key',
-      'challenge seal-key secret > token > manifest .sig referrers > index > manifest > blob key',
-      'manifest index referrers > manifest > blob',
-      'token > tag > index referrers > manifest > blob',
-      'tag > index referrers > manifest > blob',
-    ],
-  ],
-  [
-    'an attestation under its tag',
-    { signed: 'attestation tag' },
-    [
-      'challenge seal-key secret > token > tag > .att referrers > blob key',
-      'challenge seal-key secret > token > manifest .att referrers > blob key',
-      'manifest .att referrers > blob',
-      'token > tag > .att referrers > blob',
-      'tag > .att referrers > blob',
-    ],
-  ],
-  [
-    'an attestation in a bundle',
-    { signed: 'attestation bundle' },
-    [
-      'challenge seal-key secret > token > tag > .att referrers > manifest > blob key',
-      'challenge seal-key secret > token > manifest .att referrers > manifest > blob key',
-      'manifest .att referrers > manifest > blob',
-      'token > tag > .att referrers > manifest > blob',
-      'tag > .att referrers > manifest > blob',
-    ],
-  ],
-  [
-    'a Notary signature',
-    { signed: 'notary' },
-    [
-      'challenge seal-key secret > token > tag > referrers > manifest > blob',
-      'challenge seal-key secret > token > manifest referrers > manifest > blob',
-      'manifest referrers > manifest > blob',
-      'token > tag > referrers > manifest > blob',
-      'tag > referrers > manifest > blob',
-    ],
-  ],
-  [
-    'an attestation that Notary signed',
-    { signed: 'notary attestation' },
-    [
-      'challenge seal-key secret > token > tag > referrers > manifest referrers > manifest > blob > blob',
-      'challenge seal-key secret > token > manifest referrers > manifest referrers > manifest > blob > blob',
-      'manifest referrers > manifest referrers > manifest > blob > blob',
-      'token > tag > referrers > manifest referrers > manifest > blob > blob',
-      'tag > referrers > manifest referrers > manifest > blob > blob',
-    ],
-  ],
-])('with %s', (_, scene, trips) => {
+  oneIn(3),
+)('with %s', (_, scene, trips) => {
   test.each(CASES.map((each, at) => ({ ...each, trips: trips[at]! })))(
     '$name takes $trips',
     async ({ isNew, repository = 'app', by, trips }) => {

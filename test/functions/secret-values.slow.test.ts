@@ -9,6 +9,7 @@ import { ask } from '#test/fakes/ask.ts'
 import { pod, review } from '#test/fakes/review.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
 import { createWorld, type World } from '#test/fakes/world.ts'
+import { describeVariants } from '#test/runner/variants.ts'
 import { POD_RULE, policyDocument, validatingDocument } from '#test/shared/policy/documents.ts'
 
 useHeldTimers()
@@ -194,7 +195,7 @@ test('a denial does not name an image that the policy has extracted from a Secre
   )
 })
 
-describe.each([
+describeVariants([
   ['a ValidatingPolicy', (spec: object) => validatingDocument(spec)],
   ['an image policy', (spec: object) => policyDocument({ ...OFF, ...spec }, 'rule')],
 ])("no output has a Secret's value that %s has read", (_, createPolicy) => {

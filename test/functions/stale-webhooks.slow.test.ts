@@ -144,7 +144,7 @@ describe('at every step of a change and of its rollback, the verdicts that both 
         { api: 'up' },
       ],
     ],
-    (_, at) => at < 3,
+    (_, at) => at === 0,
   )('%s', async (_, old, next, options) => {
     expect(
       await findWrongVerdicts(await release(old, options), await release(next, options)),

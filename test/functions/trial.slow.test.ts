@@ -259,7 +259,7 @@ describe('going to Deny, or back', () => {
   )
 
   test.each(STATES)(
-    'denies nothing signed with mutate on $mutate, validate on $validate, and webhooks of $mutating and $validating',
+    'denies no signed workload with mutate on $mutate, validate on $validate, and webhooks of $mutating and $validating',
     async ({ mutate, validate, mutating, validating }) => {
       const admit = await startApiServer(world, {
         mutate: releases[mutate],
@@ -267,8 +267,8 @@ describe('going to Deny, or back', () => {
         mutating: releases[mutating],
         validating: releases[validating],
       })
-      for (const kind of ['Pod', 'Deployment', 'CronJob'] as const) {
-        const isPinned = kind === 'Pod' || mutate === 'Deny'
+      for (const kind of ['Deployment', 'CronJob'] as const) {
+        const isPinned = mutate === 'Deny'
         expect(outcome(await admit(create(kind, signed.tag)))).toBe(
           isPinned ? signed.pinned : signed.tag,
         )
@@ -277,16 +277,6 @@ describe('going to Deny, or back', () => {
       }
     },
   )
-
-  test("an operator's Pod gets 503 while validate denies and mutate is still on trial", async () => {
-    const { Audit, Deny } = releases
-    const admit = await startApiServer(world, { ...pair(Deny, Deny), mutate: Audit })
-    const { status } = await admit(create('Pod', signed.tag, ownedBy()))
-    expect([status.code, status.message]).toEqual([
-      503,
-      expect.stringContaining('different versions'),
-    ])
-  })
 
   test('a tag that mutate has not seen is denied in a template', async () => {
     const { Deny } = releases

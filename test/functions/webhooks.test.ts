@@ -341,7 +341,7 @@ describe('whatever comes', () => {
           calls.length === 1,
         )
       }),
-      { numRuns: scale(300) },
+      { numRuns: scale(300, 60) },
     )
   })
 })

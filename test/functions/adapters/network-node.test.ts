@@ -19,6 +19,8 @@ import { describeNetworkCode } from '#shared/http/errors.ts'
 import { IDLE_CONNECTION_MS } from '#shared/limits/registry.ts'
 import type { FetchInit, FetchPort, FetchResponse } from '#shared/ports.ts'
 import { closedPort } from '#test/cluster/parts/ports.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
+import { describeVariants } from '#test/runner/variants.ts'
 
 const MAX_BYTES = 1_000_000
 
@@ -68,10 +70,13 @@ const inGzipChunks =
 const LONG_NAME = [0x1f, 0x8b, 8, 8, ...Array(15_000).fill(1)]
 const errorOf = (work: Promise<unknown>) => work.then(() => 'no error', describeNetworkCode)
 
-describe.each<[string, FetchPort]>([
-  ['the global fetch', fetch],
-  ['the fetch of Node', nodeFetch],
-])('%s', (_, send) => {
+describeVariants<[string, FetchPort]>(
+  [
+    ['the global fetch', fetch],
+    ['the fetch of Node', nodeFetch],
+  ],
+  (_, at) => at === 1,
+)('%s', (_, send) => {
   const long = 'x'.repeat(MAX_BYTES)
   test.each<[string, RequestListener, string]>([
     ['a plain body', hello, 'hello'],
@@ -278,7 +283,7 @@ describe('what would cost far more than its length', () => {
     expect(await textOf(answer).catch(describeNetworkCode)).toEqual(expected)
   })
 
-  test('reads a long gzip body that does not compress', async () => {
+  test('reads a long gzip body that does not compress', FULL_ONLY, async () => {
     const noise = randomBytes(8_000_000)
     const { url } = await serve(packed('gzip', gzipSync(noise)))
     const reader = { signal: new AbortController().signal, onBytes() {} }

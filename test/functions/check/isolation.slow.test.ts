@@ -31,14 +31,14 @@ useImages()
 
 describe('what a check may use and conclude', () => {
   test.each([
-    ['are of an earlier release', 0, /too old to try .*: signed$/],
+    ['do not get the check', 0, /no check .* reached the functions.*: signed$/],
     ['have had too many checks', CHECK_BURST, /rate limit for checks.*: signed$/],
   ])('status only notes a wrong key if the functions %s', async (_, earlier, message) => {
     const { check, send, subject } = await startFunctions(world, { policies: [signed()] })
     for (let count = 0; count < earlier; count++) await check(pods('signed'))
     const client = new KubeClient(async (_path, { body }) => {
       const pod = JSON.parse(String(body))
-      // An earlier release ignores the annotation.
+      // Another webhook may remove the annotation.
       const { warnings } = await send(earlier > 0 ? pod : withMetadata(pod, { annotations: {} }))
       const warning = warnings
         .replaceAll('…', '')

@@ -3,6 +3,7 @@ import { withMetadata } from '#shared/json/fields.ts'
 import { workload } from '#test/cluster/parts/objects.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
 import { createWorld, podWith } from '#test/fakes/world.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { by, createDocuments, exception, forEvery, PINNING, start } from './setup.ts'
 
 const world = await createWorld()
@@ -32,66 +33,69 @@ async function deny(documents: object[], image: string) {
   return results
 }
 
-test.each<[string, object[], string, string]>([
+testVariants<[string, object[], string, string]>(
   [
-    'a default-deny policy',
-    [signer('shop', 'release'), defaultDeny()],
-    TYPO,
-    'no policy names a signer',
-  ],
-  [
-    'a default-deny policy that pins',
-    [signer('shop', 'release'), defaultDeny(PINNING)],
-    TYPO,
-    `no policy names a signer for image ${TYPO} (`,
-  ],
-  ['a list of registries', [byName(IS_OURS)], TYPO, `failed at index 0 (image ${TYPO})`],
-  [
-    'a list of registries after a signature',
-    [byName('', forEvery(SIGNED, IS_OURS))],
-    TYPO,
-    'failed at index 1',
-  ],
-  [
-    'the same, for an image with a digest',
-    [byName('', forEvery(SIGNED, IS_OURS))],
-    `${TYPO}@${DIGEST}`,
-    'failed at index 1',
-  ],
-  [
-    'a list of registries beside a signer for every image',
-    [byName(IS_OURS), ofEveryImage],
-    TYPO,
-    'Policy by-name failed',
-  ],
-  [
-    'the same, if the list pins nothing',
-    [byName(IS_OURS, UNPINNED), ofEveryImage],
-    TYPO,
-    'Policy by-name failed',
-  ],
-  [
-    "a list of registries, beside an exception for another image's digest",
-    [byName(IS_OURS), exception(['by-name'], { images: [`example.com/tool@${DIGEST}`] })],
-    TYPO,
-    'Policy by-name failed',
-  ],
-  [
-    'a list of registries that names the image',
     [
-      byName('', {
-        validations: [
-          {
-            ...forEvery(IS_OURS).validations[0],
-            messageExpression: "'not ours: ' + images.containers.join(',') + '.'",
-          },
-        ],
-      }),
+      'a default-deny policy',
+      [signer('shop', 'release'), defaultDeny()],
+      TYPO,
+      'no policy names a signer',
     ],
-    TYPO,
-    `not ours: ${TYPO}.`,
+    [
+      'a default-deny policy that pins',
+      [signer('shop', 'release'), defaultDeny(PINNING)],
+      TYPO,
+      `no policy names a signer for image ${TYPO} (`,
+    ],
+    ['a list of registries', [byName(IS_OURS)], TYPO, `failed at index 0 (image ${TYPO})`],
+    [
+      'a list of registries after a signature',
+      [byName('', forEvery(SIGNED, IS_OURS))],
+      TYPO,
+      'failed at index 1',
+    ],
+    [
+      'the same, for an image with a digest',
+      [byName('', forEvery(SIGNED, IS_OURS))],
+      `${TYPO}@${DIGEST}`,
+      'failed at index 1',
+    ],
+    [
+      'a list of registries beside a signer for every image',
+      [byName(IS_OURS), ofEveryImage],
+      TYPO,
+      'Policy by-name failed',
+    ],
+    [
+      'the same, if the list pins nothing',
+      [byName(IS_OURS, UNPINNED), ofEveryImage],
+      TYPO,
+      'Policy by-name failed',
+    ],
+    [
+      "a list of registries, beside an exception for another image's digest",
+      [byName(IS_OURS), exception(['by-name'], { images: [`example.com/tool@${DIGEST}`] })],
+      TYPO,
+      'Policy by-name failed',
+    ],
+    [
+      'a list of registries that names the image',
+      [
+        byName('', {
+          validations: [
+            {
+              ...forEvery(IS_OURS).validations[0],
+              messageExpression: "'not ours: ' + images.containers.join(',') + '.'",
+            },
+          ],
+        }),
+      ],
+      TYPO,
+      `not ours: ${TYPO}.`,
+    ],
   ],
-])(
+  oneIn(3),
+)(
   '%s denies a mistyped registry with 403, and raises no alarm',
   async (_, documents, image, text) => {
     const rejected = { code: 403, denial: expect.stringContaining(text), cause: 'rejected' }

@@ -91,8 +91,6 @@ export function exception(policies: readonly string[], spec: object = {}, name =
 }
 
 export interface Settings {
-  /** The URLs have only names, as some that clusters have stored. */
-  withoutHashes?: true
   config?: object
   cluster?: object
   load?: LoadOptions
@@ -102,7 +100,7 @@ export interface Settings {
 export async function deploy(
   world: World,
   documents: readonly object[],
-  { withoutHashes, config, cluster, load }: Settings = {},
+  { config, cluster, load }: Settings = {},
 ) {
   const registries = { plainHttp: [world.registry.host] }
   const members = { registries, ...config }
@@ -128,10 +126,7 @@ export async function deploy(
   const options = toWebhookOptions(deployment, deployment.config.clusters[0]!, nodeHash, {
     target: { kind: 'url', base: `https://admission.example.com/v1/prod/${TOKEN}` },
   })
-  const generated = await generateWebhooks(deployment.policies, {
-    ...options,
-    ...(withoutHashes && { policySet: undefined }),
-  })
+  const generated = await generateWebhooks(deployment.policies, options)
   if (generated.errors.length > 0) throw new Error(JSON.stringify(generated.errors))
   return { deployment, platform, post, lines, generated }
 }

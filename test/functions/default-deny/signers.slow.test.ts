@@ -7,6 +7,7 @@ import { workload } from '#test/cluster/parts/objects.ts'
 import { TOKEN } from '#test/contract/deploy.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
 import { createWorld, type KeyName, podWith } from '#test/fakes/world.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { AUDIT, by, createDocuments, exception, forEvery, start } from './setup.ts'
 
 // Which policies count as signers for default deny, and that their webhook plays no part in it.
@@ -172,26 +173,29 @@ describe('only a signer adds trust', () => {
 describe('webhooks only save calls', () => {
   const LEFT_OUT = 'its selectors or match conditions leave this request out'
 
-  test.each<[string, object, object, string | undefined]>([
-    ['default deny is for one namespace', {}, inNamespace('shop'), undefined],
-    ['default deny selects by labels that only its webhook sees', {}, OUTSIDE_LABS, undefined],
-    ['both select by the same labels', OUTSIDE_LABS, OUTSIDE_LABS, undefined],
-    ['the signer is for this namespace', inNamespace('shop'), {}, undefined],
-    ['the signer is for another namespace', inNamespace('other'), {}, NO_SIGNER],
-    ['the signer selects by labels that nobody can read', OUTSIDE_LABS, {}, 'an api login'],
+  testVariants<[string, object, object, string | undefined]>(
     [
-      "the signer's match condition leaves the request out",
-      { matchConditions: [{ name: 'never', expression: 'request.namespace == "other"' }] },
-      {},
-      LEFT_OUT,
+      ['default deny is for one namespace', {}, inNamespace('shop'), undefined],
+      ['default deny selects by labels that only its webhook sees', {}, OUTSIDE_LABS, undefined],
+      ['both select by the same labels', OUTSIDE_LABS, OUTSIDE_LABS, undefined],
+      ['the signer is for this namespace', inNamespace('shop'), {}, undefined],
+      ['the signer is for another namespace', inNamespace('other'), {}, NO_SIGNER],
+      ['the signer selects by labels that nobody can read', OUTSIDE_LABS, {}, 'an api login'],
+      [
+        "the signer's match condition leaves the request out",
+        { matchConditions: [{ name: 'never', expression: 'request.namespace == "other"' }] },
+        {},
+        LEFT_OUT,
+      ],
+      [
+        'the signer reads the time',
+        { ...TIMEOUT, ...forEvery(`${SIGNED} && time.now() > timestamp('2020-01-01T00:00:00Z')`) },
+        {},
+        undefined,
+      ],
     ],
-    [
-      'the signer reads the time',
-      { ...TIMEOUT, ...forEvery(`${SIGNED} && time.now() > timestamp('2020-01-01T00:00:00Z')`) },
-      {},
-      undefined,
-    ],
-  ])('decides about a signed image if %s', async (_, ofSigner, ofDefaultDeny, denial) => {
+    oneIn(2),
+  )('decides about a signed image if %s', async (_, ofSigner, ofDefaultDeny, denial) => {
     const documents = [requiring([SIGNED], ofSigner), defaultDeny(ofDefaultDeny)]
     const { admit } = await start(world, documents)
     for (const create of [(image: string) => podWith([image]), deployment]) {
@@ -237,7 +241,7 @@ describe('webhooks only save calls', () => {
   })
 
   const twoKeys = [`${by('other', 'release')} > 0`]
-  test.each<[string, object[], object?]>([
+  testVariants<[string, object[], object?]>([
     ['a signer with two keys', [requiring(twoKeys, TIMEOUT)]],
     ['a signer that an exception skips', [requiring(twoKeys, TIMEOUT), exception(['shop'])]],
     [

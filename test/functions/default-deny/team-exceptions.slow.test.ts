@@ -13,6 +13,7 @@ import { connect, createDocuments, deploy, exception, start } from './setup.ts'
 const world = await createWorld()
 const { signer, defaultDeny } = createDocuments(world)
 const signed = await world.push('shop/web', ['release'])
+const PROJECT = { load: { exceptions: {} } }
 
 beforeEach(() => world.reset())
 afterAll(() => world.close())
@@ -36,7 +37,7 @@ test.each(IN_AND_OUT)(
   "with the functions down, a CronJob's Job in shop passes beside an exception of %s for one user: %s",
   async (namespace, isAdmitted) => {
     const documents = withException(namespace, 'request.userInfo.username == "bob"')
-    const admit = await connect(world, 'down', await deploy(world, documents))
+    const admit = await connect(world, 'down', await deploy(world, documents, PROJECT))
     const owner = { apiVersion: 'batch/v1', kind: 'CronJob', name: 'a', uid: '1', controller: true }
     const job: JsonObject = JSON.parse(JSON.stringify(workload('Job', signed.tagged)))
     const result = await admit(withMetadata(job, { namespace: 'shop', ownerReferences: [owner] }))
@@ -49,9 +50,9 @@ test.each(IN_AND_OUT)(
   async (namespace, needsNone) => {
     const condition = 'object.metadata.?labels.app.orValue("") == "old"'
     const documents = withException(namespace, condition, { matchConditions: [] })
-    const created = await (await start(world, documents)).admit(podWith([signed.pinned]))
+    const created = await (await start(world, documents, PROJECT)).admit(podWith([signed.pinned]))
     const oldObject = withMetadata(created.object!, { annotations: {} })
-    const { admit } = await start(world, documents)
+    const { admit } = await start(world, documents, PROJECT)
     world.registry.failures.add({ kind: 'down' })
     const object = withMetadata(oldObject, { labels: { app: 'new' } })
     const result = await admit(object, { operation: 'UPDATE', oldObject })
@@ -65,7 +66,7 @@ test.each([
 ])('a webhook that was made for such an exception of %s has the gaps %j', async (before, gaps) => {
   const generate = async (namespace: string) => {
     const documents = withException(namespace, 'request.userInfo.username == "bob"')
-    return (await deploy(world, documents)).generated.configurations.at(-1)!.webhooks[0]!
+    return (await deploy(world, documents, PROJECT)).generated.configurations.at(-1)!.webhooks[0]!
   }
   const applied = readReach(JSON.parse(JSON.stringify(await generate(before))))
   expect(findGaps(await generate('shop'), [applied]).unsent).toEqual(gaps)

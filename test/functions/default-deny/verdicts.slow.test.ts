@@ -6,6 +6,7 @@ import { workload } from '#test/cluster/parts/objects.ts'
 import { TOKEN } from '#test/contract/deploy.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
 import { createWorld, podWith } from '#test/fakes/world.ts'
+import { describeVariants, oneIn, testVariants } from '#test/runner/variants.ts'
 import {
   AUDIT,
   by,
@@ -47,7 +48,7 @@ useHeldTimers((ms) => ms > 1000)
 beforeEach(() => world.reset())
 afterAll(() => world.close())
 
-describe.each([
+describeVariants([
   ['that pins nothing', {}],
   ['that pins', PINNING],
 ])('a default-deny policy %s', (_, form) => {
@@ -341,13 +342,16 @@ describe.each([
     const tried = defaultDeny({ ...form, ...AUDIT })
     const IGNORE = { failurePolicy: 'Ignore' }
 
-    test.each<[string, object, object]>([
-      ['signers that deny', {}, {}],
-      ['signers on trial', AUDIT, AUDIT],
-      ['one of each', {}, AUDIT],
-      ['a signer with a timeout', {}, TIMEOUT],
-      ['a signer on trial that will fail open', AUDIT, { ...AUDIT, ...IGNORE }],
-    ])('beside %s, warns of exactly what it will deny', async (_, ofShop, ofVendor) => {
+    testVariants<[string, object, object]>(
+      [
+        ['signers that deny', {}, {}],
+        ['signers on trial', AUDIT, AUDIT],
+        ['one of each', {}, AUDIT],
+        ['a signer with a timeout', {}, TIMEOUT],
+        ['a signer on trial that will fail open', AUDIT, { ...AUDIT, ...IGNORE }],
+      ],
+      oneIn(2),
+    )('beside %s, warns of exactly what it will deny', async (_, ofShop, ofVendor) => {
       const signers = (last = {}) => [
         signer('shop', 'release', { ...ofShop, ...last }),
         signer('vendor', 'audit', { ...ofVendor, ...last }),

@@ -4,6 +4,7 @@ import type { JsonObject } from '#shared/json.ts'
 import { workload } from '#test/cluster/parts/objects.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
 import { podWith } from '#test/fakes/world.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { AUDIT, by, exception, type Settings, start } from '../default-deny/setup.ts'
 import { CONTAINERS, createShop, ifAny, NO_PINS, OWN_WEBHOOK, RELEASES } from './setup.ts'
 
@@ -31,20 +32,23 @@ describe('a digest that would take an image out of a denying policy', () => {
   }
   const extractor = `${CONTAINERS}.map(c, c.image).filter(i, i.matches(':[0-9.]+$'))`
 
-  test.each<[string, object[], Settings?]>([
-    ['the policy pins', [releases()]],
-    ['workloads are pinned too', [releases()], { cluster: { pin: 'workloads' } }],
-    ['only the seal is trusted', [releases()], { config: SEAL_ONLY }],
-    ['an earlier webhook pins', [releases(OWN_WEBHOOK), pinsAll()]],
-    ['only another webhook pins', [releases(NO_PINS), pinsAll()]],
-    ['the policy is namespaced', [namespaced, pinsAll()]],
-    ['default deny needs the policy', [releases(), defaultDeny()]],
-    ['default deny needs its sealed facts', [releases(), defaultDeny()], { config: SEAL_ONLY }],
+  testVariants<[string, object[], Settings?]>(
     [
-      'default deny has the condition',
-      [signer('shop', 'release', { validationActions: ['Deny'] }), defaultDeny(RELEASES)],
+      ['the policy pins', [releases()]],
+      ['workloads are pinned too', [releases()], { cluster: { pin: 'workloads' } }],
+      ['only the seal is trusted', [releases()], { config: SEAL_ONLY }],
+      ['an earlier webhook pins', [releases(OWN_WEBHOOK), pinsAll()]],
+      ['only another webhook pins', [releases(NO_PINS), pinsAll()]],
+      ['the policy is namespaced', [namespaced, pinsAll()]],
+      ['default deny needs the policy', [releases(), defaultDeny()]],
+      ['default deny needs its sealed facts', [releases(), defaultDeny()], { config: SEAL_ONLY }],
+      [
+        'default deny has the condition',
+        [signer('shop', 'release', { validationActions: ['Deny'] }), defaultDeny(RELEASES)],
+      ],
     ],
-  ])('is added only to a good image if %s', async (_, documents, settings) => {
+    oneIn(3),
+  )('is added only to a good image if %s', async (_, documents, settings) => {
     const send = await open(documents, settings)
     expect(await send(podWith([signed.tagged]))).toBe(signed.pinned)
     for (const object of [podWith([unsigned.tagged]), deployment(unsigned.tagged)])

@@ -10,6 +10,7 @@ import { writeReports } from '#shared/tools/fleet/reports/write.ts'
 import { FakeReportApi, status } from '#test/fakes/report-api.ts'
 import { sampleRequest } from '#test/fakes/review.ts'
 import { eventWith } from '#test/fakes/sink.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
 import { platformWith } from './sinks-setup.ts'
 
@@ -235,16 +236,20 @@ describe('the kubernetes sink', () => {
     }
   })
 
-  test('writes the report of a new object with the next request if it was frozen meanwhile', async () => {
-    const { prod, clock, freezer, review } = start()
-    const reviewed = review({ ...FINDING, resource: DEPLOYMENT })
-    await expect.poll(() => prod.writes.length, { interval: 1 }).toBe(1)
-    clock.now += 60_000
-    await freezer.resume()
-    expect(prod.reports).toHaveLength(1)
-    await reviewed
-    expect(prod.writes).toHaveLength(2)
-  })
+  test(
+    'writes the report of a new object with the next request if it was frozen meanwhile',
+    FULL_ONLY,
+    async () => {
+      const { prod, clock, freezer, review } = start()
+      const reviewed = review({ ...FINDING, resource: DEPLOYMENT })
+      await expect.poll(() => prod.writes.length, { interval: 1 }).toBe(1)
+      clock.now += 60_000
+      await freezer.resume()
+      expect(prod.reports).toHaveLength(1)
+      await reviewed
+      expect(prod.writes).toHaveLength(2)
+    },
+  )
 
   test('merges again if another instance wrote the report meanwhile', async () => {
     const { prod, review, results } = start()

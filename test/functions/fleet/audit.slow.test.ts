@@ -111,6 +111,7 @@ kind: PolicyException
 metadata: {name: all, namespace: shop}
 spec:
   policyRefs: [{name: signed, kind: ImageValidatingPolicy}]
+  matchConditions: [{name: own, expression: "request.namespace == 'shop'"}]
 `
   const own = [{ exceptions: ['shop/all'] }, { exceptions: [] }]
   const { failing } = await audit([createApi(), createApi()], { policy, own })

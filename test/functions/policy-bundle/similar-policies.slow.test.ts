@@ -10,6 +10,7 @@ import { loadPolicies } from '#shared/policy/compile/load.ts'
 import { STAND_IN_SETTINGS } from '#shared/policy/document/stand-in.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { renderVendorPolicies } from '#test/fakes/vendor-policies.ts'
+import { load, POD_RULE, policyDocument } from '#test/shared/policy/documents.ts'
 import { configWith, ISSUED, NOW, newKey } from './setup.ts'
 
 let vendors: readonly CompiledPolicy[]
@@ -17,9 +18,9 @@ beforeAll(async () => {
   vendors = (await loadPolicies(renderVendorPolicies(4), STAND_IN_SETTINGS)).policies
 })
 
-async function createBundle(count: number, defaults: string) {
+async function createBundle(count: number) {
   const source = { url: 'https://policies.example.com/prod.json' }
-  const config = configWith(source, newKey(), {}, { defaults })
+  const config = configWith(source, newKey())
   const policies = Array.from({ length: count }, (_, at) => ({
     ...vendors[at % 4]!,
     name: `v${at}`,
@@ -28,23 +29,27 @@ async function createBundle(count: number, defaults: string) {
   return { deployment, payload: createPayload(deployment, { sequence: 1, issuedAt: ISSUED }) }
 }
 
-test.each([
-  ['a new config shares their members', 4, '0.9', true],
-  ['an older config keeps the form that older functions read', 4, '0.8', false],
-  ['an older config shares their members if they would not fit otherwise', 1000, '0.8', true],
-])(
-  'the bundle of similar policies under %s, and is indexed',
-  async (_, count, defaults, shares) => {
-    const { deployment, payload } = await createBundle(count, defaults)
-    expect(fromUtf8(payload).includes('"like":')).toBe(shares)
-    const accepted = await acceptPayload(payload, deployment.config, undefined, NOW)
-    expect(accepted?.deployment.hash).toBe(deployment.hash)
-    expect(accepted?.deployment.index?.groups.map(({ members }) => members.length)).toEqual([count])
-  },
-)
+test('the bundle of similar policies shares their members, and is indexed', async () => {
+  const { deployment, payload } = await createBundle(4)
+  expect(fromUtf8(payload)).toContain('"like":')
+  const accepted = await acceptPayload(payload, deployment.config, undefined, NOW)
+  expect(accepted?.deployment.hash).toBe(deployment.hash)
+  expect(accepted?.deployment.index?.groups.map(({ members }) => members.length)).toEqual([4])
+})
+
+test('a stored bundle loads whose variants name neither themselves nor their policy', async () => {
+  const matchConstraints = { resourceRules: [{ ...POD_RULE, resources: ['pods'] }] }
+  const { policies } = await load([policyDocument({ matchConstraints })])
+  const { deployment, payload } = await createBundle(1)
+  const packed = policies.map(({ name, ...rest }) => (rest.autogen ? rest : { name, ...rest }))
+  const stored = JSON.stringify({ ...JSON.parse(fromUtf8(payload)), policies: packed })
+  const accepted = await acceptPayload(utf8(stored), deployment.config, undefined, NOW)
+  expect(policies).toHaveLength(3)
+  expect(accepted?.deployment.policies).toEqual(policies)
+})
 
 test('more policies than a function can check in time make no bundle', async () => {
-  await expect(createBundle(MAX_POLICY_BUNDLE_POLICIES + 1, '0.9')).rejects.toThrow(
+  await expect(createBundle(MAX_POLICY_BUNDLE_POLICIES + 1)).rejects.toThrow(
     '1501 policies are too many for a policy bundle',
   )
 })
@@ -57,7 +62,7 @@ test.each([
   ['has a glob that is none', { matchImageReferences: [{ glob: 'registry.test/[' }] }],
   ['has an expression that cannot run', { variables: [{ name: 'a', expression: {} }] }],
 ])('a bundle is refused in which a policy %s', async (_, change) => {
-  const { deployment, payload } = await createBundle(4, '0.9')
+  const { deployment, payload } = await createBundle(4)
   const value = JSON.parse(fromUtf8(payload))
   Object.assign(value.policies[1], change)
   const accepted = acceptPayload(utf8(JSON.stringify(value)), deployment.config, undefined, NOW)
@@ -65,7 +70,7 @@ test.each([
 })
 
 test.each([0, 1, 8])('the hash of %d policies is that of their canonical JSON', async (count) => {
-  const { hash, ...content } = (await createBundle(count, '0.9')).deployment
+  const { hash, ...content } = (await createBundle(count)).deployment
   const text = canonicalJson(content as unknown as JsonValue)
   expect(hash).toBe(createHash('sha256').update(text).digest('hex'))
 })

@@ -88,7 +88,7 @@ test.each(KINDS)(
 test.each(['bool', 'int', 'string'] as const)(
   'cel-js and our CEL give the same value or both fail, on generated expressions of type %s',
   async (type) => {
-    const drawn = await fc.sample(expressions[type], { numRuns: scale(500) })
+    const drawn = await fc.sample(expressions[type], { numRuns: scale(500, 100) })
     const results = drawn.map((expression) => ({
       expression,
       ours: evaluateWithOurs(expression),

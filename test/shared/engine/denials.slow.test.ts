@@ -17,6 +17,7 @@ import {
   requestFor,
   type World,
 } from '#test/fakes/world.ts'
+import { describeVariants } from '#test/runner/variants.ts'
 import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
 import { SIGNATURE_SAYS } from '#test/sentences/signatures.ts'
 
@@ -89,7 +90,7 @@ const SIGN = ADMISSION_SAYS.signIt
 const DOWN =
   'registry HOST is unavailable, so Countersign could not verify image HOST/down:1.0: the registry answered 503'
 
-describe.each(['verify', 'deny'] as const)('with onMissing: %s', (onMissing) => {
+describeVariants(['verify', 'deny'] as const)('with onMissing: %s', (onMissing) => {
   test.each<{ name: string; images: Name[]; text: string; setting?: Setting }>([
     {
       name: 'the unsigned image among signed ones',

@@ -15,6 +15,7 @@ import {
   START,
   type World,
 } from '#test/fakes/world.ts'
+import { describeVariants, testVariants } from '#test/runner/variants.ts'
 import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
 import { validatingDocument } from '#test/shared/policy/documents.ts'
 import { FAILING, mutating } from './mutating/setup.ts'
@@ -79,7 +80,7 @@ describe('a total exception', () => {
     expect(world.registry.requests).toEqual([])
   })
 
-  test.each([
+  testVariants([
     { name: 'before', order: [0, 1] },
     { name: 'behind', order: [1, 0] },
   ])(
@@ -158,7 +159,7 @@ describe('a total exception', () => {
     expect(validated.allowed).toBe(is)
   })
 
-  describe.each(['Fail', 'Ignore'])('that cannot be judged under %s', (failurePolicy) => {
+  describeVariants(['Fail', 'Ignore'])('that cannot be judged under %s', (failurePolicy) => {
     const why = expect.stringMatching(
       /^exception shop\/let could not be evaluated and does not apply: match condition c: no such key/,
     )
@@ -483,7 +484,7 @@ describe('an exception that has ended', () => {
     )
   })
 
-  test.each([
+  testVariants([
     ['ValidatingPolicy', 'validate', 'vpol', validatingDocument(checks('false'), 'signed')],
     ['MutatingPolicy', 'mutate', 'mpol', mutating('signed', [FAILING])],
   ] as const)('is named in the denial of a %s', async (kind, phase, scope, policy) => {

@@ -28,6 +28,7 @@ import {
   requestFor,
   said,
 } from '#test/fakes/world.ts'
+import { describeVariants, oneIn, testVariants } from '#test/runner/variants.ts'
 import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
 import {
   byKey,
@@ -143,7 +144,7 @@ async function validateTemplate(image: string) {
 }
 
 describe('a mirror that has everything', () => {
-  test.each(['tag', 'dsse', 'oci11'] as const)(
+  testVariants(['tag', 'dsse', 'oci11'] as const)(
     'is all that is asked for the layout %s, and the Pod keeps its name',
     async (layout) => {
       const one = await sign(await copy(await image()), 'release', layout)
@@ -213,7 +214,7 @@ describe('a mirror that lacks the signature', () => {
     ['a stale list of referrers', async (one) => sign(await copy(one), 'other', 'dsse')],
   ]
 
-  describe.each(LACKING)('with %s', (_, prepare) => {
+  describeVariants(LACKING)('with %s', (_, prepare) => {
     test("admits by the origin's signature, and logs no failure", async () => {
       const one = await sign(await image())
       await prepare(one)
@@ -269,15 +270,18 @@ describe('a mirror that lacks the signature', () => {
 })
 
 describe('a broken mirror', () => {
-  test.each<[string, InjectedFailure]>([
-    ['is down', { kind: 'down' }],
-    ['throttles', { kind: 'status', status: 429 }],
-    ['refuses the login', { kind: 'status', status: 403 }],
-    ['sends a web page', { kind: 'status', status: 200, body: '<html>' }],
-    ['sends other content', { kind: 'wrong-bytes' }],
-    ['sends endless bodies', { kind: 'endless' }],
-    ['hangs', { kind: 'stall' }],
-  ])('that %s gives way to the origin, and is logged once', async (_, failure) => {
+  testVariants<[string, InjectedFailure]>(
+    [
+      ['is down', { kind: 'down' }],
+      ['throttles', { kind: 'status', status: 429 }],
+      ['refuses the login', { kind: 'status', status: 403 }],
+      ['sends a web page', { kind: 'status', status: 200, body: '<html>' }],
+      ['sends other content', { kind: 'wrong-bytes' }],
+      ['sends endless bodies', { kind: 'endless' }],
+      ['hangs', { kind: 'stall' }],
+    ],
+    oneIn(3),
+  )('that %s gives way to the origin, and is logged once', async (_, failure) => {
     // More images than a request has connections.
     const images = await Promise.all(Array.from({ length: 8 }, async () => sign(await image())))
     for (const one of images) await sign(await copy(one))

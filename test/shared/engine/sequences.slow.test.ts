@@ -1,5 +1,5 @@
 import * as fc from 'fast-check'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect } from 'vitest'
 import type { Engine } from '#shared/engine/types.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
@@ -12,6 +12,7 @@ import {
   type World,
 } from '#test/fakes/world.ts'
 import { scale } from '#test/runner/random.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 
 useHeldTimers()
 
@@ -102,12 +103,15 @@ const READS_LABELS = `    - expression: >-
         (images.containers + images.initContainers + images.ephemeralContainers)
         .all(image, verifyImageSignatures(image, [attestors.release]) > 0)`
 
-test.each([
-  { onMissing: 'verify', reads: 'images', validations: '' },
-  { onMissing: 'deny', reads: 'images', validations: '' },
-  { onMissing: 'verify', reads: 'labels too', validations: READS_LABELS },
-  { onMissing: 'deny', reads: 'labels too', validations: READS_LABELS },
-] as const)(
+testVariants(
+  [
+    { onMissing: 'verify', reads: 'images', validations: '' },
+    { onMissing: 'deny', reads: 'images', validations: '' },
+    { onMissing: 'verify', reads: 'labels too', validations: READS_LABELS },
+    { onMissing: 'deny', reads: 'labels too', validations: READS_LABELS },
+  ] as const,
+  oneIn(3),
+)(
   'no sequence of requests brings in an unsigned image, and a stored object is stable (onMissing: $onMissing, the policy reads $reads)',
   async ({ onMissing, validations }) => {
     const engine = await world.engine([policyText(world.keys, { validations })], {

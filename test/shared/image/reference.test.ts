@@ -158,7 +158,7 @@ describe('parseReference', () => {
           expect(thrown).toMatchObject({ code: 'IMAGE_REFERENCE_INVALID' })
         }
       }),
-      { numRuns: scale(2000) },
+      { numRuns: scale(2000, 500) },
     )
   })
 })

@@ -111,7 +111,7 @@ describe('compileGlob', () => {
           )
         },
       ),
-      { numRuns: scale(2000) },
+      { numRuns: scale(2000, 500) },
     )
   })
 
@@ -128,7 +128,7 @@ describe('compileGlob', () => {
           }
         },
       ),
-      { numRuns: scale(2000) },
+      { numRuns: scale(2000, 500) },
     )
   })
 })

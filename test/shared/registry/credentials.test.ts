@@ -371,6 +371,7 @@ describe('properties', () => {
           expect(thrown).toMatchObject({ code: 'CONFIG_INVALID' })
         }
       }),
+      { numRuns: scale(100, 20) },
     )
   })
 
@@ -382,7 +383,7 @@ describe('properties', () => {
         const oracle = new RegExp(`^${pattern.replaceAll('*', '[ab]*')}$`).test(text)
         expect(matchesHost(parseHostPattern(pattern)!, text, 'a')).toBe(oracle)
       }),
-      { numRuns: scale(1000) },
+      { numRuns: scale(1000, 200) },
     )
   })
 })

@@ -20,6 +20,7 @@ import type { CosignKeyAttestor, HashAlgorithm, Verification } from '#shared/sig
 import { createVerifier } from '#shared/signature/verify.ts'
 import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import {
   attestorOf,
   detailsOf,
@@ -54,20 +55,20 @@ describe('every kind of key verifies what it signed, in every layout', () => {
   const rows = (['P-256', 'P-384', 'P-521', 'RSA 2048', 'RSA 3072'] as KeyKind[]).flatMap((kind) =>
     hashes.map((hash) => ({ kind, hash })),
   )
-  test.each<{ kind: KeyKind; hash: HashAlgorithm }>([...rows, { kind: 'Ed25519', hash: 'sha256' }])(
-    '$kind with $hash',
-    async ({ kind, hash }) => {
-      const signer = localSigner(keyPair(kind).privateKey, hash)
-      const named = await attestorOf(keyPair(kind).publicKey, hash)
-      const foreign = await attestorOf(keyPair(kind, 'theirs').publicKey, hash)
-      for (const layout of ['tag', 'dsse', 'message'] satisfies SignatureLayout[]) {
-        const image = await stage.image()
-        await signImage(stage.target, image, [signer], layout)
-        expect((await stage.verify(image, named)).status).toBe('verified')
-        expect((await stage.verify(image, foreign)).status).toBe('rejected')
-      }
-    },
-  )
+  testVariants<{ kind: KeyKind; hash: HashAlgorithm }>(
+    [...rows, { kind: 'Ed25519', hash: 'sha256' }],
+    oneIn(4),
+  )('$kind with $hash', async ({ kind, hash }) => {
+    const signer = localSigner(keyPair(kind).privateKey, hash)
+    const named = await attestorOf(keyPair(kind).publicKey, hash)
+    const foreign = await attestorOf(keyPair(kind, 'theirs').publicKey, hash)
+    for (const layout of ['tag', 'dsse', 'message'] satisfies SignatureLayout[]) {
+      const image = await stage.image()
+      await signImage(stage.target, image, [signer], layout)
+      expect((await stage.verify(image, named)).status).toBe('verified')
+      expect((await stage.verify(image, foreign)).status).toBe('rejected')
+    }
+  })
 })
 
 describe('both layouts are looked at', () => {

@@ -19,6 +19,7 @@ import {
   USER,
 } from '#test/fakes/google/logins.ts'
 import { startGoogle } from '#test/fakes/google/server.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 
 const OAUTH = 'https://oauth2.googleapis.com'
 const STS = 'https://sts.googleapis.com'
@@ -74,89 +75,92 @@ const ROLE = { login: { workloadIdentityProvider: PROVIDER }, env: AWS_ROLE }
 const METADATA = { login: { metadataServer: true } }
 
 describe('a login to Google', () => {
-  test.each<Setup & { name: string; as: string; asks: string[] }>([
-    { name: "a service account's key", ...KEY, as: ACCOUNT, asks: [OAUTH] },
-    { name: 'the AWS role', ...ROLE, as: 'aws-role', asks: [STS] },
-    {
-      name: 'AWS keys without a region',
-      ...ROLE,
-      env: { ...AWS_ROLE, AWS_REGION: '' },
-      as: 'aws-role',
-      asks: [STS],
-    },
-    {
-      name: 'the AWS role and impersonation',
-      ...ROLE,
-      login: { ...ROLE.login, impersonate: TARGET },
-      as: TARGET,
-      asks: [STS, IAM],
-    },
-    {
-      name: 'the metadata server',
-      ...METADATA,
-      as: 'workload',
-      asks: ['http://metadata.google.internal'],
-    },
-    {
-      name: 'the metadata server that GCE_METADATA_HOST names',
-      env: { GCE_METADATA_HOST: 'localhost:988' },
-      as: 'workload',
-      asks: ['http://localhost:988'],
-    },
-    { name: 'a token file', ...inFile(federated()), as: 'federated', asks: [STS] },
-    {
-      name: 'a member of a JSON file',
-      ...inFile(
-        describeExternalAccount({
-          file: '@/token',
-          format: { type: 'json', subject_token_field_name: 'id_token' },
+  testVariants<Setup & { name: string; as: string; asks: string[] }>(
+    [
+      { name: "a service account's key", ...KEY, as: ACCOUNT, asks: [OAUTH] },
+      { name: 'the AWS role', ...ROLE, as: 'aws-role', asks: [STS] },
+      {
+        name: 'AWS keys without a region',
+        ...ROLE,
+        env: { ...AWS_ROLE, AWS_REGION: '' },
+        as: 'aws-role',
+        asks: [STS],
+      },
+      {
+        name: 'the AWS role and impersonation',
+        ...ROLE,
+        login: { ...ROLE.login, impersonate: TARGET },
+        as: TARGET,
+        asks: [STS, IAM],
+      },
+      {
+        name: 'the metadata server',
+        ...METADATA,
+        as: 'workload',
+        asks: ['http://metadata.google.internal'],
+      },
+      {
+        name: 'the metadata server that GCE_METADATA_HOST names',
+        env: { GCE_METADATA_HOST: 'localhost:988' },
+        as: 'workload',
+        asks: ['http://localhost:988'],
+      },
+      { name: 'a token file', ...inFile(federated()), as: 'federated', asks: [STS] },
+      {
+        name: 'a member of a JSON file',
+        ...inFile(
+          describeExternalAccount({
+            file: '@/token',
+            format: { type: 'json', subject_token_field_name: 'id_token' },
+          }),
+          { token: { id_token: 'projected-s3cr3t' } },
+        ),
+        as: 'federated',
+        asks: [STS],
+      },
+      {
+        name: 'a token file and a regional endpoint',
+        ...inFile(federated({ token_url: 'https://sts.europe-west3.rep.googleapis.com/v1/token' })),
+        as: 'federated',
+        asks: ['https://sts.europe-west3.rep.googleapis.com'],
+      },
+      {
+        name: 'a token file and impersonation',
+        ...inFile(federated({ service_account_impersonation_url: TARGET_URL })),
+        as: TARGET,
+        asks: [STS, IAM],
+      },
+      {
+        name: 'a credential file for AWS, whose own URLs are not used',
+        ...inFile(
+          describeExternalAccount({
+            environment_id: 'aws1',
+            url: 'https://other.example/',
+            regional_cred_verification_url: 'https://other.example/',
+          }),
+        ),
+        as: 'aws-role',
+        asks: [STS],
+      },
+      {
+        name: 'a key file, whose token_uri is not used',
+        ...inFile({ ...SERVICE_ACCOUNT_KEY, token_uri: 'https://other.example/token' }),
+        as: ACCOUNT,
+        asks: [OAUTH],
+      },
+      {
+        name: 'what gcloud writes to impersonate',
+        ...inFile({
+          type: 'impersonated_service_account',
+          service_account_impersonation_url: TARGET_URL,
+          source_credentials: USER,
         }),
-        { token: { id_token: 'projected-s3cr3t' } },
-      ),
-      as: 'federated',
-      asks: [STS],
-    },
-    {
-      name: 'a token file and a regional endpoint',
-      ...inFile(federated({ token_url: 'https://sts.europe-west3.rep.googleapis.com/v1/token' })),
-      as: 'federated',
-      asks: ['https://sts.europe-west3.rep.googleapis.com'],
-    },
-    {
-      name: 'a token file and impersonation',
-      ...inFile(federated({ service_account_impersonation_url: TARGET_URL })),
-      as: TARGET,
-      asks: [STS, IAM],
-    },
-    {
-      name: 'a credential file for AWS, whose own URLs are not used',
-      ...inFile(
-        describeExternalAccount({
-          environment_id: 'aws1',
-          url: 'https://other.example/',
-          regional_cred_verification_url: 'https://other.example/',
-        }),
-      ),
-      as: 'aws-role',
-      asks: [STS],
-    },
-    {
-      name: 'a key file, whose token_uri is not used',
-      ...inFile({ ...SERVICE_ACCOUNT_KEY, token_uri: 'https://other.example/token' }),
-      as: ACCOUNT,
-      asks: [OAUTH],
-    },
-    {
-      name: 'what gcloud writes to impersonate',
-      ...inFile({
-        type: 'impersonated_service_account',
-        service_account_impersonation_url: TARGET_URL,
-        source_credentials: USER,
-      }),
-      as: TARGET,
-      asks: [OAUTH, IAM],
-    },
-  ])('by $name gets a token for each use, and keeps it', async ({ as, asks, ...setup }) => {
+        as: TARGET,
+        asks: [OAUTH, IAM],
+      },
+    ],
+    oneIn(3),
+  )('by $name gets a token for each use, and keeps it', async ({ as, asks, ...setup }) => {
     const { google, clock, logIn } = await start(setup)
     expect(await logIn()).toEqual({ principal: as, scopes: ['cloudkms'] })
     await logIn()

@@ -55,7 +55,7 @@ describe('the host of a registry', () => {
         if (!PROVIDERS.some((provider) => isHostOf(provider, whole))) return
         expect(new URL(`https://${whole}/`).host).toBe(whole)
       }),
-      { numRuns: scale(3000) },
+      { numRuns: scale(3000, 500) },
     )
   })
 

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { REFUSAL_TTL_MS } from '#functions/adapters/login/cache.ts'
 import { hideAwsCredentials } from '#test/fakes/aws-machine.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { NETWORK_SAYS } from '#test/sentences/network.ts'
 import { base64, ECR, REGISTRIES, secretsOf } from './logins-setup.ts'
 import {
@@ -30,12 +31,15 @@ describe('credentials of a docker config', () => {
     return internet
   }
 
-  test.each([
-    ['registry.shop.example', 'registry.shop.example', 'gitlab.shop.example'],
-    ['registry.digitalocean.com', 'registry.digitalocean.com', 'api.digitalocean.com'],
-    ['https://index.docker.io/v1/', 'registry.hub.docker.com', 'auth.docker.io'],
-    ['registry.hub.docker.com', 'registry.hub.docker.com', 'auth.docker.io'],
-  ])('for %s gets into %s through %s', async (key, host, tokenHost) => {
+  testVariants(
+    [
+      ['registry.shop.example', 'registry.shop.example', 'gitlab.shop.example'],
+      ['registry.digitalocean.com', 'registry.digitalocean.com', 'api.digitalocean.com'],
+      ['https://index.docker.io/v1/', 'registry.hub.docker.com', 'auth.docker.io'],
+      ['registry.hub.docker.com', 'registry.hub.docker.com', 'auth.docker.io'],
+    ],
+    oneIn(2),
+  )('for %s gets into %s through %s', async (key, host, tokenHost) => {
     const internet = await split(host, tokenHost)
     expect(await pull(internet.client(entry, { env: envFor(key) }), host)).toBe('ok')
   })

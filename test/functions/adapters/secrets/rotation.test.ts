@@ -19,6 +19,7 @@ import { pod, review, sampleRequest } from '#test/fakes/review.ts'
 import { type SecretService, startSecrets } from '#test/fakes/secrets.ts'
 import { eventWith } from '#test/fakes/sink.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
+import { describeVariants, testVariants } from '#test/runner/variants.ts'
 import { AZURE, AZURE_ENTRY, ENV, pull, startInternet } from '../registry-credentials/setup.ts'
 import {
   createStoredProject,
@@ -80,7 +81,7 @@ test('each phase reads only what it needs, and nothing at its start', async () =
   expect(logged).not.toContainEqual(expect.objectContaining({ event: 'start' }))
 })
 
-test.each([
+testVariants([
   ['/registry/password', 'variable PASSWORD cannot be read from SSM parameter /registry/password'],
   ['seal', 'variable FIRST cannot be read from Secrets Manager secret seal'],
 ])('without %s, the Pod is denied as inconclusive', async (name, message) => {
@@ -107,7 +108,7 @@ describe('the sealing secrets', () => {
     return { said: await project.admit(send), again: () => project.admit(send) }
   }
 
-  test.each([
+  testVariants([
     ['the new one is put second', 'ax', 'ab'],
     ['the two are swapped', 'ab', 'ba'],
     ['the old one is replaced', 'ba', 'bb'],
@@ -142,7 +143,7 @@ describe('the sealing secrets', () => {
   })
 })
 
-describe.each(['basic', 'bearer'] as const)('a registry with %s authentication', (kind) => {
+describeVariants(['basic', 'bearer'] as const)('a registry with %s authentication', (kind) => {
   test('gets a rotated password within each of the reviews that it refused', async () => {
     const project = await createStoredProject(kind)
     const send = startInstance(project)
@@ -216,7 +217,7 @@ const login = { server, tokenEnv: 'TOKEN' }
 const cluster = (more: object) => ({ clusters: [{ ...minimal.clusters[0], ...more }] })
 const context = { limit: <T>(run: () => T) => run(), onRequest() {}, onBytes() {} }
 
-test.each<[string, object, (config: Config, platform: Platform) => () => Promise<unknown>]>([
+testVariants<[string, object, (config: Config, platform: Platform) => () => Promise<unknown>]>([
   [
     "a cluster's API",
     cluster({ api: login }),

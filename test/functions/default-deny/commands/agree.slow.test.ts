@@ -45,7 +45,7 @@ async function scan(config: string, objects: readonly JsonObject[]): Promise<Ver
 async function simulate(config: string, objects: readonly JsonObject[]): Promise<Verdicts> {
   const file = await writeList('manifests.json', objects)
   const namespaces = await writeList('namespaces.json', NAMESPACES)
-  const flags = ['--config', config, '--with', namespaces, '--no-controllers']
+  const flags = ['--config', config, '--existing', namespaces, '--no-controllers']
   const requests: { title: string; verdict: string }[] = (
     await run('simulate', '-f', file, ...flags)
   ).requests

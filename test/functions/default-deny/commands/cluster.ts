@@ -75,7 +75,8 @@ export async function startServices() {
       ...(project.hasApiLogin && { api: { ...login, caFile: 'ca.pem' } }),
     }
     const outcomes = { onMissing, key: { secrets: [{ id: 'a', env: 'SEAL' }] } }
-    return writeAuditProject(folder, world.registry.host, texts, [cluster], {}, { outcomes })
+    const more = { outcomes, exceptions: { clusterWide: ['shop'] } }
+    return writeAuditProject(folder, world.registry.host, texts, [cluster], {}, more)
   }
 
   /** Loads the project as the commands do, and gives the model of the API server its webhooks. */

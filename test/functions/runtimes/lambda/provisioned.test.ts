@@ -12,6 +12,7 @@ import { deploymentOf, ENV, TOKEN } from '#test/contract/deploy.ts'
 import { pod, review } from '#test/fakes/review.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
 import { configWith, newKey } from '#test/functions/policy-bundle/setup.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { keyAttestor, policyDocument } from '#test/shared/policy/documents.ts'
 
 useHeldTimers()
@@ -74,7 +75,7 @@ test.each([
   expect([response.warnings, reached]).toEqual([undefined, []])
 })
 
-test.each([
+testVariants([
   ['without a policy bundle', {}],
   [
     'with a policy bundle, which it leaves to the first review',

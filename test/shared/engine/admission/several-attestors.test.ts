@@ -14,6 +14,7 @@ import {
   requestFor,
   said,
 } from '#test/fakes/world.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import {
   attested,
   BUILT,
@@ -76,7 +77,7 @@ async function countRequests([first, second]: readonly [Engine, Engine], name: s
 }
 
 describe('a known signature that passes the policy', () => {
-  test.each([
+  testVariants([
     [
       'one attestor',
       signed,

@@ -8,6 +8,7 @@ import {
   policyText,
   requestFor,
 } from '#test/fakes/world.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import {
   annotationsOf,
   bundled,
@@ -150,7 +151,7 @@ describe('actions, required evidence and digests', () => {
   })
 })
 
-test('fifty concurrent reviews each get their own verdict', async () => {
+test('fifty concurrent reviews each get their own verdict', FULL_ONLY, async () => {
   const engine = await world.engine([policyText(world.keys)])
   const rows = Array.from(
     { length: 50 },

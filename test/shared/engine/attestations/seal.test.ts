@@ -13,6 +13,7 @@ import type { Engine } from '#shared/engine/types.ts'
 import { SEAL_ANNOTATION } from '#shared/seal/annotation.ts'
 import { attestationTag } from '#shared/signature/layouts/cosign.ts'
 import { callFor, type PushedImage, patched, podWith, requestFor, said } from '#test/fakes/world.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import {
   attested,
   image,
@@ -100,7 +101,7 @@ describe('what the seal carries', () => {
     }
     const REFUSED = /^Policy built failed: no provenance .*both a payload and a dsseEnvelope/
 
-    test.each(['dsseEnvelope', 'dsseEnv\\u0065lope'])('as %s in an envelope', async (name) => {
+    testVariants(['dsseEnvelope', 'dsseEnv\\u0065lope'])('as %s in an envelope', async (name) => {
       const one = await image()
       const layer = await createAttestationLayer(one, world.signers.release, elsewhere)
       const signed = JSON.parse(Buffer.from(layer.bytes).toString())
@@ -110,16 +111,19 @@ describe('what the seal carries', () => {
       expect(await denial(one)).toMatch(REFUSED)
     })
 
-    test.each(['dsseEnvelope', 'dsseEnv\\u0065lope'])('beside the %s of a bundle', async (name) => {
-      const one = await image()
-      const statement = toBytes(createAttestation(one, elsewhere))
-      const signed = await envelopeBundle(statement, world.signers.release)
-      const text = JSON.stringify({ payload: forged, ...signed }).replace('dsseEnvelope', name)
-      const referrer = toBundleReferrer(signed, 'dsse', SLSA)
-      const layers = referrer.layers.map((layer) => ({ ...layer, bytes: Buffer.from(text) }))
-      await pushReferrer(one.target, one.descriptor, { ...referrer, layers })
-      expect(await denial(one)).toMatch(REFUSED)
-    })
+    testVariants(['dsseEnvelope', 'dsseEnv\\u0065lope'])(
+      'beside the %s of a bundle',
+      async (name) => {
+        const one = await image()
+        const statement = toBytes(createAttestation(one, elsewhere))
+        const signed = await envelopeBundle(statement, world.signers.release)
+        const text = JSON.stringify({ payload: forged, ...signed }).replace('dsseEnvelope', name)
+        const referrer = toBundleReferrer(signed, 'dsse', SLSA)
+        const layers = referrer.layers.map((layer) => ({ ...layer, bytes: Buffer.from(text) }))
+        await pushReferrer(one.target, one.descriptor, { ...referrer, layers })
+        expect(await denial(one)).toMatch(REFUSED)
+      },
+    )
   })
 
   test('an instance that has cached the payload makes no call', async () => {

@@ -78,7 +78,7 @@ export function drawProject(world: World, pushed: readonly PushedImage[]) {
       specs: fc.array(policy, { minLength: 4, maxLength: 8 }),
       exempted: fc.option(exempt, { freq: 2 }),
       hasDefaultDeny: fc.boolean(),
-      rewrites: mostly(false, true),
+      rewrites: fc.boolean(),
     })
     .map(({ specs, exempted, hasDefaultDeny, rewrites }) => [
       ...specs.map((spec, at) => signer(`p${at}`, 'release', { ...own, ...spec })),

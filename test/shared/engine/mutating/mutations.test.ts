@@ -435,5 +435,5 @@ test('the patch between any two objects turns the one into the other', async () 
   const roundTrip = fc.property(object, object, (before, after) => {
     expect(applyPatch(before, createPatch(before, after))).toEqual(after)
   })
-  await fc.assert(roundTrip, { numRuns: scale(300) })
+  await fc.assert(roundTrip, { numRuns: scale(300, 60) })
 })

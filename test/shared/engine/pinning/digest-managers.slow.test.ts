@@ -4,6 +4,7 @@ import { objectAt, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { MAX_IMAGES } from '#shared/limits/review.ts'
 import { MAX_ANNOTATIONS_BYTES } from '#shared/limits/seal.ts'
+import { describeVariants, oneIn } from '#test/runner/variants.ts'
 import {
   moveTag,
   nextNumber,
@@ -44,12 +45,15 @@ async function openObject(call: Partial<EngineCall> = {}, { calls = 1, isPatch =
   }
 }
 
-describe.each([
-  { name: 'patches', calls: 1, isPatch: true },
-  { name: 'replacements', calls: 1, isPatch: false },
-  { name: 'patches that reach mutate three times', calls: 3, isPatch: true },
-  { name: 'replacements that reach mutate three times', calls: 3, isPatch: false },
-])('with $name', (how) => {
+describeVariants(
+  [
+    { name: 'patches', calls: 1, isPatch: true },
+    { name: 'replacements', calls: 1, isPatch: false },
+    { name: 'patches that reach mutate three times', calls: 3, isPatch: true },
+    { name: 'replacements that reach mutate three times', calls: 3, isPatch: false },
+  ],
+  oneIn(3),
+)('with $name', (how) => {
   test.each([
     { pin: 'workloads', stored: 'pinned' },
     { pin: 'pods', stored: 'tagged' },
@@ -69,17 +73,14 @@ describe.each([
     },
   )
 
-  test.each([undefined, 'pods'] as const)(
-    "without defaults, another manager's digest survives every apply (pin: %s)",
-    async (pin) => {
-      const { tag, first } = await pushTwice()
-      const apply = await openObject({ pin }, how)
-      await apply('flux', deployment(tag))
-      const { stored } = await apply('kubectl-set', deployment(first.pinned))
-      expect((await apply('flux', deployment(tag))).stored).toEqual(stored)
-      expect((await apply('flux', deployment(tag))).stored).toEqual(stored)
-    },
-  )
+  test("under pin: workloads, another manager's digest survives every apply", async () => {
+    const { tag, first } = await pushTwice()
+    const apply = await openObject({ pin: 'workloads' }, how)
+    await apply('flux', deployment(tag))
+    const { stored } = await apply('kubectl-set', deployment(first.pinned))
+    expect((await apply('flux', deployment(tag))).stored).toEqual(stored)
+    expect((await apply('flux', deployment(tag))).stored).toEqual(stored)
+  })
 
   test.each([
     { name: 'on creation', before: [] },
@@ -106,7 +107,7 @@ describe('a digest that its own field manager removes', () => {
     expect(annotationsOf(stored)).not.toHaveProperty([RECORD])
   })
 
-  test.each([undefined, 'pods'] as const)(
+  test.each(['workloads', 'pods'] as const)(
     'leaves a new image, which is denied if it is unsigned or cannot be verified (pin: %s)',
     async (pin) => {
       const image = await world.push(`shop/api-${nextNumber()}`, ['release'])

@@ -10,6 +10,7 @@ import {
   policyText,
   requestFor,
 } from '#test/fakes/world.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 
 const world = await createWorld()
 const { host } = world.registry
@@ -47,7 +48,7 @@ function markedPod(mark: string | undefined, images: string[]) {
 }
 
 // biome-ignore format: one row per line
-test.each<[string, string | undefined, string[], string | undefined, string[]?]>([
+testVariants<[string, string | undefined, string[], string | undefined, string[]?]>([
   ['a tag that it pins needs no map', 'waiting', [UP], 'not-needed'],
   ['nor does an unsigned one', 'waiting', [UNSIGNED], 'not-needed'],
   ['nor one that no policy covers', 'waiting', [UNCOVERED], 'not-needed'],
@@ -65,7 +66,7 @@ test.each<[string, string | undefined, string[], string | undefined, string[]?]>
   ['the record of a used map stays', `used ${UP}`, [UP], `used ${UP}`],
   ['any other text is replaced', 'anything else', [UP], 'not-needed'],
   ['a Pod without a mark gets none', undefined, [DOWN], undefined],
-])("mutate's answer: %s", async (_, mark, images, expected, documents = [policy()]) => {
+], oneIn(3))("mutate's answer: %s", async (_, mark, images, expected, documents = [policy()]) => {
   const pod = markedPod(mark, images)
   const decision = await (await world.engine(documents)).mutate(requestFor(pod), callFor())
   expect(decision.allowed).toBe(true)

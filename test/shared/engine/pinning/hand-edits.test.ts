@@ -4,6 +4,7 @@ import { objectAt, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { PIN_ANNOTATION } from '#shared/policy/pin-scope.ts'
 import { DIGEST_MANAGERS_ANNOTATION } from '#shared/seal/annotation.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import {
   moveTag,
   nextNumber,
@@ -47,11 +48,11 @@ async function editByHand({ kind = 'Deployment', editor = 'kubectl-set', ...scen
 }
 
 describe('a digest that was set by hand', () => {
-  test.each<Scene & { name: string; by?: string }>([
+  testVariants<Scene & { name: string; by?: string }>([
     { name: 'under pin: pods' },
     { name: 'of a client that names no field manager', by: '' },
     { name: 'in a ReplicaSet', kind: 'ReplicaSet' },
-    { name: 'in audit mode', call: { pin: 'nothing' } },
+    { name: 'in audit mode', call: { pin: 'nothing', hasPinWorkloads: false } },
     { name: 'on trial', spec: '  validationActions: [Audit]' },
     {
       name: 'with the annotation pods',
@@ -71,7 +72,7 @@ describe('a digest that was set by hand', () => {
     expect([again.stored, again.warnings]).toEqual([stored, []])
   })
 
-  test.each<Scene & { name: string }>([
+  testVariants<Scene & { name: string }>([
     { name: 'under pin: workloads', call: { pin: 'workloads' } },
     { name: 'with the annotation workloads', annotations: { [PIN_ANNOTATION]: 'workloads' } },
     { name: 'in a Pod', kind: 'Pod' },

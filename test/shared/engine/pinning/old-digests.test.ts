@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { objectAt, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { PINNING_SAYS } from '#test/sentences/admission.ts'
 import {
   nextNumber,
@@ -26,7 +27,7 @@ function change(stored: JsonObject, image: string, metadata?: JsonObject): JsonO
 const RESTART = { annotations: { restartedAt: 'now' } }
 
 describe('a rollout that keeps its digest', () => {
-  test.each([
+  testVariants([
     { name: 'a restart', sent: 'pinned', by: 'kubectl-rollout' },
     { name: 'a release that names the tag', sent: 'tagged', by: 'helm' },
   ] as const)('warns once the tag has moved, after $name', async ({ sent, by }) => {
@@ -48,7 +49,7 @@ describe('a rollout that keeps its digest', () => {
     ])
   })
 
-  test.each([
+  testVariants([
     { name: 'its own manager has supplied it', by: 'helm', metadata: RESTART, tag: ':1.0' },
     { name: 'the template stays the same', by: 'kubectl-scale', metadata: undefined, tag: ':1.0' },
     { name: 'the image names no tag', by: 'kubectl-rollout', metadata: RESTART, tag: '' },

@@ -3,6 +3,7 @@ import { objectAt, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '#shared/seal/annotation.ts'
 import { callFor, requestFor } from '#test/fakes/world.ts'
+import { describeVariants } from '#test/runner/variants.ts'
 import {
   model,
   policy,
@@ -29,7 +30,7 @@ describe('a workload under pin: pods', () => {
       spec: '  validationActions: [Audit]',
       call: PODS,
     },
-    { name: 'in audit mode', spec: '', call: { pin: 'nothing' } },
+    { name: 'in audit mode', spec: '', call: { pin: 'nothing', hasPinWorkloads: false } },
   ] as const)('is stored exactly as it was sent $name', async ({ spec, call }) => {
     const engine = await world.engine([policy({ spec })])
     const [first, second] = [deployment(signed.tagged), deployment(model.tagged)]
@@ -101,7 +102,7 @@ describe('a workload under pin: pods', () => {
   })
 })
 
-describe.each([
+describeVariants([
   { name: 'kubernetes_manifest', by: 'Terraform', managedFields: [] },
   { name: 'a typed resource', by: '', managedFields: [{ manager: 'HashiCorp' }] },
 ])('a workload that Terraform writes as $name', ({ by, managedFields }) => {

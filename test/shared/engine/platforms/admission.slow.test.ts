@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { OCI_MANIFEST } from '#cli/emulators/publish/push.ts'
 import { createImageReview } from '#shared/engine/image-review.ts'
 import { createInstanceState } from '#shared/engine/instance.ts'
@@ -7,6 +7,7 @@ import { createKmsKeys } from '#shared/signature/keys/kms.ts'
 import { createVerifier } from '#shared/signature/verify.ts'
 import { allowTimeout } from '#test/fakes/timers.ts'
 import { admit, callFor, NO_KMS, podWith, requestFor, said } from '#test/fakes/world.ts'
+import { describeVariants } from '#test/runner/variants.ts'
 import { POD_RULE } from '../../policy/documents.ts'
 import { attested, image, only, policy, useWorld, VERIFIED, world } from '../attestations/setup.ts'
 import {
@@ -28,7 +29,7 @@ useWorld()
 const ADMITTED = /^admitted$/
 const HINT = 'give policy built the annotation countersign.dev/platforms: each'
 
-describe.each(['verify', 'deny'] as const)('under onMissing: %s', (onMissing) => {
+describeVariants(['verify', 'deny'] as const)('under onMissing: %s', (onMissing) => {
   const options = { outcomes: { onMissing, lifetimeMs: 120_000 } }
   async function send(text: string, ...images: { pinned: string }[]) {
     const pod = podWith(images.map(({ pinned }) => pinned))
@@ -118,7 +119,7 @@ describe.each(['verify', 'deny'] as const)('under onMissing: %s', (onMissing) =>
   })
 
   test('the seal answers for its index, and for no other', async () => {
-    const texts = [perPlatform(policy(only(VERIFIED))), defaultDeny()]
+    const texts = [asSigner(), defaultDeny()]
     const [good, other] = [await pushIndex([GOOD, GOOD]), await pushIndex([GOOD, GOOD])]
     const engine = await world.engine(texts, options)
     const { final } = await admit(engine, podWith([good.tagged]))
@@ -201,10 +202,13 @@ test.each<[string, Entry[], RegExp, boolean?]>([
   expect(said(validated)).toMatch(expected)
 })
 
-describe.each([
-  ['the same', ['built', 'default-deny']],
-  ['another', ['default-deny']],
-])('default deny, with the signer in %s webhook,', (_, policies) => {
+describeVariants(
+  [
+    ['the same', ['built', 'default-deny']],
+    ['another', ['default-deny']],
+  ],
+  (_, at) => at === 1,
+)('default deny, with the signer in %s webhook,', (_, policies) => {
   test.each<[string, () => string, Entry[], number | undefined]>([
     ['admits an index whose platforms are all attested', asSigner, [GOOD, GOOD], undefined],
     [

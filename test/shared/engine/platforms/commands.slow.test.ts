@@ -4,6 +4,7 @@ import { countersign } from '#test/cli/harness.ts'
 import { Workspace } from '#test/cluster/parts/workspace.ts'
 import { runningPod, writeAuditProject } from '#test/fakes/running.ts'
 import { podWith } from '#test/fakes/world.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { policy, SLSA, useWorld, world } from '../attestations/setup.ts'
 import {
   asSigner,
@@ -33,7 +34,7 @@ const verify = (image: string, text: string) =>
 
 const saying = (code: number, text: string) => ({ code, text: expect.stringContaining(text) })
 
-test.each<[string, Entry[], number, string]>([
+testVariants<[string, Entry[], number, string]>([
   ['pass attested platforms', [GOOD, GOOD, BUILDKIT], 0, ''],
   ['name a platform without an attestation', [GOOD, {}], 1, 'linux/arm64'],
   ['name a platform with a bad payload', [GOOD, ELSEWHERE], 1, 'linux/arm64'],
@@ -113,7 +114,7 @@ test('verify cannot tell if a platform does not answer', async () => {
   expect(await verify(tagged, perPlatform())).toEqual(saying(1, 'could not tell'))
 })
 
-test.each<[string, Entry, string[]]>([
+testVariants<[string, Entry, string[]]>([
   ['signed', { signedBy: 'release' }, []],
   ['attested', GOOD, ['--type', SLSA]],
 ])(

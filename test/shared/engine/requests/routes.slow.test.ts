@@ -30,11 +30,7 @@ describe('routes', () => {
     saying('sign', 'cluster'),
     saying('other', 'other'),
   ]
-  /** What the app says of names that no policy of the cluster has; undefined for none. */
-  const notLoaded = (...names: string[]) =>
-    names.length === 0
-      ? undefined
-      : `not evaluated: the webhook URL names ${names.map((name) => JSON.stringify(name)).join(', ')}, but this cluster has no such policy loaded; an operator has to deploy the policy, or run \`countersign sync\``
+  const ALL_OF_A = 'Policy other failed: other; Policy sign failed: cluster; Policy sign failed: A'
   const podIn = (namespace?: string) =>
     requestFor(podWith([unsigned.tagged], { name: 'web', ...(namespace && { namespace }) }))
 
@@ -53,8 +49,8 @@ describe('routes', () => {
     { route: 'nivpol/validate', namespace: 'team-c', says: undefined },
     { route: 'nivpol/validate/sign', namespace: undefined, says: undefined },
     { route: 'nivpol/validate', namespace: undefined, says: undefined },
-    { route: 'nivpol/validate/other', namespace: 'team-a', says: notLoaded('other') },
-    { route: 'ivpol/validate/unknown', namespace: 'team-a', says: notLoaded('unknown') },
+    { route: 'nivpol/validate/other', namespace: 'team-a', says: ALL_OF_A },
+    { route: 'ivpol/validate/unknown', namespace: 'team-a', says: ALL_OF_A },
   ])('$route in $namespace: $says', async ({ route, namespace, says }) => {
     const call = await setUp(texts())
     const answer = await call(route, podIn(namespace))
@@ -66,7 +62,7 @@ describe('routes', () => {
     { route: 'nivpol/mutate/sign', namespace: 'team-c', pins: false },
     { route: 'nivpol/mutate', namespace: undefined, pins: false },
     { route: 'ivpol/mutate/sign', namespace: 'team-c', pins: true },
-    { route: 'ivpol/mutate/unknown', namespace: 'team-c', pins: false },
+    { route: 'ivpol/mutate/unknown', namespace: 'team-c', pins: true },
   ])('$route in $namespace pins: $pins', async ({ route, namespace, pins }) => {
     const call = await setUp(texts())
     const answer = await call(route, podIn(namespace))
@@ -84,11 +80,12 @@ describe('routes', () => {
       const path = ['validate', ...names].join('/')
       const cluster = await call(`ivpol/${path}`, podIn('team-a'))
       const own = await call(`nivpol/${path}`, podIn('team-a'))
-      const unknown = (isKnown: boolean) =>
-        notLoaded(...names.filter((name) => name !== 'sign' || !isKnown))
+      // A name that the cluster lacks makes the webhook stale, so it gets the policies of both kinds.
+      const ifStale = (isKnown: boolean) =>
+        names.some((name) => name !== 'sign' || !isKnown) ? (ivpol ?? nivpol) : undefined
       expect([cluster.status?.message, own.status?.message]).toEqual([
-        ivpol ?? unknown(!isNamespaced),
-        nivpol ?? unknown(isNamespaced),
+        ivpol ?? ifStale(!isNamespaced),
+        nivpol ?? ifStale(isNamespaced),
       ])
     }
   })

@@ -3,7 +3,9 @@ import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { handleRequest } from '#functions/runtimes/web.ts'
 import type { AdmissionRequest, JsonPatchOperation } from '#shared/admission/types.ts'
 import { sha256, toHex, utf8 } from '#shared/bytes.ts'
+import { getClusterPolicies } from '#shared/deployment/deployment.ts'
 import type { JsonObject } from '#shared/json.ts'
+import { formatUrlHashes } from '#shared/policy/url-hashes.ts'
 import { appWithEngine } from '#test/fakes/app.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
 import { createWorld, type PushedImage, policyText, type World } from '#test/fakes/world.ts'
@@ -33,7 +35,13 @@ type Options = Parameters<World['engine']>[1]
 export async function setUp(texts: readonly string[], options: Options = {}, granted?: string[]) {
   const policies = await world.load(texts)
   const tokens = [toHex(await sha256(utf8(TOKEN)))]
-  const cluster = { name: 'prod', tokens, timeouts: {}, ...(granted && { policies: granted }) }
+  const cluster = {
+    name: 'prod',
+    tokens,
+    timeouts: {},
+    pin: 'workloads',
+    ...(granted && { policies: granted }),
+  }
   const app = appWithEngine({
     // The app reads nothing else of a config.
     deployment: {
@@ -47,6 +55,8 @@ export async function setUp(texts: readonly string[], options: Options = {}, gra
     now: () => world.clock.now,
     log: () => undefined,
   })
+  const { policySet } = getClusterPolicies({ policies }, cluster, nodeHash)
+  const hashes = formatUrlHashes({ policySet, selector: '', labelWebhooks: '' })
   return async (route: string, request: AdmissionRequest) => {
     const body = JSON.stringify({
       apiVersion: 'admission.k8s.io/v1',
@@ -54,7 +64,7 @@ export async function setUp(texts: readonly string[], options: Options = {}, gra
       request,
     })
     const headers = { 'content-type': 'application/json' }
-    const url = `https://functions.example/v1/prod/${TOKEN}/${route}`
+    const url = `https://functions.example/v1/prod/${TOKEN}/${route}/${hashes}`
     const response = await handleRequest(
       app,
       new Request(url, { method: 'POST', headers, body }),

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { matchesName, prepareImagePolicies } from '#cli/common/matching.ts'
 import { isReference } from '#shared/image/reference.ts'
 import { listGlobStarts, mayOverlap } from '#shared/policy/analysis/glob-starts.ts'
@@ -6,6 +6,7 @@ import { createOverlapTest, mayShareImages } from '#shared/policy/analysis/own-e
 import { findSharedImage } from '#shared/policy/analysis/shared-image.ts'
 import { policiesOf } from '#test/fakes/world.ts'
 import { Random } from '#test/generator/random.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { listSeeds } from '#test/runner/random.ts'
 import { policyDocument } from '#test/shared/policy/documents.ts'
 
@@ -55,41 +56,45 @@ const GLOBS = [
   [':*', ':*', '*', ':1.*', ':2.*', ':1*', ':*-rc', '', ':latest', '@*', DIGEST, ':2.0@sha256:*'],
 ]
 
-test.each(listSeeds(1))(
-  'no test for overlapping globs misses an image that admission matches with both (seed %i)',
-  async (seed) => {
-    const random = new Random(seed)
-    const globs = Array.from({ length: 24 }, () => GLOBS.map((each) => random.pick(each)).join(''))
-    const documents = globs.map((glob, at) =>
-      JSON.stringify(policyDocument({ matchImageReferences: [{ glob }] }, `p${at}`)),
-    )
-    const all = (await prepareImagePolicies(await policiesOf(documents))).map((prepared) => ({
-      prepared,
-      glob: globs[Number(prepared.policy.name.slice(1))]!,
-      images: IMAGES.filter((image) => matchesName(prepared, image)),
-    }))
-    let overlaps = 0
-    for (const [at, one] of all.entries()) {
-      for (const other of all.slice(0, at)) {
-        const shared = one.images.find((image) => other.images.includes(image))
-        const found = findSharedImage([one.glob], [other.glob])
-        const about = `${one.glob} and ${other.glob}, for ${shared ?? found}`
-        if (found !== undefined) {
-          const matches = [one, other].map(({ prepared }) => matchesName(prepared, found))
-          expect([isReference(found), ...matches], about).toEqual([true, true, true])
+describe('with random globs', FULL_ONLY, () => {
+  test.each(listSeeds(1))(
+    'no test for overlapping globs misses an image that admission matches with both (seed %i)',
+    async (seed) => {
+      const random = new Random(seed)
+      const globs = Array.from({ length: 24 }, () =>
+        GLOBS.map((each) => random.pick(each)).join(''),
+      )
+      const documents = globs.map((glob, at) =>
+        JSON.stringify(policyDocument({ matchImageReferences: [{ glob }] }, `p${at}`)),
+      )
+      const all = (await prepareImagePolicies(await policiesOf(documents))).map((prepared) => ({
+        prepared,
+        glob: globs[Number(prepared.policy.name.slice(1))]!,
+        images: IMAGES.filter((image) => matchesName(prepared, image)),
+      }))
+      let overlaps = 0
+      for (const [at, one] of all.entries()) {
+        for (const other of all.slice(0, at)) {
+          const shared = one.images.find((image) => other.images.includes(image))
+          const found = findSharedImage([one.glob], [other.glob])
+          const about = `${one.glob} and ${other.glob}, for ${shared ?? found}`
+          if (found !== undefined) {
+            const matches = [one, other].map(({ prepared }) => matchesName(prepared, found))
+            expect([isReference(found), ...matches], about).toEqual([true, true, true])
+          }
+          if (shared === undefined) continue
+          overlaps++
+          const [first, second] = [one.prepared.policy, other.prepared.policy]
+          const answers = [
+            found !== undefined,
+            mayOverlap(listGlobStarts(one.glob), listGlobStarts(other.glob)),
+            mayShareImages(first, second),
+            createOverlapTest([first, second])(first),
+          ]
+          expect(answers, about).toEqual([true, true, true, true])
         }
-        if (shared === undefined) continue
-        overlaps++
-        const [first, second] = [one.prepared.policy, other.prepared.policy]
-        const answers = [
-          found !== undefined,
-          mayOverlap(listGlobStarts(one.glob), listGlobStarts(other.glob)),
-          mayShareImages(first, second),
-          createOverlapTest([first, second])(first),
-        ]
-        expect(answers, about).toEqual([true, true, true, true])
       }
-    }
-    expect(overlaps).toBeGreaterThan(0)
-  },
-)
+      expect(overlaps).toBeGreaterThan(0)
+    },
+  )
+})

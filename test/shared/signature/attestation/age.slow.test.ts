@@ -25,6 +25,7 @@ import type {
 } from '#shared/signature/types.ts'
 import { createVerifier } from '#shared/signature/verify.ts'
 import { mintRoot, pemOf } from '#test/fakes/pki.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { attestorOf, keyPair, NO_KMS, NOW, never, openStage } from '../setup.ts'
 import {
   attested,
@@ -294,7 +295,7 @@ describe('an .att tag', () => {
 })
 
 describe('a missed deadline', () => {
-  test.each<Review & { name: string }>([
+  testVariants<Review & { name: string }>([
     { name: 'an attestation', attestation: SCAN },
     { name: 'a signature' },
   ])('ends the search for $name, so that the review can still say why', async (asked) => {

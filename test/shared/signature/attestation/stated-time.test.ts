@@ -7,6 +7,7 @@ import {
 import { pushReferrer } from '#cli/emulators/publish/push.ts'
 import { fromUtf8, utf8 } from '#shared/bytes.ts'
 import type { JsonValue } from '#shared/json.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { openStage, type Stage } from '../setup.ts'
 import { day, ours, VULN, verifyScans } from './setup.ts'
 
@@ -58,7 +59,7 @@ const graph = (...items: JsonValue[]) => ({
 
 describe('an older attestation that is pushed last does not win', () => {
   // biome-ignore format: one row for each version of a specification
-  test.each<Row>([
+  testVariants<Row>([
     ["by the Timestamp of cosign's custom type", 'https://cosign.sigstore.dev/attestation/v1', (Timestamp) => ({ Data: '', Timestamp })],
     ["by the end of cosign's scan", VULN, (time) => ({ metadata: scanned(time) })],
     ["by the start of cosign's scan, whose type has no scheme", 'cosign.sigstore.dev/attestation/vuln/v1', (scanStartedOn) => ({ metadata: { scanStartedOn } })],
@@ -83,14 +84,14 @@ describe('an older attestation that is pushed last does not win', () => {
     ['by the timestamp of OpenVEX', 'https://openvex.dev/ns', (timestamp) => ({ timestamp })],
     ['by a time in lower case', CYCLONEDX, (time) => ({ metadata: { timestamp: time.toLowerCase() } })],
     ['by a time whose zone is escaped', CYCLONEDX, (timestamp) => ({ metadata: { timestamp } }), (json) => json.replace(':00Z', ':00\\u002B01:00')],
-  ])('%s', async (...row) => {
+  ], oneIn(4))('%s', async (...row) => {
     expect(await findWinner(...row)).toBe('the newer')
   })
 })
 
 describe('the order in the registry decides', () => {
   // biome-ignore format: one row for each case
-  test.each<Row>([
+  testVariants<Row>([
     ['for an unknown type', 'https://example.com/scan', (time) => ({ metadata: scanned(time) })],
     ['for a test result, which has no time', 'https://in-toto.io/attestation/test-result/v0.1', (timestamp) => ({ result: 'PASSED', timestamp })],
     ['for a time without a zone', VULN, (time) => ({ metadata: { scanFinishedOn: time.slice(0, -1) } })],
@@ -98,7 +99,7 @@ describe('the order in the registry decides', () => {
     ['for SPDX 3 without a document', `${SPDX}/v3`, (created) => graph({ type: 'CreationInfo', '@id': '_:own', created })],
     ['for SPDX 3 without any element', `${SPDX}/v3`, (name) => ({ name, '@graph': [] })],
     ['for SPDX in JSON whose comment looks like the text format', SPDX, (time) => ({ comment: `\nCreated: ${time}` })],
-  ])('%s', async (...row) => {
+  ], oneIn(3))('%s', async (...row) => {
     expect(await findWinner(...row)).toBe('the last')
   })
 })

@@ -25,6 +25,8 @@ import {
   START,
   said,
 } from '#test/fakes/world.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
+import { oneIn, pairWith, testVariants } from '#test/runner/variants.ts'
 import {
   byKey,
   byNotary,
@@ -160,12 +162,14 @@ const COPIED: Row[] = [
   ['a copy in another order brings no old pass back', [PASSED, FAILED], [FAILED, PASSED], TIED],
 ]
 
-describe.each([
+const LAYOUTS = [
   ['.att tags', pushTags],
   ['bundles', pushBundles],
-])('with attestations in %s', (_, push) => {
+] as const
+
+describe.each(LAYOUTS)('with attestations in %s', (_, push) => {
   // biome-ignore format: one row for each case
-  test.each<Row>([
+  testVariants<Row>([
     ...COPIED,
     ['a pass that is attested in both admits', [passed()], [passed()], ADMITTED],
     ['the order of members makes no other result', [passed({ run: 1 })], [{ predicate: { run: 1, result: 'PASSED' } }], ADMITTED],
@@ -179,7 +183,7 @@ describe.each([
     ['a date at the copy alone orders nothing', [FAILED], [passed({ timeVerified: hour(1) })], TIED],
     ["the copy's order decides between equal dates", [passed({ timeVerified: hour(1) })], [passed({ timeVerified: hour(1) }), failed({ timeVerified: hour(1) })], DENIED],
     ['signed dates come before any order', [failed({ timeVerified: hour(2) })], [failed({ timeVerified: hour(2) }), passed({ timeVerified: hour(1) })], DENIED],
-  ])('%s', async (_, atOrigin, atCopy, says) => {
+  ], pairWith(LAYOUTS, LAYOUTS.find((each) => each[1] === push), 3))('%s', async (_, atOrigin, atCopy, says) => {
     await expectVerdict((await pushBoth(push, atOrigin, atCopy)).copy, says)
   })
 })
@@ -188,7 +192,7 @@ describe.each([
   ['cosign', () => byKey('release')],
   ['Notation', () => ({ ...byNotary(root), name: 'release' })],
 ] as const)('with referrers that %s has signed', (tool, createAttestor) => {
-  test.each(COPIED)('%s', async (_, atOrigin, atCopy, says) => {
+  testVariants(COPIED)('%s', async (_, atOrigin, atCopy, says) => {
     const { copy } = await pushBoth(pushReferrers(tool), atOrigin, atCopy)
     const attestations = [{ name: 'slsa', referrer: { type: REPORT } }]
     await expectVerdict(copy, says, { attestors: [createAttestor()], attestations })
@@ -200,30 +204,34 @@ describe('with bundles that have only an unsigned date', () => {
   const [FIRST_PASS, FIRST_FAILURE] = [at(1, PASSED), at(1, FAILED)]
 
   // biome-ignore format: one row for each case
-  test.each<Row>([
+  testVariants<Row>([
     ['a later failure at the copy denies', [FIRST_PASS], [FIRST_PASS, at(2, FAILED)], DENIED],
     ['a later pass at the copy admits', [FIRST_FAILURE], [FIRST_FAILURE, at(2, PASSED)], ADMITTED],
     ["the origin's later date counts", [at(2, FAILED)], [FIRST_PASS], DENIED],
     ["the copy's later date is not enough", [FIRST_FAILURE], [at(2, PASSED)], UNSIGNED_DATE],
     ['a new date brings no old pass back', [FIRST_PASS, at(2, FAILED)], [at(2, FAILED), at(3, PASSED)], UNSIGNED_DATE],
     ['a date at the origin alone orders nothing', [FIRST_PASS], [FAILED], TIED],
-  ])('%s', async (_, atOrigin, atCopy, says) => {
+  ], oneIn(3))('%s', async (_, atOrigin, atCopy, says) => {
     await expectVerdict((await pushBoth(pushBundles, atOrigin, atCopy)).copy, says)
   })
 })
 
-test("the origin's bundle is recognised in the copy's tag", async () => {
+test("the origin's bundle is recognised in the copy's tag", FULL_ONLY, async () => {
   const { copy, original } = await pushBoth(pushTags, [], [PASSED, FAILED])
   await pushBundles([[original, [{ ...PASSED, created: 1 }]]])
   await expectVerdict(copy, DENIED)
 })
 
-test("reading older attestations does not change which is the copy's newest", async () => {
-  const atCopy = [passed({ timeVerified: hour(1) }), PASSED, FAILED]
-  await expectVerdict((await pushBoth(pushTags, [PASSED], atCopy)).copy, DENIED)
-})
+test(
+  "reading older attestations does not change which is the copy's newest",
+  FULL_ONLY,
+  async () => {
+    const atCopy = [passed({ timeVerified: hour(1) }), PASSED, FAILED]
+    await expectVerdict((await pushBoth(pushTags, [PASSED], atCopy)).copy, DENIED)
+  },
+)
 
-test.each([
+testVariants([
   ['is found among the last ten of the copy', MAX_COMPARED_LAYERS - 1, ADMITTED],
   ['is not searched for before those', MAX_COMPARED_LAYERS, TIED],
 ])("the origin's newest %s", async (_, length, says) => {
@@ -231,7 +239,7 @@ test.each([
   await expectVerdict((await pushBoth(pushTags, [FAILED], [FAILED, ...later])).copy, says)
 })
 
-test.each([
+testVariants([
   ['is not needed if both have the same newest', [FAILED], DENIED],
   ['leaves a tie open', [FAILED, PASSED], 'could not verify'],
 ])('an older attestation that the origin withholds %s', async (_, atCopy, says) => {
@@ -249,7 +257,7 @@ test('a tie does not matter to a policy that reads no payload', async () => {
   await expectVerdict(copy, ADMITTED, only(VERIFIED))
 })
 
-test.each([
+testVariants([
   ["the copy's newer pass", [FAILED, PASSED], ADMITTED],
   ['no payload of a tie', [PASSED], TIED],
 ])('the seal carries %s to another instance', async (_, atCopy, says) => {
@@ -259,14 +267,18 @@ test.each([
   expect(said(await other.validate(requestFor(final), callFor()))).toContain(says)
 })
 
-test('attesting the current result in both ends a cached tie within seconds', async () => {
-  const { copy, original } = await pushBoth(pushTags, [passed({ run: 1 })], [FAILED])
-  const engine = await createEngine()
-  expect(await validate(engine, copy)).toContain(TIED)
-  await pushTags([
-    [original, [passed({ run: 1 }), passed({ run: 2 })]],
-    [copy, [FAILED, passed({ run: 2 })]],
-  ])
-  world.clock.now += REJECTION_TTL_MS
-  expect(await validate(engine, copy)).toBe(ADMITTED)
-})
+test(
+  'attesting the current result in both ends a cached tie within seconds',
+  FULL_ONLY,
+  async () => {
+    const { copy, original } = await pushBoth(pushTags, [passed({ run: 1 })], [FAILED])
+    const engine = await createEngine()
+    expect(await validate(engine, copy)).toContain(TIED)
+    await pushTags([
+      [original, [passed({ run: 1 }), passed({ run: 2 })]],
+      [copy, [FAILED, passed({ run: 2 })]],
+    ])
+    world.clock.now += REJECTION_TTL_MS
+    expect(await validate(engine, copy)).toBe(ADMITTED)
+  },
+)

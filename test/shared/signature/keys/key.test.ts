@@ -5,6 +5,7 @@ import type { AdmissionError } from '#shared/errors.ts'
 import { importVerifyingKey } from '#shared/signature/keys/key.ts'
 import { publicKeyFromPem } from '#shared/signature/keys/pem.ts'
 import type { HashAlgorithm } from '#shared/signature/types.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { derOf, type KeyKind, keyPair, pemOf } from '../setup.ts'
 
 const MESSAGE = utf8('what was signed')
@@ -25,13 +26,16 @@ async function errorOf(promise: Promise<unknown>): Promise<string> {
 
 describe('a verifying key', () => {
   // Which hashes verify when the policy names none: the curve's own, then SHA-256 (cosign 2).
-  test.each<{ kind: KeyKind; name: string; byDefault: HashAlgorithm[] }>([
-    { kind: 'P-256', name: 'ECDSA P-256', byDefault: ['sha256'] },
-    { kind: 'P-384', name: 'ECDSA P-384', byDefault: ['sha256', 'sha384'] },
-    { kind: 'P-521', name: 'ECDSA P-521', byDefault: ['sha256', 'sha512'] },
-    { kind: 'RSA 2048', name: 'RSA 2048', byDefault: ['sha256'] },
-    { kind: 'RSA 3072', name: 'RSA 3072', byDefault: ['sha256'] },
-  ])('of kind $kind verifies $byDefault, or exactly the hash the policy names', async (row) => {
+  testVariants<{ kind: KeyKind; name: string; byDefault: HashAlgorithm[] }>(
+    [
+      { kind: 'P-256', name: 'ECDSA P-256', byDefault: ['sha256'] },
+      { kind: 'P-384', name: 'ECDSA P-384', byDefault: ['sha256', 'sha384'] },
+      { kind: 'P-521', name: 'ECDSA P-521', byDefault: ['sha256', 'sha512'] },
+      { kind: 'RSA 2048', name: 'RSA 2048', byDefault: ['sha256'] },
+      { kind: 'RSA 3072', name: 'RSA 3072', byDefault: ['sha256'] },
+    ],
+    ({ kind }) => kind !== 'RSA 3072',
+  )('of kind $kind verifies $byDefault, or exactly the hash the policy names', async (row) => {
     const { publicKey, privateKey } = keyPair(row.kind)
     const key = await importVerifyingKey(derOf(publicKey))
     expect(key.name).toBe(row.name)

@@ -29,6 +29,7 @@ import {
 import type { Attestor, CosignCertificateAttestor } from '#shared/signature/types.ts'
 import { mint, mintRoot } from '#test/fakes/pki.ts'
 import { ISSUER, SIGNED_AT, SigstoreWorld, SUBJECT } from '#test/fakes/sigstore.ts'
+import { describeVariants, oneIn } from '#test/runner/variants.ts'
 import {
   derOf,
   detailsOf,
@@ -150,7 +151,7 @@ const MATERIALS: Readonly<Record<string, Material>> = {
   },
 }
 
-describe.each(LAYOUTS)('in the layout %s', (layout) => {
+describeVariants(LAYOUTS, oneIn(2))('in the layout %s', (layout) => {
   test.each(Object.entries(MATERIALS))(
     '%s is verified, and another signer is rejected',
     async (_, material) => {

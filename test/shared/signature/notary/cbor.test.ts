@@ -74,7 +74,7 @@ describe('decodeCbor', () => {
           expect(thrown).toMatchObject({ code: 'SIGNATURE_MALFORMED' })
         }
       }),
-      { numRuns: scale(2000) },
+      { numRuns: scale(2000, 400) },
     )
   })
 

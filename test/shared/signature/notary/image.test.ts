@@ -19,6 +19,7 @@ import {
 } from '#test/fakes/pki.ts'
 import { mintCrl } from '#test/fakes/revocation.ts'
 import { mintToken, mintTsa } from '#test/fakes/tsa.ts'
+import { describeVariants, oneIn, testVariants } from '#test/runner/variants.ts'
 import { NOW, openStage, type Stage } from '../setup.ts'
 
 const NOTARY_TYPE = 'application/vnd.cncf.notary.signature'
@@ -60,7 +61,7 @@ function verdict(found: Verification): string {
 const details = ({ candidates }: Verification) => candidates.map(({ detail }) => detail)
 const VERIFIED = 'verified by C=US, ST=WA, O=Example, CN=signer'
 
-describe.each([
+describeVariants([
   { name: 'with the referrers API', options: {} },
   { name: 'without the referrers API', options: { referrersApi: false } },
 ])('in a registry $name', ({ options }) => {
@@ -258,15 +259,18 @@ describe('revocation', () => {
   }
 
   const unknown = 'inconclusive: REVOCATION_UNKNOWN'
-  test.each<{ mode: RevocationMode; of: string; leaf: Minted; is: string; asked: number }>([
-    { mode: 'skip', of: 'a revoked signer', leaf: revoked, is: VERIFIED, asked: 0 },
-    { mode: 'softfail', of: 'a clean signer', leaf: clean, is: VERIFIED, asked: 1 },
-    { mode: 'softfail', of: 'a revoked signer', leaf: revoked, is: 'rejected', asked: 1 },
-    { mode: 'softfail', of: 'a signer nobody knows about', leaf: lost, is: VERIFIED, asked: 1 },
-    { mode: 'strict', of: 'a clean signer', leaf: clean, is: VERIFIED, asked: 1 },
-    { mode: 'strict', of: 'a revoked signer', leaf: revoked, is: 'rejected', asked: 1 },
-    { mode: 'strict', of: 'a signer nobody knows about', leaf: lost, is: unknown, asked: 1 },
-  ])('$mode: a signature by $of is $is', async ({ mode, leaf, is, asked }) => {
+  testVariants<{ mode: RevocationMode; of: string; leaf: Minted; is: string; asked: number }>(
+    [
+      { mode: 'skip', of: 'a revoked signer', leaf: revoked, is: VERIFIED, asked: 0 },
+      { mode: 'softfail', of: 'a clean signer', leaf: clean, is: VERIFIED, asked: 1 },
+      { mode: 'softfail', of: 'a revoked signer', leaf: revoked, is: 'rejected', asked: 1 },
+      { mode: 'softfail', of: 'a signer nobody knows about', leaf: lost, is: VERIFIED, asked: 1 },
+      { mode: 'strict', of: 'a clean signer', leaf: clean, is: VERIFIED, asked: 1 },
+      { mode: 'strict', of: 'a revoked signer', leaf: revoked, is: 'rejected', asked: 1 },
+      { mode: 'strict', of: 'a signer nobody knows about', leaf: lost, is: unknown, asked: 1 },
+    ],
+    oneIn(2),
+  )('$mode: a signature by $of is $is', async ({ mode, leaf, is, asked }) => {
     const { hosts, revocation } = outside()
     const image = await signedBy(leaf)
     expect(verdict(await stage.verify(image, await attestorFor(mode), { revocation }))).toBe(is)

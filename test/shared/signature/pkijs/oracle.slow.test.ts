@@ -1,10 +1,11 @@
 import * as pki from 'pkijs'
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import type { Bytes } from '#shared/bytes.ts'
 import { encodeRequest } from '#shared/signature/revocation/ocsp.ts'
 import { parseCertificate } from '#shared/signature/x509/certificate.ts'
 import { DIGITAL_SIGNATURE, type Minted } from '#test/fakes/pki.ts'
 import { OCSP_SIGNING } from '#test/fakes/revocation.ts'
+import { describeVariants, testVariants } from '#test/runner/variants.ts'
 import {
   type CertificatePlan,
   CRL_URL,
@@ -37,10 +38,13 @@ function flip(bytes: Bytes, at: number, bit = 0): Bytes {
 
 const P256: Suite = { spec: 'P-256', hash: 'sha256' }
 
-describe.each([
-  ['our writer', ourMaker],
-  ['pkijs', pkijsMaker],
-])('made by %s', async (_, makerOf) => {
+describeVariants(
+  [
+    ['our writer', ourMaker],
+    ['pkijs', pkijsMaker],
+  ],
+  (_, at) => at === 1,
+)('made by %s', async (_, makerOf) => {
   const make = makerOf(P256)
   const root = await make.certificate({ name: 'root', ca: {} })
   const issue = (name: string, plan: Partial<CertificatePlan> = {}) =>
@@ -169,7 +173,7 @@ describe.each([
     expect(requestList.map(({ reqCert }) => reqCert.isEqual(expected))).toEqual([true])
   })
 
-  test.each<Suite>([
+  testVariants<Suite>([
     { spec: 'P-384', hash: 'sha384' },
     { spec: 'P-521', hash: 'sha512' },
     { spec: 'RSA 2048', hash: 'sha256' },

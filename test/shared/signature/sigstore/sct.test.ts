@@ -184,6 +184,6 @@ test('a list of arbitrary bytes', async () => {
       const { status } = await judge({ sctValue: der.octets(bytes) })
       return status === 'rejected'
     }),
-    { numRuns: scale(40) },
+    { numRuns: scale(40, 10) },
   )
 })

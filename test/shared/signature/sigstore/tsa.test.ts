@@ -18,6 +18,7 @@ import {
 } from '#test/fakes/pki.ts'
 import { type BundleOptions, type Json, SigstoreWorld } from '#test/fakes/sigstore.ts'
 import { mintToken, mintTsa, type TokenOptions } from '#test/fakes/tsa.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { AT, judgeBundle, refused, UNWITNESSED } from './setup.ts'
 
 const keyless = new SigstoreWorld()
@@ -86,69 +87,76 @@ describe('a timestamp counts', () => {
   const pss = mintTsa({ spec: 'RSA 2048', pss: true }, { spec: 'RSA 2048', pss: true })
   const p384 = mintTsa({ spec: 'P-384', hash: 'sha384' }, { spec: 'P-384' })
   const chain = [below, middle, middleRoot]
-  test.each<{ name: string } & Setup>([
-    { name: 'by the pinned authority, whose certificate is in it', token: {} },
-    {
-      name: 'by the pinned authority, whose certificate is not in it',
-      token: { certificates: [] },
-    },
-    {
-      name: 'by the pinned authority, which does not name its certificate',
-      token: { attributes: (all) => all.slice(0, 2) },
-    },
-    {
-      name: 'by a pinned authority with an RSA key',
-      token: { chain: rsa.chain },
-      trusted: rsa.chain,
-    },
-    {
-      name: 'by a pinned authority with an RSA key and plain rsaEncryption',
-      token: { chain: rsa.chain, plainRsa: true, certificates: [] },
-      trusted: rsa.chain,
-    },
-    {
-      name: 'by a pinned authority with an RSA key and PSS',
-      token: { chain: pss.chain, pss: true },
-      trusted: pss.chain,
-    },
-    {
-      name: 'by a pinned authority with a P-384 key',
-      token: { chain: p384.chain, digestHash: 'sha384', imprintHash: 'sha512' },
-      trusted: p384.chain,
-    },
-    {
-      name: 'by an authority within the name constraints of its root',
-      trusted: [mintTsa({}, { extra: [permit(names.directory([['2.5.4.6', 'US']]))] }).root],
-    },
-    { name: 'by an authority under an intermediate', token: { chain }, trusted: chain },
-    { name: 'by an authority that is in it alone, under a root', token: {}, trusted: [usual.root] },
-    {
-      name: 'by an authority that is in it alone, under an intermediate of the root',
-      token: { chain, certificates: [below] },
-      trusted: [middle, middleRoot],
-    },
-    {
-      name: 'by an authority that is in it with its intermediate',
-      token: { chain, certificates: [below, middle] },
-      trusted: [middleRoot],
-    },
-    { name: 'granted with modifications', token: {}, status: 1 },
-    {
-      name: 'in the first second in which the authority is trusted',
-      token: {},
-      validFor: { start: iso(AT) },
-    },
-    {
-      name: 'in the last second in which the authority is trusted',
-      token: {},
-      validFor: { start: '2025-01-01T00:00:00Z', end: iso(AT) },
-    },
-    {
-      name: 'whose accuracy reaches beyond all of that',
-      token: { accuracy: [der.integer(Uint8Array.of(60))] },
-      validFor: { start: iso(AT), end: iso(AT) },
-    },
-  ])('$name', async (setup) => {
+  testVariants<{ name: string } & Setup>(
+    [
+      { name: 'by the pinned authority, whose certificate is in it', token: {} },
+      {
+        name: 'by the pinned authority, whose certificate is not in it',
+        token: { certificates: [] },
+      },
+      {
+        name: 'by the pinned authority, which does not name its certificate',
+        token: { attributes: (all) => all.slice(0, 2) },
+      },
+      {
+        name: 'by a pinned authority with an RSA key',
+        token: { chain: rsa.chain },
+        trusted: rsa.chain,
+      },
+      {
+        name: 'by a pinned authority with an RSA key and plain rsaEncryption',
+        token: { chain: rsa.chain, plainRsa: true, certificates: [] },
+        trusted: rsa.chain,
+      },
+      {
+        name: 'by a pinned authority with an RSA key and PSS',
+        token: { chain: pss.chain, pss: true },
+        trusted: pss.chain,
+      },
+      {
+        name: 'by a pinned authority with a P-384 key',
+        token: { chain: p384.chain, digestHash: 'sha384', imprintHash: 'sha512' },
+        trusted: p384.chain,
+      },
+      {
+        name: 'by an authority within the name constraints of its root',
+        trusted: [mintTsa({}, { extra: [permit(names.directory([['2.5.4.6', 'US']]))] }).root],
+      },
+      { name: 'by an authority under an intermediate', token: { chain }, trusted: chain },
+      {
+        name: 'by an authority that is in it alone, under a root',
+        token: {},
+        trusted: [usual.root],
+      },
+      {
+        name: 'by an authority that is in it alone, under an intermediate of the root',
+        token: { chain, certificates: [below] },
+        trusted: [middle, middleRoot],
+      },
+      {
+        name: 'by an authority that is in it with its intermediate',
+        token: { chain, certificates: [below, middle] },
+        trusted: [middleRoot],
+      },
+      { name: 'granted with modifications', token: {}, status: 1 },
+      {
+        name: 'in the first second in which the authority is trusted',
+        token: {},
+        validFor: { start: iso(AT) },
+      },
+      {
+        name: 'in the last second in which the authority is trusted',
+        token: {},
+        validFor: { start: '2025-01-01T00:00:00Z', end: iso(AT) },
+      },
+      {
+        name: 'whose accuracy reaches beyond all of that',
+        token: { accuracy: [der.integer(Uint8Array.of(60))] },
+        validFor: { start: iso(AT), end: iso(AT) },
+      },
+    ],
+    oneIn(4),
+  )('$name', async (setup) => {
     expect(await stamp(setup)).toMatchObject({ time: AT })
   })
 

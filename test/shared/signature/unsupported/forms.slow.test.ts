@@ -1,6 +1,6 @@
-import { describe, expect } from 'vitest'
+import { expect } from 'vitest'
 import { signImage } from '#cli/emulators/publish/sign.ts'
-import { pairWith, testVariants } from '#test/runner/variants.ts'
+import { describeVariants, oneIn, pairWith, testVariants } from '#test/runner/variants.ts'
 import { FORMS } from './cosign-forms.ts'
 import {
   BY_CA,
@@ -17,7 +17,7 @@ useRegistry()
 
 const KINDS = [BY_KEY, BY_IDENTITY, BY_CA, BY_CERTIFICATE]
 
-describe.each(KINDS)('for an attestor of $kind', (kind) => {
+describeVariants(KINDS, oneIn(2))('for an attestor of $kind', (kind) => {
   const { attestor, own, other } = kind
   const isMain = pairWith(KINDS, kind)
 

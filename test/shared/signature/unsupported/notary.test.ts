@@ -1,11 +1,12 @@
 import { createHash } from 'node:crypto'
-import { describe, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import type { SignedImage } from '#cli/emulators/publish/formats.ts'
 import type { PushedLayer } from '#cli/emulators/publish/push.ts'
 import { createNotaryAttestor } from '#shared/signature/notary/attestor.ts'
 import { NOTARY_TYPE } from '#shared/signature/notary/image.ts'
 import { type EnvelopeOptions, mintEnvelope } from '#test/fakes/notary.ts'
 import { type Minted, mint, NOTARY_NAME, pemOf } from '#test/fakes/pki.ts'
+import { describeVariants, oneIn } from '#test/runner/variants.ts'
 import {
   leaf,
   notSupported,
@@ -51,19 +52,26 @@ async function attach(image: SignedImage, chain: Minted[], form: Form = {}) {
 
 const WITH_PLUGIN = { signed: { [PLUGIN]: 'com.example.hsm', crit: [SCHEME, PLUGIN] } }
 
-describe.each<Form & { name: string; says: string }>([
-  { name: 'a plugin', says: 'verification plugin "com.example.hsm"', ...WITH_PLUGIN },
-  { name: 'a plugin in COSE', says: '"com.example.hsm"', ...WITH_PLUGIN, format: 'COSE' },
-  {
-    name: 'an unknown critical attribute',
-    says: 'critical attribute "com.example.region" is not supported',
-    signed: { 'com.example.region': 'eu', crit: [SCHEME, 'com.example.region'] },
-  },
-  { name: 'an unknown algorithm', says: 'JWS algorithm "ML-DSA-65"', signed: { alg: 'ML-DSA-65' } },
-  { name: 'an unknown algorithm in COSE', says: '-49', signed: { alg: -49 }, format: 'COSE' },
-  { name: 'an unknown scheme', says: '"notary.pgp"', signed: { [SCHEME]: 'notary.pgp' } },
-  { name: 'a later payload type', says: '"application/v2"', signed: { cty: 'application/v2' } },
-])('a Notary signature with $name', ({ name: _, says, ...form }) => {
+describeVariants<Form & { name: string; says: string }>(
+  [
+    { name: 'a plugin', says: 'verification plugin "com.example.hsm"', ...WITH_PLUGIN },
+    { name: 'a plugin in COSE', says: '"com.example.hsm"', ...WITH_PLUGIN, format: 'COSE' },
+    {
+      name: 'an unknown critical attribute',
+      says: 'critical attribute "com.example.region" is not supported',
+      signed: { 'com.example.region': 'eu', crit: [SCHEME, 'com.example.region'] },
+    },
+    {
+      name: 'an unknown algorithm',
+      says: 'JWS algorithm "ML-DSA-65"',
+      signed: { alg: 'ML-DSA-65' },
+    },
+    { name: 'an unknown algorithm in COSE', says: '-49', signed: { alg: -49 }, format: 'COSE' },
+    { name: 'an unknown scheme', says: '"notary.pgp"', signed: { [SCHEME]: 'notary.pgp' } },
+    { name: 'a later payload type', says: '"application/v2"', signed: { cty: 'application/v2' } },
+  ],
+  oneIn(2),
+)('a Notary signature with $name', ({ name: _, says, ...form }) => {
   test('is inconclusive only for a trusted signer and this image, and a valid one wins', async () => {
     const image = await stage.image()
     await attach(image, [otherLeaf, otherRoot], form)

@@ -19,6 +19,8 @@ import {
   TIME_STAMPING,
 } from '#test/fakes/pki.ts'
 import { mintToken, mintTsa, type TokenOptions } from '#test/fakes/tsa.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
+import { testVariants } from '#test/runner/variants.ts'
 
 const MESSAGE = utf8('a signature')
 const tsa = mintTsa()
@@ -52,7 +54,7 @@ const bad = (message: string) => `SIGNATURE_MALFORMED: ${message}`
 
 describe('a timestamp token', () => {
   const SPECS: readonly KeySpec[] = ['RSA 2048', 'P-256', 'P-384', 'P-521', 'Ed25519']
-  test.each(
+  testVariants(
     SPECS.flatMap((spec) =>
       (['sha256', 'sha384', 'sha512'] as const).map((digestHash) => ({ spec, digestHash })),
     ),
@@ -74,7 +76,7 @@ describe('a timestamp token', () => {
   })
 
   const QUALIFIED = '1.3.6.1.5.5.7.1.3'
-  test.each([
+  testVariants([
     { name: 'qualified statements', extra: extension(QUALIFIED, der.sequence()) },
     { name: 'critical qualified statements', extra: extension(QUALIFIED, der.sequence(), true) },
     { name: 'an unknown extension', extra: extension('1.2.3', NULL) },
@@ -349,15 +351,19 @@ describe('a timestamp token', () => {
     )
   })
 
-  test('is invalid after a changed bit, except in the few bytes that are never read', async () => {
-    const token = mintToken({ message: MESSAGE, chain: tsa.chain })
-    const accepted: number[] = []
-    for (let at = 0; at < token.length; at++) {
-      const touched = token.slice()
-      touched[at]! ^= 1
-      if ((await checkBytes(touched)).startsWith('2')) accepted.push(at)
-    }
-    // The versions of SignedData and SignerInfo and the list of digest algorithms, which nothing is read from.
-    expect(accepted.length).toBeLessThan(25)
-  })
+  test(
+    'is invalid after a changed bit, except in the few bytes that are never read',
+    FULL_ONLY,
+    async () => {
+      const token = mintToken({ message: MESSAGE, chain: tsa.chain })
+      const accepted: number[] = []
+      for (let at = 0; at < token.length; at++) {
+        const touched = token.slice()
+        touched[at]! ^= 1
+        if ((await checkBytes(touched)).startsWith('2')) accepted.push(at)
+      }
+      // The versions of SignedData and SignerInfo and the list of digest algorithms, which nothing is read from.
+      expect(accepted.length).toBeLessThan(25)
+    },
+  )
 })

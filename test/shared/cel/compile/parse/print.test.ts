@@ -120,6 +120,6 @@ test('what is printed parses to the same tree', async () => {
       fc.pre(result.ok)
       if (result.ok) expect(short(tree(print(result.ast)))).toBe(short(result.ast))
     }),
-    { numRuns: scale(1000) },
+    { numRuns: scale(1000, 200) },
   )
 })
