@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { getPhases, POLICY_SCOPES } from '#shared/policy/types.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import {
   API_FLAGS,
   formatDimensions,
@@ -94,7 +95,7 @@ function listLines({ Resources }: Template): string[] {
   })
 }
 
-describe.skipIf(withoutTools)(suite('serverless.yml and the stack'), () => {
+describe.skipIf(withoutTools)(suite('serverless.yml and the stack'), FULL_ONLY, () => {
   test('have the functions, routes, schedules and alarms of the Terraform module', async () => {
     const { folder, init, install, succeeds } = await ownRepository()
     await init(`--target aws ${API_FLAGS.join(' ')}`)

@@ -224,8 +224,9 @@ describe.skipIf(withoutTools || MISSING.length > 0)(suite('deploy, with wrangler
     expect(getCheckKey(cloudflare.getServing())).toBe('')
     const { code, text } = await shell('npm run deploy')
     expect(code, text).toBe(0)
-    // A version lists its clusters only for its check key.
+    // A version describes itself only for its check key.
     expect(text.match(/^(warning|error): .*/gm)).toEqual([
+      expect.stringMatching(/^warning: the serving functions do not say their version/),
       expect.stringMatching(/^warning: the serving version does not report its clusters/),
     ])
   })

@@ -46,7 +46,7 @@ describe.skipIf(withoutTools)(suite('the steps that init prints'), () => {
     ['Function URLs and a signing key', '--region eu-west-1', 'AWS::Lambda::Url'],
     [
       'a domain and a local key',
-      `--key --endpoint https://admission.shop.test --certificate-arn ${CERTIFICATE}`,
+      `--local-key --endpoint https://admission.shop.test --certificate-arn ${CERTIFICATE}`,
       'AWS::ApiGatewayV2::DomainName',
     ],
   ])(
@@ -109,7 +109,7 @@ describe.skipIf(withoutTools)(suite('serverless.yml of a checkout'), FULL_ONLY, 
     async () => {
       const repository = await ownRepository()
       const { folder, succeeds, read } = repository
-      await succeeds('rm README.md && countersign init --key')
+      await succeeds('rm README.md && countersign init --local-key')
       await writeFile(path.join(folder, POLICY_FILE), toReviewPolicy(await read(POLICY_FILE)))
       await succeeds("sed -i 's/env: COUNTERSIGN_SEAL/env: AWS_SEAL/' countersign.yaml")
       await succeeds("echo '    imageReview: true' >> countersign.yaml && countersign build")

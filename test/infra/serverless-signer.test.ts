@@ -1,3 +1,4 @@
+// @module-tag full
 import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { notaryPolicy } from '#test/fakes/aws-signer.ts'

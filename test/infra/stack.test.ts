@@ -2,6 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { type Json, ofType, readTemplate, type Template } from './template.ts'
 import { run, suite, withoutTools } from './tools.ts'
 
@@ -46,11 +47,14 @@ describe.skipIf(withoutTools)(suite('the stack'), () => {
   }, 300_000)
   afterAll(() => rm(folder, { recursive: true, force: true }))
 
-  test('gives templates that CloudFormation takes', async () => {
+  test('gives templates that CloudFormation takes', {
+    ...FULL_ONLY,
+    timeout: 180_000,
+  }, async () => {
     const files = (Object.keys(SETTINGS) as Setting[]).map(file)
     const ended = await run(process.execPath, ['infra/validate.mjs', ...files])
     expect(ended, ended.text).toMatchObject({ code: 0 })
-  }, 180_000)
+  })
 
   test.each<[Setting, Record<string, string>]>([
     ['plain', { SealingKey: 'awskms:///alias/countersign-seal-prod' }],

@@ -64,7 +64,10 @@ describe.skipIf(withoutTools)(suite('wrangler.jsonc'), () => {
     expect(ended.text).not.toContain('Unexpected fields')
   })
 
-  test('deploys the controller as a Worker of its own', async () => {
+  test('deploys the controller as a Worker of its own', {
+    ...FULL_ONLY,
+    timeout: 120_000,
+  }, async () => {
     const config = parseConfig(having('clusters.0.controller', CONTROLLER))
     const deployment = { config, policies: [], hash: 'a' }
     await bundleFunctions({ deployment, outDir: folder, names: ['controller-worker'] })
@@ -75,13 +78,13 @@ describe.skipIf(withoutTools)(suite('wrangler.jsonc'), () => {
     const ended = await run(tool('wrangler'), args, { cwd: CONFIG })
     expect(ended, ended.text).toMatchObject({ code: 0 })
     expect(ended.text).not.toContain('Unexpected fields')
-  }, 120_000)
+  })
 
-  test('is a Worker that starts', async () => {
+  test('is a Worker that starts', { ...FULL_ONLY, timeout: 120_000 }, async () => {
     const profile = path.join(folder, 'startup.cpuprofile')
     const args = ['check', 'startup', '--outfile', profile]
     const ended = await run(tool('wrangler'), args, { cwd: CONFIG })
     expect(ended, ended.text).toMatchObject({ code: 0 })
     expect((await stat(profile)).size).toBeGreaterThan(0)
-  }, 120_000)
+  })
 })

@@ -23,7 +23,7 @@ export function installsIn(home: Scratch) {
   function expectWorking(program: string): void {
     const project = folder('project')
     expect(project.output(program, '--version')).toBe(packageVersion())
-    project.output(program, 'init', '--key', '--endpoint', 'https://localhost:8443')
+    project.output(program, 'init', '--local-key', '--endpoint', 'https://localhost:8443')
     project.output(program, 'build')
     // However the package was installed, its functions are the build that this checkout makes.
     const built = project.path('dist/lambda/validate')

@@ -1,4 +1,5 @@
 // @module-tag full
+// @module-tag full
 import { mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs'
 import { delimiter } from 'node:path'
 import { beforeAll, expect, test } from 'vitest'

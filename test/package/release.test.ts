@@ -192,7 +192,7 @@ describe('a release', () => {
     const run = (...args: string[]) =>
       succeeded(project.run(config.Entrypoint[0], args, env)).stdout
     expect(run('--version')).toBe(`${VERSION}\n`)
-    run('init', '--key')
+    run('init', '--local-key')
     expect(run('build')).toContain('1 policy')
   })
 

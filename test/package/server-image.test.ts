@@ -8,8 +8,6 @@ import { call } from '#test/fakes/served.ts'
 import { forbids, TOKEN } from '#test/functions/policy-bundle/setup.ts'
 import { copyPackedFile, scratch } from './scratch.ts'
 
-const PACKAGE = 'opt/countersign/lib/node_modules/countersign'
-
 const project = scratch()
 const image = scratch()
 const workspace = new Workspace()
@@ -25,10 +23,6 @@ function instructions(...kinds: string[]): [kind: string, rest: string][] {
     .map(([, kind = '', rest = '']): [string, string] => [kind, rest])
     .filter(([kind]) => kinds.includes(kind))
 }
-
-/** Up to 0.7.0 the Containerfile had this step too, and projects have copies of it. */
-const EARLIER_STEP =
-  'cp dist/cli/package-lock.json . && npm pkg delete scripts.prepare && npm ci --omit=dev --ignore-scripts --no-audit --no-fund'
 
 test("the Containerfile's steps, run without an engine, give a command that serves", async () => {
   copyPackedFile(project)
@@ -51,7 +45,6 @@ test("the Containerfile's steps, run without an engine, give a command that serv
     if (kind === 'WORKDIR') workdir = rest
     if (kind === 'RUN') image.output('sh', '-c', `cd ${workdir} && ${rest}`)
   }
-  image.output('sh', '-c', `cd ${PACKAGE} && ${EARLIER_STEP} --offline`)
 
   const { ca, cert, key } = await createDevCertificates({ hosts: ['127.0.0.1'] })
   image.write({ 'etc/countersign/tls/tls.crt': cert, 'etc/countersign/tls/tls.key': key })
