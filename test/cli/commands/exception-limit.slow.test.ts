@@ -32,7 +32,11 @@ function write(exceptions: object | undefined, expiresAt?: string) {
     apiVersion: 'policies.kyverno.io/v1',
     kind: 'PolicyException',
     metadata: { name: 'legacy', namespace: 'shop' },
-    spec: { policyRefs: [{ name: 'tags', kind: 'ImageValidatingPolicy' }], expiresAt },
+    spec: {
+      policyRefs: [{ name: 'tags', kind: 'ImageValidatingPolicy' }],
+      matchConditions: [{ name: 'shop', expression: "request.namespace == 'shop'" }],
+      expiresAt,
+    },
   }
   return writeProject(folder, { members: { exceptions }, policies: [forbids('latest'), exception] })
 }
@@ -96,7 +100,7 @@ describe('an exception that never ends', () => {
     ['audit', () => ['audit', '-f', at('dump.json')]],
     ['a what-if', () => ['audit', '-f', at('dump.json'), '--policies', at('policies.json')]],
     ['scan', () => ['scan', at('dump.json')]],
-    ['bundle --check', () => ['bundle', '--check', at('bundle.json')]],
+    ['bundle --inspect', () => ['bundle', '--inspect', at('bundle.json')]],
   ])('does not stop %s', async (_, getArgs) => {
     await write(undefined)
     expect((await run(...makeBundle())).code).toBe(0)

@@ -19,7 +19,7 @@ test.each<[string, string[], object]>([
 ])('a block passes lint --strict in a new project %s', async (_, flags, cluster) => {
   const folder = await mkdtemp(path.join(tmpdir(), 'countersign-'))
   onTestFinished(() => rm(folder, { recursive: true }))
-  await countersign(['init', folder, '--key', ENDPOINT, '--images=ghcr.io/shop/*', ...flags])
+  await countersign(['init', folder, '--local-key', ENDPOINT, '--images=ghcr.io/shop/*', ...flags])
   const file = path.join(folder, 'countersign.yaml')
   const config = parse(await readFile(file, 'utf8'))
   const clusters = [{ ...config.clusters[0], ...cluster }]

@@ -14,6 +14,7 @@ test.each([
     metadata: { name: 'teams', namespace: 'shop' },
     spec: {
       policyRefs: [{ kind: 'ImageValidatingPolicy', name: 'signed' }],
+      matchConditions: [{ name: 'shop', expression: "request.namespace == 'shop'" }],
       images: Array.from({ length: count }, (_, at) => `vendor.example.com/team-${at}/*`),
     },
   }

@@ -61,7 +61,7 @@ test.each<[string, SavedFiles, string]>([
   ['selectors', validating(6, (at) => selecting('NotIn', `lab${at}`)), 'another kind, selector or'],
   [
     'conditions for one namespace',
-    validating(6, () => when("request.namespace == 'shop'")),
+    validating(6, (at) => when(`request.namespace == 'shop' && request.name != 'n${at}'`)),
     '6 calls',
   ],
   [

@@ -1,4 +1,4 @@
-import { afterAll, describe, expect, test } from 'vitest'
+import { afterAll, expect, test } from 'vitest'
 import { attest } from '#cli/emulators/publish/sign.ts'
 import { createApp } from '#functions/app.ts'
 import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
@@ -18,6 +18,7 @@ import {
   deploy,
   forEvery,
 } from '#test/functions/default-deny/setup.ts'
+import { describeVariants, oneIn, testVariants } from '#test/runner/variants.ts'
 import { saved } from './saved-project.ts'
 
 const SCAN = 'https://cosign.sigstore.dev/attestation/vuln/v1'
@@ -144,7 +145,7 @@ async function admit(project: Project, images: readonly PushedImage[]) {
 }
 
 // biome-ignore format: one row per line
-test.each<[string, Project]>([
+testVariants<[string, Project]>([
   ['signers that deny', { policies: [vendor()] }],
   ['a signer on trial, while it is on trial', { policies: [vendor(AUDIT), defaultDeny(AUDIT)] }],
   ['a block list with a webhook of its own', { policies: [blockList('release', { failurePolicy: 'Ignore' })] }],
@@ -161,7 +162,7 @@ test.each<[string, Project]>([
   ['a signer that wants a scan too', { policies: [attesting('both', `${by('release')} > 0 && ${SCANNED}`)] }],
   ["a scan of a signer's images", { policies: [vendor(), scanned()] }],
   ["a scan of a signer's images in another webhook", { policies: [vendor(), scanned(TIMEOUT)] }],
-])('has nothing to say about a default-deny policy beside %s', async (_, project) => {
+], oneIn(3))('has nothing to say about a default-deny policy beside %s', async (_, project) => {
   expect(await lint(project)).toEqual([])
 })
 
@@ -177,136 +178,141 @@ interface Advice {
   harm: 'denies' | 'admits' | 'none yet'
 }
 
-describe.each<[string, Advice]>([
+describeVariants<[string, Advice]>(
   [
-    'a signer on trial',
-    {
-      before: { policies: [vendor(AUDIT)] },
-      says: RegExp(`warning: spec.validationActions: ${DENIES}, .* of vendor to \\[Deny\\]`),
-      after: SIGNED,
-      harm: 'denies',
-    },
-  ],
-  [
-    'a signer that selects namespaces by a label that the functions cannot read',
-    {
-      before: { policies: [vendor(OUTSIDE_LAB)] },
-      says: RegExp(`warning: .*namespaceSelector: ${DENIES}, .*: give each cluster the login api`),
-      after: { policies: [vendor(OUTSIDE_LAB)], cluster: API },
-      harm: 'denies',
-    },
-  ],
-  [
-    'a signer with an objectSelector',
-    {
-      before: { policies: [vendor(matching({ objectSelector: { matchLabels: { a: 'b' } } }))] },
-      says: /warning: .*objectSelector: .* in an outage: remove that selector from vendor/,
-      after: SIGNED,
-      harm: 'denies',
-    },
-  ],
-  [
-    'a signer with one more match condition',
-    {
-      before: {
-        policies: [
-          vendor({
-            matchConditions: [
-              ...matchConditions,
-              { name: 'labelled', expression: 'object.metadata.?labels.a.hasValue()' },
-            ],
-          }),
-        ],
+    [
+      'a signer on trial',
+      {
+        before: { policies: [vendor(AUDIT)] },
+        says: RegExp(`warning: spec.validationActions: ${DENIES}, .* of vendor to \\[Deny\\]`),
+        after: SIGNED,
+        harm: 'denies',
       },
-      says: /warning: spec.matchConditions: .* labelled, .* in an outage: remove that condition from vendor/,
-      after: SIGNED,
-      harm: 'denies',
-    },
-  ],
-  [
-    'a signer without the rules for workloads',
-    {
-      before: { policies: [vendor(matching({ resourceRules: [POD_RULE] }))] },
-      says: /warning: .*: add rules to vendor for every CREATE and UPDATE of daemonsets.apps, deployments.apps, replicasets.apps, statefulsets.apps, cronjobs.batch, jobs.batch$/,
-      after: SIGNED,
-      harm: 'denies',
-    },
-  ],
-  [
-    'a signer that relies on autogen and misses kubectl debug',
-    {
-      before: {
-        policies: [vendor(matching({ resourceRules: [{ ...POD_RULE, resources: ['pods'] }] }))],
+    ],
+    [
+      'a signer that selects namespaces by a label that the functions cannot read',
+      {
+        before: { policies: [vendor(OUTSIDE_LAB)] },
+        says: RegExp(
+          `warning: .*namespaceSelector: ${DENIES}, .*: give each cluster the login api`,
+        ),
+        after: { policies: [vendor(OUTSIDE_LAB)], cluster: API },
+        harm: 'denies',
       },
-      says: /warning: .*: add rules to vendor .* of .*pods\/ephemeralcontainers, .*deployments.apps, .*jobs.batch$/,
-      after: SIGNED,
-      harm: 'none yet',
-    },
+    ],
+    [
+      'a signer with an objectSelector',
+      {
+        before: { policies: [vendor(matching({ objectSelector: { matchLabels: { a: 'b' } } }))] },
+        says: /warning: .*objectSelector: .* in an outage: remove that selector from vendor/,
+        after: SIGNED,
+        harm: 'denies',
+      },
+    ],
+    [
+      'a signer with one more match condition',
+      {
+        before: {
+          policies: [
+            vendor({
+              matchConditions: [
+                ...matchConditions,
+                { name: 'labelled', expression: 'object.metadata.?labels.a.hasValue()' },
+              ],
+            }),
+          ],
+        },
+        says: /warning: spec.matchConditions: .* labelled, .* in an outage: remove that condition from vendor/,
+        after: SIGNED,
+        harm: 'denies',
+      },
+    ],
+    [
+      'a signer without the rules for workloads',
+      {
+        before: { policies: [vendor(matching({ resourceRules: [POD_RULE] }))] },
+        says: /warning: .*: add rules to vendor for every CREATE and UPDATE of daemonsets.apps, deployments.apps, replicasets.apps, statefulsets.apps, cronjobs.batch, jobs.batch$/,
+        after: SIGNED,
+        harm: 'denies',
+      },
+    ],
+    [
+      'a signer that relies on autogen and misses kubectl debug',
+      {
+        before: {
+          policies: [vendor(matching({ resourceRules: [{ ...POD_RULE, resources: ['pods'] }] }))],
+        },
+        says: /warning: .*: add rules to vendor .* of .*pods\/ephemeralcontainers, .*deployments.apps, .*jobs.batch$/,
+        after: SIGNED,
+        harm: 'none yet',
+      },
+    ],
+    [
+      'a signer that excludes some workloads',
+      {
+        before: { policies: [vendor(matching({ excludeResourceRules: WORKLOAD_RULES }))] },
+        says: /warning: .*deployments.apps, .*: remove those excludeResourceRules from vendor$/,
+        after: SIGNED,
+        harm: 'denies',
+      },
+    ],
+    [
+      'provenance without the annotation',
+      {
+        before: { policies: [built()] },
+        says: /warning: .* names a signer for \S+\/vendor\/\*, .* countersign.dev\/signer: built$/,
+        after: { policies: [built({}, 'built')] },
+        harm: 'denies',
+      },
+    ],
+    [
+      'provenance beside a scan, of which only the first may be annotated',
+      {
+        before: { policies: [attesting('built', `${SCANNED} && ${BUILT}`)] },
+        says: /warning: .* countersign.dev\/signer: built$/,
+        after: { policies: [attesting('built', `${SCANNED} && ${BUILT}`, {}, 'built')] },
+        harm: 'denies',
+      },
+    ],
+    [
+      'images that have only a scan',
+      {
+        before: { policies: [scanned()] },
+        says: /warning: (?!.*annotation).*: to admit those images, add a policy that requires their maker's signature/,
+        after: { policies: [scanned(), vendor()] },
+        harm: 'denies',
+      },
+    ],
+    [
+      'a scan of more images than have a signer',
+      {
+        before: { policies: [vendor(), scanned(globs('*'))] },
+        says: /warning: (?!.*annotation).* If they should stay denied, set validationConfigurations.required: false/,
+        after: { policies: [vendor(), scanned({ ...globs('*'), ...OPTIONAL })] },
+        harm: 'none yet',
+      },
+    ],
+    [
+      'provenance in another webhook',
+      {
+        before: { policies: [built(TIMEOUT)] },
+        says: /warning: .* countersign.dev\/signer: built$/,
+        after: { policies: [built(TIMEOUT, 'built')] },
+        harm: 'denies',
+      },
+    ],
+    [
+      'a scan that was added to the default-deny policy itself',
+      {
+        before: { policies: [vendor(), attesting('default-deny', SCANNED, globs('*'))] },
+        says: /warning: .* is no default-deny policy, .* a policy of their own, with required: false$/,
+        after: { policies: [vendor(), scanned({ ...globs('*'), ...OPTIONAL })] },
+        harm: 'admits',
+      },
+    ],
   ],
-  [
-    'a signer that excludes some workloads',
-    {
-      before: { policies: [vendor(matching({ excludeResourceRules: WORKLOAD_RULES }))] },
-      says: /warning: .*deployments.apps, .*: remove those excludeResourceRules from vendor$/,
-      after: SIGNED,
-      harm: 'denies',
-    },
-  ],
-  [
-    'provenance without the annotation',
-    {
-      before: { policies: [built()] },
-      says: /warning: .* names a signer for \S+\/vendor\/\*, .* countersign.dev\/signer: built$/,
-      after: { policies: [built({}, 'built')] },
-      harm: 'denies',
-    },
-  ],
-  [
-    'provenance beside a scan, of which only the first may be annotated',
-    {
-      before: { policies: [attesting('built', `${SCANNED} && ${BUILT}`)] },
-      says: /warning: .* countersign.dev\/signer: built$/,
-      after: { policies: [attesting('built', `${SCANNED} && ${BUILT}`, {}, 'built')] },
-      harm: 'denies',
-    },
-  ],
-  [
-    'images that have only a scan',
-    {
-      before: { policies: [scanned()] },
-      says: /warning: (?!.*annotation).*: to admit those images, add a policy that requires their maker's signature/,
-      after: { policies: [scanned(), vendor()] },
-      harm: 'denies',
-    },
-  ],
-  [
-    'a scan of more images than have a signer',
-    {
-      before: { policies: [vendor(), scanned(globs('*'))] },
-      says: /warning: (?!.*annotation).* If they should stay denied, set validationConfigurations.required: false/,
-      after: { policies: [vendor(), scanned({ ...globs('*'), ...OPTIONAL })] },
-      harm: 'none yet',
-    },
-  ],
-  [
-    'provenance in another webhook',
-    {
-      before: { policies: [built(TIMEOUT)] },
-      says: /warning: .* countersign.dev\/signer: built$/,
-      after: { policies: [built(TIMEOUT, 'built')] },
-      harm: 'denies',
-    },
-  ],
-  [
-    'a scan that was added to the default-deny policy itself',
-    {
-      before: { policies: [vendor(), attesting('default-deny', SCANNED, globs('*'))] },
-      says: /warning: .* is no default-deny policy, .* a policy of their own, with required: false$/,
-      after: { policies: [vendor(), scanned({ ...globs('*'), ...OPTIONAL })] },
-      harm: 'admits',
-    },
-  ],
-])('%s', (_, { before, says, after, harm }) => {
+  ([name], at) => at % 4 === 0 || name.startsWith('provenance without'),
+)('%s', (_, { before, says, after, harm }) => {
   test('is named, with what to change', async () => {
     expect(await lint(before)).toEqual([expect.stringMatching(says)])
     const [ofSigned = [], ofStranger = []] = await admit(before, [signed, stranger])

@@ -19,7 +19,9 @@ const lint = async (files: SavedFiles, paths = '@') => (await saved(files)).run(
 describe('lint of a folder', () => {
   test('finds no error in what init writes', async () => {
     const { run } = await saved({})
-    expect((await run('init @ --key --endpoint https://admission.shop.internal')).code).toBe(0)
+    expect((await run('init @ --local-key --endpoint https://admission.shop.internal')).code).toBe(
+      0,
+    )
     expect(await run('lint @')).toEqual({ code: 0, out: CLEAN, err: '' })
   })
 

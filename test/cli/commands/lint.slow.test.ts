@@ -6,13 +6,19 @@ import { parse, parseAllDocuments } from 'yaml'
 import type { LintDiagnostic } from '#cli/commands/lint/diagnostics.ts'
 import { countersign } from '../harness.ts'
 
+const START = process.cwd()
 let folder: string
 const at = (name: string) => path.join(folder, name)
 
 beforeAll(async () => {
   folder = await mkdtemp(path.join(tmpdir(), 'countersign-lint-'))
+  // In the checkout, the command would find its config.
+  process.chdir(folder)
 })
-afterAll(() => rm(folder, { recursive: true }))
+afterAll(() => {
+  process.chdir(START)
+  return rm(folder, { recursive: true })
+})
 
 /** A policy about Pods and their debug containers that has nothing to be said about. */
 const policy = (

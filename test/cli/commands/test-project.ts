@@ -81,8 +81,11 @@ export async function run(files: Record<string, string>, ...args: string[]) {
 
 /** Registers the hooks that start and stop the servers of a test file. */
 export function useRegistry(): void {
+  const start = process.cwd()
   beforeAll(async () => {
     folder = await mkdtemp(path.join(tmpdir(), 'countersign-test-'))
+    // In the checkout, the command would find its config.
+    process.chdir(folder)
     registry = await startRegistry()
     for (const name of ['signed', 'unsigned']) {
       const target = { url: registry.url, repository: name }
@@ -102,6 +105,7 @@ export function useRegistry(): void {
   })
 
   afterAll(async () => {
+    process.chdir(start)
     await Promise.all([registry.close(), rm(folder, { recursive: true })])
   })
 }

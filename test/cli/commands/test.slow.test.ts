@@ -226,6 +226,28 @@ spec: { template: { spec: { containers: [{ name: a, image: "${image(from)}" }] }
     },
   )
 
+  test.each(['Deny', 'Audit'])(
+    "without --pin, a tag fails a policy with %s that needs a digest, as in Kyverno's CLI",
+    async (action) => {
+      const spec = { containers: [{ name: 'a', image: image('signed') }] }
+      const metadata = { name: 'web' }
+      const objects = [
+        { apiVersion: 'v1', kind: 'Pod', metadata, spec },
+        { apiVersion: 'apps/v1', kind: 'Deployment', metadata, spec: { template: { spec } } },
+      ]
+      const failing = result('web', 'fail')
+      const { out, err } = await run({
+        'policy.yaml': policy({ spec: `  validationActions: [${action}]` }).replace(
+          'verifyDigest: false',
+          'verifyDigest: true',
+        ),
+        'resources.yaml': objects.map((each) => JSON.stringify(each)).join('\n---\n'),
+        'kyverno-test.yaml': testFile(failing + failing.replace('Pod', 'Deployment')),
+      })
+      expect(out, err).toContain('2 passed, 0 failed')
+    },
+  )
+
   test('policies about JSON are tested with a payload', async () => {
     const json = `apiVersion: policies.kyverno.io/v1
 kind: ImageValidatingPolicy

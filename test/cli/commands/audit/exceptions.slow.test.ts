@@ -4,9 +4,9 @@ import { describeEnded } from '#shared/tools/fleet/audit/exceptions.ts'
 import { runningPod } from '#test/fakes/running.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
 import { policyText } from '#test/fakes/world.ts'
-import { runs, type Setup, startAudits } from './setup.ts'
+import { runs, type Setup, startAudits, WIDE_EXCEPTIONS } from './setup.ts'
 
-const { world, signed, unsigned, run, audit } = await startAudits()
+const { world, signed, unsigned, run, audit } = await startAudits(WIDE_EXCEPTIONS)
 
 const PODS = [
   runningPod('legacy', [runs(signed), runs(unsigned)]),

@@ -51,7 +51,10 @@ test.each([
   [
     'provenance',
     built,
-    requiring(PROVENANCE),
+    {
+      ...requiring(PROVENANCE),
+      metadata: { name: 'shop', annotations: { 'countersign.dev/signer': 'a' } },
+    },
     /is attested by a signer whom policy shop trusts .* --add-to /,
   ],
   [
@@ -76,6 +79,7 @@ test.each<[string, PushedImage, object, Setup?]>([
     signed,
     blockList('other', { matchImageReferences: vendor.spec.matchImageReferences }),
   ],
+  ['provenance that its policy does not count as a signer', built, requiring(PROVENANCE)],
   ['the key of a scanner', scanned, requiring(SCAN)],
   ['a scan by a trusted signer', scanned, vendor],
   [

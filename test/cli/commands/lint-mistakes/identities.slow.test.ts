@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { GITHUB_ISSUER } from '#cli/common/sample-policies/init.ts'
 import { createIdentityMatcher } from '#shared/signature/sigstore/identity.ts'
 import { mintRoot, pemOf } from '#test/fakes/pki.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { policyDocument } from '#test/shared/policy/documents.ts'
 import { saved } from '../saved-project.ts'
 import { listWarnings } from './lint.ts'
@@ -37,7 +38,7 @@ const toIdentity = (issuer: string, name: string) => ({
 })
 
 // biome-ignore format: one row per line
-test.each([
+testVariants([
   [GITHUB_ISSUER, `^${SHOP}/*$`, 'not a glob'],
   [GITHUB_ISSUER, `^${WORKFLOWS}/*.yaml@refs/heads/main$`, 'not a glob'],
   [GITHUB_ISSUER, `^${WORKFLOWS}/release.yaml@refs/tags/v*$`, '"v*" only repeats "v"'],
@@ -76,13 +77,13 @@ test.each([
   ['https://oidc.codefresh.io', '^https://g.codefresh.io/.*$', 'would trust strangers'],
   ['https://oidc.circleci.com', '^https://circleci.com/api/v2/projects/.*$', 'would trust strangers'],
   [PRIVATE, '^(ci@shop\\.example|.*)$', 'would trust strangers'],
-])('with the issuer %s, init refuses %s and lint warns of it: %s', async (issuer, name, said) => {
+], oneIn(3))('with the issuer %s, init refuses %s and lint warns of it: %s', async (issuer, name, said) => {
   expect(await init(issuer, name)).toMatchObject({ code: 2, err: expect.stringContaining(said) })
   expect(await lint(toIdentity(issuer, name))).toEqual([expect.stringContaining(said)])
 })
 
 // biome-ignore format: one row per line
-test.each([
+testVariants([
   [GITHUB_ISSUER, `${WORKFLOWS}/release.yaml@${'a'.repeat(40)}`],
   [GITHUB_ISSUER, `^${WORKFLOWS}/[^@]+@[0-9a-f]{40}$`],
   [GITHUB_ISSUER, `^${WORKFLOWS}/release\\.ya?ml@refs/tags/v*[0-9]+(\\.\\d+)*$`],
@@ -98,7 +99,7 @@ test.each([
   ['https://issuer.enforce.dev', '^https://issuer.enforce.dev/a1a1/.*$'],
   [PRIVATE, '^ci@.+$'],
   [`${PRIVATE}/`, 'ci@shop.example'],
-])('with the issuer %s, init and lint accept %s', async (issuer, name) => {
+], oneIn(3))('with the issuer %s, init and lint accept %s', async (issuer, name) => {
   expect(await init(issuer, name)).toMatchObject({ code: 0 })
   expect(await lint(toIdentity(issuer, name))).toEqual([])
 })

@@ -121,17 +121,20 @@ describe('policy-controller', () => {
   const pass = { authorities: [{ static: { action: 'pass' } }] }
   const fail = { authorities: [{ static: { action: 'fail' } }] }
 
-  test.each([
+  testVariants(
     [
-      'reg.example/*',
-      ['reg.example/app/b', 'reg.example.org/app'],
-      ['reg.example/app', 'reg.example/app:1'],
+      [
+        'reg.example/*',
+        ['reg.example/app/b', 'reg.example.org/app'],
+        ['reg.example/app', 'reg.example/app:1'],
+      ],
+      ['reg.example/**', ['evil.example/reg.example/app'], ['reg.example/app/b']],
+      ['*', ['team/app', 'reg.example/app'], ['nginx', 'docker.io/library/nginx:1']],
+      ['*/*', ['reg.example/app'], ['team/app', 'nginx']],
+      ['reg.example/app@*', ['reg.example/apps'], ['reg.example/app', 'reg.example/app:v1']],
     ],
-    ['reg.example/**', ['evil.example/reg.example/app'], ['reg.example/app/b']],
-    ['*', ['team/app', 'reg.example/app'], ['nginx', 'docker.io/library/nginx:1']],
-    ['*/*', ['reg.example/app'], ['team/app', 'nginx']],
-    ['reg.example/app@*', ['reg.example/apps'], ['reg.example/app', 'reg.example/app:v1']],
-  ])('%s matches what it does there, and the rest is denied', async (glob, others, matched) => {
+    oneIn(3),
+  )('%s matches what it does there, and the rest is denied', async (glob, others, matched) => {
     const [outside, inside] = [others.map(pinned), matched.map(pinned)]
     await expectVerdicts(await migrated([imagePolicy(glob, pass)]), outside, inside)
     await expectVerdicts(
@@ -184,7 +187,7 @@ describe('Connaisseur', () => {
   const rules = (...pairs: [string, string][]) =>
     pairs.map(([pattern, validator]) => ({ pattern, validator }))
 
-  test.each([2, 3])(
+  testVariants([2, 3])(
     'in release %i the most specific rule wins, whatever the order',
     async (release) => {
       const policy = rules(

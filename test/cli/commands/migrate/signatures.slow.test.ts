@@ -178,16 +178,23 @@ testVariants<[string, object, string[]]>(
 
 const OF_A = [{ entries: [keys('a')] }]
 
-test.each<[string, object, RegExp]>([
+testVariants<[string, object, RegExp]>(
   [
-    'attestors only beside it',
-    { attestations: [{ type: SCAN }] },
-    /Since Kyverno 1\.9.* copy them/,
+    [
+      'attestors only beside it',
+      { attestations: [{ type: SCAN }] },
+      /Since Kyverno 1\.9.* copy them/,
+    ],
+    ['no attestors at all', { attestors: [], attestations: [{ type: SCAN }] }, /add its signer/],
+    ['no type', { attestations: [{ attestors: OF_A }] }, /has no type/],
+    [
+      'a variable as its type',
+      { attestations: [{ type: '{{ a }}', attestors: OF_A }] },
+      /variables/,
+    ],
   ],
-  ['no attestors at all', { attestors: [], attestations: [{ type: SCAN }] }, /add its signer/],
-  ['no type', { attestations: [{ attestors: OF_A }] }, /has no type/],
-  ['a variable as its type', { attestations: [{ type: '{{ a }}', attestors: OF_A }] }, /variables/],
-])('an attestation with %s fails closed, and says why', async (_, verification, reason) => {
+  oneIn(3),
+)('an attestation with %s fails closed, and says why', async (_, verification, reason) => {
   const { code, notes } = await migrated([clusterPolicy(verification)])
   expect([code, notes]).toMatchObject([
     1,

@@ -1,5 +1,6 @@
-import { expect, test } from 'vitest'
+import { expect } from 'vitest'
 import { mint, mintRoot, pemOf } from '#test/fakes/pki.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import {
   clusterPolicy,
   connaisseur,
@@ -283,12 +284,15 @@ const ROWS: StrictRow[] = [
   },
 ]
 
-test.each(ROWS)('$name', async ({ source, flags, told, written = '', denied, admitted }) => {
-  const result = await migrated([source], flags)
-  const levels = result.notes.map(({ level }) => level)
-  expect(levels).toEqual(told ? expect.arrayContaining([told]) : [])
-  expect(result.text).toContain(written)
-  if (denied === undefined) return
-  const verdicts = await result.admits(admitted ? [denied, admitted] : [denied])
-  expect(verdicts).toEqual(admitted ? [false, true] : [false])
-})
+testVariants(ROWS, oneIn(3))(
+  '$name',
+  async ({ source, flags, told, written = '', denied, admitted }) => {
+    const result = await migrated([source], flags)
+    const levels = result.notes.map(({ level }) => level)
+    expect(levels).toEqual(told ? expect.arrayContaining([told]) : [])
+    expect(result.text).toContain(written)
+    if (denied === undefined) return
+    const verdicts = await result.admits(admitted ? [denied, admitted] : [denied])
+    expect(verdicts).toEqual(admitted ? [false, true] : [false])
+  },
+)

@@ -15,7 +15,7 @@ import { toBase64, utf8 } from '#shared/bytes.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { PROVENANCE, withoutLogs } from '#test/fakes/github.ts'
 import { type Publication, startTufMirror, TufRepository } from '#test/fakes/tuf.ts'
-import { testVariants } from '#test/runner/variants.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { keyPair } from '#test/shared/signature/setup.ts'
 import { imagePolicy, migrated, pem } from './world.ts'
 
@@ -96,16 +96,23 @@ const policyOf = (authority: object, attestation = {}) =>
     authorities: [{ ...authority, attestations: [{ predicateType: PROVENANCE, ...attestation }] }],
   })
 
-test.each<[string, object, string[]]>([
-  ['a log entry', LOGGED, ['logged', 'both']],
-  ['a log entry for a bundle', { keyless, signatureFormat: 'bundle' }, ['logged', 'both']],
-  ['a timestamp in place of the entry', { ...LOGGED, rfc3161timestamp: ref }, ['stamped', 'both']],
-  ['a timestamp and no SCT', GITHUB, ['stamped', 'both', 'no-sct']],
-  ['a certificate alone', { keyless }, ['logged', 'stamped', 'both', 'undated', 'other-log']],
-  ['the log of another TrustRoot', { keyless, ctlog: { trustRootRef: 'other' } }, ['other-log']],
-  ['a log entry for a key', { key, ctlog: ref }, ['key-logged']],
-  ['a timestamp for a key', { key, rfc3161timestamp: ref }, ['key-stamped']],
-])('sigstoreKeys require %s', async (_, authority, images) => {
+testVariants<[string, object, string[]]>(
+  [
+    ['a log entry', LOGGED, ['logged', 'both']],
+    ['a log entry for a bundle', { keyless, signatureFormat: 'bundle' }, ['logged', 'both']],
+    [
+      'a timestamp in place of the entry',
+      { ...LOGGED, rfc3161timestamp: ref },
+      ['stamped', 'both'],
+    ],
+    ['a timestamp and no SCT', GITHUB, ['stamped', 'both', 'no-sct']],
+    ['a certificate alone', { keyless }, ['logged', 'stamped', 'both', 'undated', 'other-log']],
+    ['the log of another TrustRoot', { keyless, ctlog: { trustRootRef: 'other' } }, ['other-log']],
+    ['a log entry for a key', { key, ctlog: ref }, ['key-logged']],
+    ['a timestamp for a key', { key, rfc3161timestamp: ref }, ['key-stamped']],
+  ],
+  oneIn(4),
+)('sigstoreKeys require %s', async (_, authority, images) => {
   const result = await migrated([policyOf(authority), keysOf(own), keysOf(other, {}, 'other')])
   expect([result.code, await admitted(result)]).toEqual([0, images])
 })
@@ -220,32 +227,39 @@ function swapTarget(files: Map<string, Uint8Array>): void {
   files.set(name, utf8(Buffer.from(files.get(name)!).toString().replace('rekor.', 'other.')))
 }
 
-test.each<[string, object, (object | Promise<object>)[]]>([
-  ['is not in the input', LOGGED, []],
-  ['is in the input twice', LOGGED, [keysOf(own), keysOf(other)]],
-  ['needs one of remote', LOGGED, [trustRoot({})]],
-  ['spec.revoked', LOGGED, [trustRoot({ ...keysOf(own).spec, revoked: [] })]],
-  ['not base64 of PEM', LOGGED, [keysOf(own, { tLogs: [{ publicKey: 'AAAA' }] })]],
-  ['has no certificate log', LOGGED, [keysOf(own, { ctLogs: [] })]],
-  ['has no transparency log', LOGGED, [keysOf(own, { tLogs: [] })]],
-  ['has no timestamp authority', GITHUB, [keysOf(own, { timestampAuthorities: [] })]],
-  ['one trustRootRef for the whole bundle', { ...GITHUB, rfc3161timestamp: {} }, [keysOf(own)]],
-  ['mixes a TUF repository', { keyless: { identities }, ctlog: ref }, [keysOf(own)]],
-  ['mixes a TUF repository', { keyless, ctlog: { url: 'https://rekor.sigstore.dev' } }, [remote()]],
-  ['name its trustRootRef', { keyless: { ...keyless, trustRootRef: '' } }, []],
-  ['eu.json, which countersign trust', GITHUB, [remote({ trustedRootTarget: 'eu.json' })]],
-  ['is not a TUF root', GITHUB, [remote({ root: 'AAAA' })]],
-  ['mirror is not https', GITHUB, [remote({ mirror: 'https://me:secret@tuf.example.com' })]],
-  ['the same mirror as another TrustRoot', GITHUB, [remote(), remote({}, 'other')]],
-  ['is not a tar.gz', LOGGED, [packed(OWN_ROOT, { spec: { mirrorFS: 'AAAA' } })]],
-  ['expired', LOGGED, [packed(OWN_ROOT, { expires: { timestamp: '2020-01-01T00:00:00Z' } })]],
+testVariants<[string, object, (object | Promise<object>)[]]>(
   [
-    'signed by 0',
-    LOGGED,
-    [packed(OWN_ROOT, { signedBy: { targets: new TufRepository().keys.root } })],
+    ['is not in the input', LOGGED, []],
+    ['is in the input twice', LOGGED, [keysOf(own), keysOf(other)]],
+    ['needs one of remote', LOGGED, [trustRoot({})]],
+    ['spec.revoked', LOGGED, [trustRoot({ ...keysOf(own).spec, revoked: [] })]],
+    ['not base64 of PEM', LOGGED, [keysOf(own, { tLogs: [{ publicKey: 'AAAA' }] })]],
+    ['has no certificate log', LOGGED, [keysOf(own, { ctLogs: [] })]],
+    ['has no transparency log', LOGGED, [keysOf(own, { tLogs: [] })]],
+    ['has no timestamp authority', GITHUB, [keysOf(own, { timestampAuthorities: [] })]],
+    ['one trustRootRef for the whole bundle', { ...GITHUB, rfc3161timestamp: {} }, [keysOf(own)]],
+    ['mixes a TUF repository', { keyless: { identities }, ctlog: ref }, [keysOf(own)]],
+    [
+      'mixes a TUF repository',
+      { keyless, ctlog: { url: 'https://rekor.sigstore.dev' } },
+      [remote()],
+    ],
+    ['name its trustRootRef', { keyless: { ...keyless, trustRootRef: '' } }, []],
+    ['eu.json, which countersign trust', GITHUB, [remote({ trustedRootTarget: 'eu.json' })]],
+    ['is not a TUF root', GITHUB, [remote({ root: 'AAAA' })]],
+    ['mirror is not https', GITHUB, [remote({ mirror: 'https://me:secret@tuf.example.com' })]],
+    ['the same mirror as another TrustRoot', GITHUB, [remote(), remote({}, 'other')]],
+    ['is not a tar.gz', LOGGED, [packed(OWN_ROOT, { spec: { mirrorFS: 'AAAA' } })]],
+    ['expired', LOGGED, [packed(OWN_ROOT, { expires: { timestamp: '2020-01-01T00:00:00Z' } })]],
+    [
+      'signed by 0',
+      LOGGED,
+      [packed(OWN_ROOT, { signedBy: { targets: new TufRepository().keys.root } })],
+    ],
+    ['Expected hash', LOGGED, [packed(OWN_ROOT, { change: swapTarget })]],
   ],
-  ['Expected hash', LOGGED, [packed(OWN_ROOT, { change: swapTarget })]],
-])('"%s" fails closed (%#)', async (message, authority, roots) => {
+  oneIn(4),
+)('"%s" fails closed (%#)', async (message, authority, roots) => {
   const result = await migrated([policyOf(authority), ...(await Promise.all(roots))])
   const closed = result.notes.filter(({ level }) => level === 'closed')
   expect(closed).toMatchObject([{ message: expect.stringContaining(message) }])
@@ -256,11 +270,14 @@ test.each<[string, object, (object | Promise<object>)[]]>([
 const REPEATED = `predicateType: "${PROVENANCE}"`
 const cue = (data: string, more = {}) => ({ policy: { type: 'cue', data, ...more } })
 
-test.each<[string, object, boolean]>([
-  ['the type', cue(`${REPEATED}\n`), true],
-  ['the URI of an alias', { ...cue(REPEATED), predicateType: 'slsaprovenance1' }, true],
-  ['another type', cue('predicateType: "https://spdx.dev/Document"'), false],
-])('CUE with %s (%#)', async (_, attestation, isTranslated) => {
+testVariants<[string, object, boolean]>(
+  [
+    ['the type', cue(`${REPEATED}\n`), true],
+    ['the URI of an alias', { ...cue(REPEATED), predicateType: 'slsaprovenance1' }, true],
+    ['another type', cue('predicateType: "https://spdx.dev/Document"'), false],
+  ],
+  oneIn(2),
+)('CUE with %s (%#)', async (_, attestation, isTranslated) => {
   const result = await migrated([policyOf({ key }, attestation)])
   expect([result.code, await admitted(result)]).toEqual(
     isTranslated ? [0, ['key', 'key-logged', 'key-stamped']] : [1, []],

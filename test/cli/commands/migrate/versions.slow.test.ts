@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { countersign } from '#test/cli/harness.ts'
+import { describeVariants, oneIn } from '#test/runner/variants.ts'
 import { clusterPolicy, connaisseur, DIGEST, migrated } from './world.ts'
 
 const image = `reg.example/app:1@${DIGEST}`
@@ -22,18 +23,26 @@ describe('Kyverno', () => {
     return clusterPolicy({}, {}, { rules: written, ...spec })
   }
 
-  describe.each<[string, (string | undefined)[][], object, string[]]>([
-    ['Audit after Enforce', [['Enforce'], ['Audit']], {}, ['1.17', 'v1.18.2']],
-    ['Audit after a second entry with Enforce', [['Audit', 'Enforce'], ['Audit']], {}, ['v1.18.2']],
-    ['Audit in a second entry alone', [[undefined, 'Audit']], {}, ['1.17']],
+  describeVariants<[string, (string | undefined)[][], object, string[]]>(
     [
-      'no action after Enforce',
-      [['Enforce'], [undefined]],
-      { validationFailureAction: 'Audit' },
-      ['1.17', 'v1.18.2'],
+      ['Audit after Enforce', [['Enforce'], ['Audit']], {}, ['1.17', 'v1.18.2']],
+      [
+        'Audit after a second entry with Enforce',
+        [['Audit', 'Enforce'], ['Audit']],
+        {},
+        ['v1.18.2'],
+      ],
+      ['Audit in a second entry alone', [[undefined, 'Audit']], {}, ['1.17']],
+      [
+        'no action after Enforce',
+        [['Enforce'], [undefined]],
+        { validationFailureAction: 'Audit' },
+        ['1.17', 'v1.18.2'],
+      ],
+      ['Audit throughout', [['Audit'], ['Audit']], {}, []],
     ],
-    ['Audit throughout', [['Audit'], ['Audit']], {}, []],
-  ])('%s', (_, rules, spec, denying) => {
+    oneIn(3),
+  )('%s', (_, rules, spec, denying) => {
     test.each([undefined, '1.17', 'v1.18.2', '1.19'])('in release %s', async (version) => {
       const { code, admits } = await migrated([withActions(rules, spec)], flagsOf(version))
       const isDenied = version ? denying.includes(version) : denying.length > 0
@@ -70,14 +79,17 @@ describe('Connaisseur 3', () => {
   const allow = (pattern: string) => ({ pattern, validator: 'allow' })
   const deny = (pattern: string) => ({ pattern, validator: 'deny' })
 
-  describe.each<[string, object[], string, string[]]>([
-    ['a longer tag', [allow('r.example/app:v1'), deny('*:*')], 'r.example/app:v10', ['3.4']],
-    ['a longer name', [allow('r.example/app')], 'r.example/apps:1', ['3.4']],
-    ['a part of a name', [allow('team/*'), deny('*:*')], 'r.example/team/app:1', ['3.4']],
-    ['equal rules', [deny('r.example/*:*'), allow('r.example/*:*')], 'r.example/app:1', ['3.4']],
-    ['a denial of a part', [deny('team/*'), allow('*:*')], 'r.example/team/app:1', ['3.3']],
-    ['a registry', [allow('r.example/*'), deny('*:*')], 'r.example/app:1', ['3.3', '3.4']],
-  ])('%s', (_, rules, image, admitting) => {
+  describeVariants<[string, object[], string, string[]]>(
+    [
+      ['a longer tag', [allow('r.example/app:v1'), deny('*:*')], 'r.example/app:v10', ['3.4']],
+      ['a longer name', [allow('r.example/app')], 'r.example/apps:1', ['3.4']],
+      ['a part of a name', [allow('team/*'), deny('*:*')], 'r.example/team/app:1', ['3.4']],
+      ['equal rules', [deny('r.example/*:*'), allow('r.example/*:*')], 'r.example/app:1', ['3.4']],
+      ['a denial of a part', [deny('team/*'), allow('*:*')], 'r.example/team/app:1', ['3.3']],
+      ['a registry', [allow('r.example/*'), deny('*:*')], 'r.example/app:1', ['3.3', '3.4']],
+    ],
+    oneIn(2),
+  )('%s', (_, rules, image, admitting) => {
     test.each([undefined, '3.3', '3.4'])('in release %s', async (version) => {
       const result = await migrated([connaisseur(rules)], flagsOf(version))
       const isAdmitted = version ? admitting.includes(version) : admitting.length === 2

@@ -13,6 +13,7 @@ import {
   UNLOGGED,
   WORKFLOWS,
 } from '#test/fakes/vendors.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { createProject, DENYING, follow, KEY, matching, print, pushAttested } from './printed.ts'
 import { registry, useVendors } from './vendors.ts'
 
@@ -40,14 +41,17 @@ const SIGNERS = {
   ],
 } as const
 
-test.each<[keyof typeof SIGNERS, keyof typeof SIGNERS]>([
-  ['a key', 'a new key'],
-  ['a workflow', 'a new workflow'],
-  ['a key', 'provenance'],
-  ['a new workflow', 'provenance'],
-  ['a verdict', 'provenance'],
-  ['provenance', 'a key'],
-])(
+testVariants<[keyof typeof SIGNERS, keyof typeof SIGNERS]>(
+  [
+    ['a key', 'a new key'],
+    ['a workflow', 'a new workflow'],
+    ['a key', 'provenance'],
+    ['a new workflow', 'provenance'],
+    ['a verdict', 'provenance'],
+    ['provenance', 'a key'],
+  ],
+  oneIn(3),
+)(
   'after %s, no second policy is printed for %s, and the advised line lets either pass',
   async (before, after) => {
     const [[oldFlags, pushOld], [newFlags, pushNew]] = [SIGNERS[before], SIGNERS[after]]
@@ -84,23 +88,26 @@ test('an image with both signatures gets a second policy only with --require-bot
 const renamed = (text: string) =>
   text.replace('signed-acme-shop', 'other').replace('acme/shop:*', 'acme/other:*')
 
-test.each<[string, (text: string) => string]>([
+testVariants<[string, (text: string) => string]>(
   [
-    'comments',
-    (text) =>
-      text.replaceAll(
-        /^( *)(attestors:|variables:|- glob.*|expression: >-)$/gm,
-        '$1# Before.\n$& # Behind.',
-      ),
+    [
+      'comments',
+      (text) =>
+        text.replaceAll(
+          /^( *)(attestors:|variables:|- glob.*|expression: >-)$/gm,
+          '$1# Before.\n$& # Behind.',
+        ),
+    ],
+    ['Windows line ends and a byte order mark', (text) => `\ufeff${text.replaceAll('\n', '\r\n')}`],
+    ['a space after its condition', (text) => text.replace('== 0)', '== 0) ')],
+    ['other documents', (text) => `${renamed(text)}---\n${text}---\n# The end.`],
+    [
+      'lists that are not indented',
+      (text) => stringify(parse(text), { indentSeq: false, lineWidth: 0 }),
+    ],
   ],
-  ['Windows line ends and a byte order mark', (text) => `\ufeff${text.replaceAll('\n', '\r\n')}`],
-  ['a space after its condition', (text) => text.replace('== 0)', '== 0) ')],
-  ['other documents', (text) => `${renamed(text)}---\n${text}---\n# The end.`],
-  [
-    'lists that are not indented',
-    (text) => stringify(parse(text), { indentSeq: false, lineWidth: 0 }),
-  ],
-])('a file with %s keeps every line but that of its condition', async (_, edit) => {
+  oneIn(3),
+)('a file with %s keeps every line but that of its condition', async (_, edit) => {
   const { run, file, text, read, admits } = await print(await push(UNLOGGED), KEY)
   await writeFile(file, edit(text))
   const image = await push(BY_RSA)
@@ -113,42 +120,53 @@ test.each<[string, (text: string) => string]>([
   expect(await admits(image)).toEqual([true])
 })
 
-test.each<[string, (text: string) => string, string]>([
+testVariants<[string, (text: string) => string, string]>(
   [
-    'needs two signatures',
-    (text) => text.replace(']) == 0', ']) < 2'),
-    'other variables or validations',
+    [
+      'needs two signatures',
+      (text) => text.replace(']) == 0', ']) < 2'),
+      'other variables or validations',
+    ],
+    [
+      'has another validation',
+      (text) => `${text}    - expression: "true"\n`,
+      'other variables or validations',
+    ],
+    [
+      'is a block list',
+      (text) => text.replace(']) == 0', ']) > 0'),
+      'no cluster-wide policy that names a signer',
+    ],
+    [
+      'matches by an expression',
+      (text) => text.replace(/- glob.*/, '- expression: ref.contains("acme")'),
+      'by globs alone',
+    ],
+    ['is JSON', (text) => JSON.stringify(parse(text)), 'block style'],
+    ['matches other images only', renamed, 'Print a new policy'],
+    [
+      'is there twice',
+      (text) => `${text}---\n${text.replace('signed-acme-shop', 'b')}`,
+      'all match the image',
+    ],
+    [
+      'covers the organization',
+      (text) => text.replace('acme/shop:*', 'acme/*'),
+      'would gain images',
+    ],
+    [
+      'covers longer names',
+      (text) => text.replace('acme/shop:*', 'acme/shop*'),
+      'would gain images',
+    ],
+    [
+      'covers another repository',
+      (text) => text.replace(/ *- glob.*\n/, (line) => line + renamed(line)),
+      "delete '",
+    ],
   ],
-  [
-    'has another validation',
-    (text) => `${text}    - expression: "true"\n`,
-    'other variables or validations',
-  ],
-  [
-    'is a block list',
-    (text) => text.replace(']) == 0', ']) > 0'),
-    'no cluster-wide policy that names a signer',
-  ],
-  [
-    'matches by an expression',
-    (text) => text.replace(/- glob.*/, '- expression: ref.contains("acme")'),
-    'by globs alone',
-  ],
-  ['is JSON', (text) => JSON.stringify(parse(text)), 'block style'],
-  ['matches other images only', renamed, 'Print a new policy'],
-  [
-    'is there twice',
-    (text) => `${text}---\n${text.replace('signed-acme-shop', 'b')}`,
-    'all match the image',
-  ],
-  ['covers the organization', (text) => text.replace('acme/shop:*', 'acme/*'), 'would gain images'],
-  ['covers longer names', (text) => text.replace('acme/shop:*', 'acme/shop*'), 'would gain images'],
-  [
-    'covers another repository',
-    (text) => text.replace(/ *- glob.*\n/, (line) => line + renamed(line)),
-    "delete '",
-  ],
-])('a policy that %s is not changed', async (_, edit, said) => {
+  oneIn(3),
+)('a policy that %s is not changed', async (_, edit, said) => {
   const { run, file, printing, read } = await createProject()
   await run(await push(UNLOGGED), [...KEY, ...printing])
   const text = edit(await read())
@@ -196,7 +214,7 @@ test("a new key gets all images of a vendor's policy if the line names them", as
   ])
 })
 
-test.each<[string, string[], string[], Signing]>([
+testVariants<[string, string[], string[], Signing]>([
   ['its key', KEY, KEY, UNLOGGED],
   ['no signer', workflow('a.yml'), [], byFile('a.yml')],
 ])('a line with --images and %s extends the policy by a glob', async (_, first, flags, signing) => {

@@ -7,6 +7,7 @@ import { attest } from '#cli/emulators/publish/sign.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { readAdvisedLine } from '#test/fakes/advised-line.ts'
 import { inFolder, UNLOGGED } from '#test/fakes/vendors.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { print } from './printed.ts'
 import { folder, inNewProject, registry, useVendors, verify } from './vendors.ts'
 
@@ -74,7 +75,7 @@ test('provenance on the platforms alone gives the line that prints its policy', 
   expect([code, out]).toEqual([1, expect.stringContaining('countersign.dev/platforms')])
 })
 
-test.each([
+testVariants([
   ['index', 'platforms'],
   ['platforms', 'index'],
 ])(

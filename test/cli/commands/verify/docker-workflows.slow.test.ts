@@ -1,8 +1,9 @@
 import { existsSync } from 'node:fs'
-import { describe, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { signImage } from '#cli/emulators/publish/sign.ts'
 import { pushBuildKitImage } from '#test/fakes/buildkit.ts'
 import { UNLOGGED } from '#test/fakes/vendors.ts'
+import { describeVariants } from '#test/runner/variants.ts'
 import { createProject, KEY, print } from './printed.ts'
 import { registry, useVendors, verify } from './vendors.ts'
 
@@ -24,7 +25,7 @@ async function push(signed: 'attestations' | 'index' | 'nothing', asArtifacts = 
   }
 }
 
-describe.each([
+describeVariants([
   ['artifacts', true],
   ['images', false],
 ])('with signed attestation manifests in the form of %s', (_, asArtifacts) => {

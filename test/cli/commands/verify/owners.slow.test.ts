@@ -3,6 +3,7 @@ import { expect, test } from 'vitest'
 import { countersign } from '#test/cli/harness.ts'
 import type { SigningRun } from '#test/fakes/signers.ts'
 import { byRun, pushSigned, UNLOGGED, WORKFLOWS } from '#test/fakes/vendors.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { createProject, KEY, matching, print } from './printed.ts'
 import { registry, useVendors } from './vendors.ts'
 
@@ -19,7 +20,7 @@ const workflow = (file: string) => matching(`^${WORKFLOWS}/${file}@refs/heads/ma
 const images = (glob: string) => ['--images', `${registry.host}/${glob}`]
 const RELEASE = workflow('release.yml')
 
-test.each<[string, string[], SigningRun]>([
+testVariants<[string, string[], SigningRun]>([
   ['a workflow', RELEASE, {}],
   ['an organization', matching(String.raw`^https://github\.com/acme/.*$`), {}],
   [

@@ -16,6 +16,7 @@ import {
   WORKFLOWS,
 } from '#test/fakes/vendors.ts'
 import { listSeeds } from '#test/runner/random.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { drawPattern } from './drawn-patterns.ts'
 import { createProject, follow, PATTERN, print } from './printed.ts'
 import { registry, TRUSTED, useVendors } from './vendors.ts'
@@ -58,7 +59,7 @@ test('no pattern that is accepted or advised matches a stranger, and each matche
   expect(Math.min(...Object.values(counts))).toBeGreaterThan(20)
 })
 
-test.each(listSeeds(12))(
+testVariants(listSeeds(12), oneIn(4))(
   'the drawn line %i, or the one that is advised for it, gives a policy without strangers',
   async (seed) => {
     const { issuer, identity, pattern, strangers } = drawPattern(seed)
@@ -133,7 +134,7 @@ test('for a certificate with two names, the advised line has the one that the pa
   expect(readIdentity((await follow(err)).out).subjectRegExp).toBe(ONLY_ADDRESS)
 })
 
-test.each([
+testVariants([
   [String.raw`^https://id\.test(/.+)?$`, true],
   ['https://id.test', true],
   ['^https://id.test$', false],

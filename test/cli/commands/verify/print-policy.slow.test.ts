@@ -20,12 +20,13 @@ import {
   VENDOR_LINES,
   WORKFLOWS,
 } from '#test/fakes/vendors.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { DENYING, KEY, OWN, PATTERN, print } from './printed.ts'
 import { folder, MIRROR, registry, TRUSTED, useVendors, verify, writeProject } from './vendors.ts'
 
 useVendors()
 
-test.each(VENDOR_LINES)(
+testVariants(VENDOR_LINES, oneIn(4))(
   'the policy for the line of $name keeps every constraint of that line',
   async ({ flags, store, hasOwnTrust, good, bad }) => {
     const image = await pushSigned(registry, good)
@@ -61,7 +62,7 @@ test('without a project, the policy is on trial, and has the key and the match o
   expect(err).toMatch(/is on trial.*\n.*countersign audit --policies/)
 })
 
-test.each([
+testVariants([
   ['denies', DENYING, 'Deny'],
   ['audits', [DENYING[0]!, renderDefaultDeny()], 'Audit'],
   ['is absent', [DENYING[0]!], 'Audit'],

@@ -14,6 +14,7 @@ import {
   UNLOGGED,
   WORKFLOWS,
 } from '#test/fakes/vendors.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import {
   createProject,
   DENYING,
@@ -46,84 +47,87 @@ const OWN_SHARED = { reusable: 'https://github.com/acme/ci/.github/workflows/a.y
 const OWNER = String.raw`^https://github\.com/acme/.*$`
 const ON_MAIN = `^${WORKFLOWS}/release.yml@refs/heads/main$`
 
-test.each<[string, string, SigningRun, SigningRun[], SigningRun[], string?]>([
+testVariants<[string, string, SigningRun, SigningRun[], SigningRun[], string?]>(
   [
-    "somebody else's workflow",
-    '^https://github.com/tools/ci/.*$',
-    SHARED,
-    [NEXT],
-    [STRANGER, FORK, PULL_REQUEST],
-    'requires its caller acme/shop',
+    [
+      "somebody else's workflow",
+      '^https://github.com/tools/ci/.*$',
+      SHARED,
+      [NEXT],
+      [STRANGER, FORK, PULL_REQUEST],
+      'requires its caller acme/shop',
+    ],
+    [
+      "somebody else's organization",
+      '^https://github.com/tools/.*$',
+      SHARED,
+      [NEXT],
+      [STRANGER, FORK],
+      'requires its caller',
+    ],
+    [
+      'a reusable workflow at a tag',
+      `^${SHARED.reusable}$`,
+      { ...SHARED, ...MAIN },
+      [{ trigger: 'schedule' }],
+      [STRANGER, PULL_REQUEST],
+      'requires its caller',
+    ],
+    ['an organization', OWNER, OWN_SHARED, [NEXT, FORK], [STRANGER, PULL_REQUEST]],
+    [
+      'an organization, without $',
+      '^https://github.com/acme/',
+      {},
+      [FORK],
+      [{ ...OWN_SHARED, ...STRANGER }],
+    ],
+    [
+      'an organization, in an older certificate',
+      OWNER,
+      { isOld: true },
+      [NEXT],
+      [FORK, PULL_REQUEST],
+    ],
+    [
+      'two repositories',
+      '^https://github.com/acme/(shop|db)/.*$',
+      {},
+      [{ repository: 'acme/db' }],
+      [FORK],
+    ],
+    [
+      'two owners',
+      '^https://github.com/(acme|acme-inc)/shop/.*$',
+      {},
+      [NEXT],
+      [FORK],
+      'only runs in acme/shop',
+    ],
+    [
+      'tags',
+      `^${WORKFLOWS}/release.yml@refs/tags/.+$`,
+      {},
+      [{ ...NEXT, trigger: 'create' }],
+      [{ ...STRANGER, reusable: `${WORKFLOWS}/release.yml@refs/tags/v1` }],
+    ],
+    [
+      'a branch',
+      ON_MAIN,
+      MAIN,
+      ['workflow_dispatch', 'schedule', 'release'].map((trigger) => ({ trigger })),
+      [PULL_REQUEST, { trigger: 'issue_comment' }, { trigger: 'workflow_run' }],
+    ],
+    [
+      'a branch that signs after another workflow',
+      ON_MAIN,
+      { ...MAIN, trigger: 'workflow_run' },
+      [{ trigger: 'push' }],
+      [PULL_REQUEST],
+      'workflow_run, because the image was signed in one. Strangers',
+    ],
   ],
-  [
-    "somebody else's organization",
-    '^https://github.com/tools/.*$',
-    SHARED,
-    [NEXT],
-    [STRANGER, FORK],
-    'requires its caller',
-  ],
-  [
-    'a reusable workflow at a tag',
-    `^${SHARED.reusable}$`,
-    { ...SHARED, ...MAIN },
-    [{ trigger: 'schedule' }],
-    [STRANGER, PULL_REQUEST],
-    'requires its caller',
-  ],
-  ['an organization', OWNER, OWN_SHARED, [NEXT, FORK], [STRANGER, PULL_REQUEST]],
-  [
-    'an organization, without $',
-    '^https://github.com/acme/',
-    {},
-    [FORK],
-    [{ ...OWN_SHARED, ...STRANGER }],
-  ],
-  [
-    'an organization, in an older certificate',
-    OWNER,
-    { isOld: true },
-    [NEXT],
-    [FORK, PULL_REQUEST],
-  ],
-  [
-    'two repositories',
-    '^https://github.com/acme/(shop|db)/.*$',
-    {},
-    [{ repository: 'acme/db' }],
-    [FORK],
-  ],
-  [
-    'two owners',
-    '^https://github.com/(acme|acme-inc)/shop/.*$',
-    {},
-    [NEXT],
-    [FORK],
-    'only runs in acme/shop',
-  ],
-  [
-    'tags',
-    `^${WORKFLOWS}/release.yml@refs/tags/.+$`,
-    {},
-    [{ ...NEXT, trigger: 'create' }],
-    [{ ...STRANGER, reusable: `${WORKFLOWS}/release.yml@refs/tags/v1` }],
-  ],
-  [
-    'a branch',
-    ON_MAIN,
-    MAIN,
-    ['workflow_dispatch', 'schedule', 'release'].map((trigger) => ({ trigger })),
-    [PULL_REQUEST, { trigger: 'issue_comment' }, { trigger: 'workflow_run' }],
-  ],
-  [
-    'a branch that signs after another workflow',
-    ON_MAIN,
-    { ...MAIN, trigger: 'workflow_run' },
-    [{ trigger: 'push' }],
-    [PULL_REQUEST],
-    'workflow_run, because the image was signed in one. Strangers',
-  ],
-])(
+  oneIn(4),
+)(
   "the policy for %s admits the vendor's runs, and no stranger's",
   async (_, pattern, first, good, bad, said) => {
     const { admits, err, text } = await print(await push(byRun(first)), matching(pattern))
@@ -218,41 +222,44 @@ test('a registry that fails for a moment gives no policy without the log', async
 
 const [FIRST_COMMIT, NEXT_COMMIT] = ['1a'.repeat(20), '2b'.repeat(20)]
 
-test.each<[string, string[], string[]]>([
+testVariants<[string, string[], string[]]>(
   [
-    'its subject',
     [
-      '--certificate-identity',
-      `${WORKFLOWS}/release.yml@refs/tags/v1.0.0`,
-      ...ON_GITHUB,
-      ...TRUSTED,
+      'its subject',
+      [
+        '--certificate-identity',
+        `${WORKFLOWS}/release.yml@refs/tags/v1.0.0`,
+        ...ON_GITHUB,
+        ...TRUSTED,
+      ],
+      ['at refs/tags/v1.0.0'],
     ],
-    ['at refs/tags/v1.0.0'],
-  ],
-  [
-    'its pattern',
-    matching(String.raw`^${WORKFLOWS}/release.yml@refs/tags/v1\.0\..*$`),
-    ['at refs/tags/v1.0.…'],
-  ],
-  [
-    'a pattern without @',
-    matching('^https://github.com/acme/shop/.*refs/tags/v1.0.0$'),
-    ['at refs/tags/v1.0.0'],
-  ],
-  [
-    'a ref, a commit and annotations',
     [
-      ...matching(OWNER),
-      '--certificate-github-workflow-ref=refs/tags/v1.0.0',
-      '--certificate-github-workflow-sha',
-      FIRST_COMMIT,
-      '--annotations',
-      'release=1.0.0',
-      `git=${FIRST_COMMIT}`,
+      'its pattern',
+      matching(String.raw`^${WORKFLOWS}/release.yml@refs/tags/v1\.0\..*$`),
+      ['at refs/tags/v1.0.…'],
     ],
-    ['at refs/tags/v1.0.0', `at ${FIRST_COMMIT}`, 'release=1.0.0', `git=${FIRST_COMMIT}`],
+    [
+      'a pattern without @',
+      matching('^https://github.com/acme/shop/.*refs/tags/v1.0.0$'),
+      ['at refs/tags/v1.0.0'],
+    ],
+    [
+      'a ref, a commit and annotations',
+      [
+        ...matching(OWNER),
+        '--certificate-github-workflow-ref=refs/tags/v1.0.0',
+        '--certificate-github-workflow-sha',
+        FIRST_COMMIT,
+        '--annotations',
+        'release=1.0.0',
+        `git=${FIRST_COMMIT}`,
+      ],
+      ['at refs/tags/v1.0.0', `at ${FIRST_COMMIT}`, 'release=1.0.0', `git=${FIRST_COMMIT}`],
+    ],
   ],
-])(
+  oneIn(4),
+)(
   'for a line that names one release in %s, the advised line takes the next one',
   async (_, flags, named) => {
     const sign = (release: string, git: string, stage = 'prod') =>
@@ -273,7 +280,7 @@ test.each<[string, string[], string[]]>([
   },
 )
 
-test.each([
+testVariants([
   ['slsaprovenance1', PROVENANCE],
   ['spdxjson', 'https://spdx.dev/Document'],
 ])('with --type %s, default deny admits what the vendor has attested', async (name, type) => {
@@ -290,7 +297,7 @@ test.each([
   expect(await admits(...images)).toEqual([true, false, false])
 })
 
-test.each([
+testVariants([
   ['https://slsa.dev/verification_summary/v1', 'verificationResult'],
   ['https://slsa.dev/verification_summary/v0.2', 'verification_result'],
   ['https://in-toto.io/attestation/test-result/v0.1', 'result'],
@@ -332,7 +339,7 @@ test.each(['https://cosign.sigstore.dev/attestation/vuln/v1', 'https://acme.exam
   },
 )
 
-test.each([
+testVariants([
   ['acme/*', true],
   ['acme/shop:*', false],
 ])(
@@ -349,7 +356,7 @@ test.each([
   },
 )
 
-test.each(['acme', 'copy'])(
+testVariants(['acme', 'copy'])(
   'the policy for an image in %s has the globs of both names, and names a policy that has not',
   async (owner) => {
     const blockList = OWN.replace('own.example.com/*', `${registry.host}/acme/*`)

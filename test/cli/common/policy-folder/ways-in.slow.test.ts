@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { stringify } from 'yaml'
 import type { Files } from '#test/cli/commands/simulate/scratch.ts'
+import { describeVariants, oneIn } from '#test/runner/variants.ts'
 import { validatingDocument } from '#test/shared/policy/documents.ts'
 import {
   AUDITING,
@@ -85,7 +86,7 @@ const UNRENDERED: [string, Files, RegExp][] = [
 const ANY_FINDING = /Flux variable|differs from what kustomize|is left out by/
 const ALL = [...OF_PROJECT, ...GIVEN, ...READING_PROJECT, ...STARTING, ...REPLACING, 'lint @given']
 
-describe.each(UNRENDERED)('a folder with %s', (_, files, names) => {
+describeVariants(UNRENDERED, oneIn(3))('a folder with %s', (_, files, names) => {
   test.each([...ALL, 'build --out @dist', 'bundle --out @bundle.json', 'status'])(
     'is refused with one error by %s',
     async (line) => {

@@ -160,7 +160,7 @@ describe('an exception', () => {
   test('leaves the hash of its policy as it is when it ends, so that no deployment looks outdated', async () => {
     const documents = [exceptionDocument({ expiresAt: '2026-01-01T00:00:00Z' }), policyDocument()]
     const hashAt = async (now: string) =>
-      (await attached(documents, { now: Date.parse(now) })).policies[0]!.hash
+      (await attached(documents, { ...WITHOUT_CONFIG, now: Date.parse(now) })).policies[0]!.hash
     expect(await hashAt('2027-01-01')).toBe(await hashAt('2025-01-01'))
   })
 })

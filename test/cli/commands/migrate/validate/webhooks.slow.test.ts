@@ -8,7 +8,6 @@ import { clusterPolicy, migrated, yamlOf } from '../world.ts'
 import { is, kinds, objectOf, oldPolicy, play, pod, type Row, translated } from './setup.ts'
 
 const OPTIONS = {
-,
   target: { kind: 'url', base: 'https://admission.test' },
 } as const
 const OWNED = { pattern: { metadata: { labels: { owner: '?*' } } } }

@@ -147,7 +147,7 @@ spec:
         code: 'POLICY_UNSUPPORTED',
         path: 'items[3].kind',
         message:
-          'Pod of v1: only ImageValidatingPolicy, NamespacedImageValidatingPolicy, ValidatingPolicy, NamespacedValidatingPolicy, MutatingPolicy, NamespacedMutatingPolicy and PolicyException of policies.kyverno.io can be loaded; move it out of the policy folder, or to skip only such kinds, set all of these in the config: ignoreOtherKinds: true, validatingPolicies: true, mutatingPolicies: true',
+          'Pod of v1: only ImageValidatingPolicy, NamespacedImageValidatingPolicy, ValidatingPolicy, NamespacedValidatingPolicy, MutatingPolicy, NamespacedMutatingPolicy and PolicyException of policies.kyverno.io can be loaded; move it out of the policy folder, or to skip such kinds, set ignoreOtherKinds: true in the config',
       },
       {
         code: 'POLICY_INVALID',

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { ANY_REACH } from '#shared/policy/types.ts'
 import { load } from '../../documents.ts'
 import { type AdvisedPolicy, followAdvice } from './advice.ts'
 
@@ -28,7 +29,7 @@ function withConstraints(written: AdvisedPolicy, constraints: object): AdvisedPo
 }
 
 async function listUnmatched(...documents: object[]): Promise<string> {
-  const { errors, warnings } = await load(documents)
+  const { errors, warnings } = await load(documents, { exceptions: ANY_REACH })
   expect(errors).toEqual([])
   return warnings
     .flatMap(({ message }) => /not match (.*?), so/.exec(message)?.[1] ?? [])
@@ -271,7 +272,7 @@ test.each<[string, object[], string]>([
     'write spec.?replicas.orValue(0) for spec.replicas; a Scale does not have metadata.labels.team, so read that',
   ],
 ])('the advice takes account of %s', async (_, documents, text) => {
-  const { warnings } = await load(documents)
+  const { warnings } = await load(documents, { exceptions: ANY_REACH })
   expect(warnings.at(-1)).toMatchObject({
     path: 'spec.matchConstraints.resourceRules[0]',
     message: expect.stringContaining(text),
