@@ -1,28 +1,24 @@
-// Runs checks, compares their results with the recorded ones, and prints what releases.test.ts reads.
-import { writeFileSync } from 'node:fs'
+// Runs checks, compares their results with the recorded ones, and prints what compat.test.ts reads.
+import { existsSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { Excuses, listAnnounced } from './excuses.mjs'
-import {
-  countersign,
-  data,
-  isRecording,
-  read,
-  release,
-  runMany,
-  words,
-  work,
-} from './workspace.mjs'
+import { Excuses } from './excuses.mjs'
+import { countersign, data, isRecording, read, runMany, words, work } from './workspace.mjs'
 
 /** A difference can quote a whole output, so only `--only` prints more characters of it than these. */
 const MAX_SHOWN_LENGTH = 500
 
+const readFlag = (flag) =>
+  process.argv.find((arg) => arg.startsWith(flag))?.slice(flag.length) ?? ''
+
 /** `--only=TEXT` runs only the checks with TEXT in their name, each with all its differences. */
-const only = process.argv.find((arg) => arg.startsWith('--only='))?.slice('--only='.length) ?? ''
+const only = readFlag('--only=')
+/** `--groups=PATTERN` runs only the groups whose names match. */
+const groupNames = readFlag('--groups=')
 const counts = { passed: 0, failed: 0 }
-// A release does not differ from itself.
-const excuses = isRecording
-  ? new Excuses([])
-  : new Excuses(JSON.parse(read(data, '../excuses.json')), listAnnounced(release))
+const excusesFile = path.join(data, '../excuses.json')
+// A release does not differ from itself, and stored data has no excuses.
+const hasExcuses = !isRecording && existsSync(excusesFile)
+const excuses = new Excuses(hasExcuses ? JSON.parse(read(excusesFile)) : [])
 
 export const shorten = (text) => String(text).trim().replaceAll(/\s+/g, ' ').slice(0, 300)
 
@@ -36,6 +32,12 @@ export async function check(name, run) {
     .then(run)
     .catch((thrown) => [shorten(thrown?.message || thrown)])
   report(name, excuses.apply(name, lines.filter(Boolean)))
+}
+
+/** Runs functions with several checks each, in turn. If one throws between its checks, that is a failed check too. */
+export async function checkGroups(...groups) {
+  for (const group of groups.filter(({ name }) => name.match(groupNames)))
+    await group().catch((thrown) => report(`${group.name}: its setup`, [shorten(thrown.message)]))
 }
 
 function report(name, wrong) {
@@ -55,15 +57,8 @@ export function getRecorded(file) {
   return records.get(file)
 }
 
-/** Texts that differ with each run, by the placeholder that the recordings have for them. */
-export const placeholders = { WORK: work }
-
-function withPlaceholders(text) {
-  return Object.entries(placeholders).reduce(
-    (all, [name, each]) => all.replaceAll(each, name),
-    text,
-  )
-}
+/** The working folder differs with each run. */
+const withPlaceholders = (text) => text.replaceAll(work, 'WORK')
 
 /** What `compare` finds between the recorded value and this one. `--record` stores this one. */
 export function compareRecorded(file, name, value, compare) {
@@ -108,7 +103,8 @@ export function finish() {
     writeFileSync(path.join(data, 'out', `${file}.json`), `{\n${lines.join(',\n')}\n}\n`)
   }
   for (const { check: name, difference } of excuses.listUnused()) {
-    if (name.includes(only)) report(name, [`remove the stale excuse for ${difference}`])
+    if (name.includes(only) && !groupNames)
+      report(name, [`remove the stale excuse for ${difference}`])
   }
   console.log(`${counts.passed} passed, ${counts.failed} failed`)
   process.exit(counts.failed > 0 ? 1 : 0)

@@ -1,5 +1,4 @@
-// The differences from a release that are accepted, each by its check and its exact text.
-import { readFileSync } from 'node:fs'
+// The differences from the last release that are accepted, each by its check and its exact text.
 
 /**
  * A comparison starts its line with the path of a value, and goes on to the other values. Any other
@@ -7,28 +6,17 @@ import { readFileSync } from 'node:fs'
  */
 const OF_ONE_VALUE = /^\$[.[]/
 
-/** The differences from this release that changes in announced.json have caused. */
-export function listAnnounced(release) {
-  const changes = JSON.parse(readFileSync(new URL('../announced.json', import.meta.url), 'utf8'))
-  return changes
-    .flatMap(({ differences }) => differences)
-    .filter((each) => each.release === release)
-}
-
 export class Excuses {
   #unused
 
-  /**
-   * `list` is the content of an excuses.json, which has the results that were wrong. Throws if one
-   * of its entries is not valid.
-   */
-  constructor(list, announced = []) {
+  /** `list` is the content of excuses.json. Throws if one of its entries is not valid. */
+  constructor(list) {
     if (!Array.isArray(list)) throw new Error('excuses.json: expected a list')
     for (const [index, excuse] of list.entries()) {
       const fault = findFault(excuse)
       if (fault) throw new Error(`excuses.json: entry ${index + 1} ${fault}`)
     }
-    this.#unused = new Set([...list, ...announced])
+    this.#unused = new Set(list)
   }
 
   /** Returns the differences of a check that have no excuse. Each excuse serves once. */
@@ -51,7 +39,7 @@ export class Excuses {
 }
 
 function findFault(excuse) {
-  const missing = ['check', 'difference', 'reason'].find(
+  const missing = ['check', 'difference', 'step'].find(
     (key) => typeof excuse?.[key] !== 'string' || excuse[key].trim() === '',
   )
   if (missing) return `needs one ${missing}, as a text`

@@ -19,7 +19,7 @@ const LONG = 'y'.repeat(400)
 const excuse = (difference: string) => ({
   check: 'tool 1. run',
   difference,
-  reason: 'It was wrong.',
+  step: 'Edit the config.',
 })
 const changed = (name: string) => `$.kept.${name}: was 1, is 2`
 const A = excuse(changed('a'))
@@ -77,7 +77,7 @@ test.each([
   ['the excuse is for another check', { a: 2 }, [{ ...A, check: 'tool' }], `run: ${changed('a')}`],
   ['the excused difference is gone', {}, [A], 'stale excuse'],
   ['an excuse is listed twice', { a: 2 }, [A, A], 'stale excuse'],
-  ['an excuse has no reason', { a: 2 }, [{ ...A, reason: ' ' }], 'needs one reason'],
+  ['an excuse names no upgrade step', { a: 2 }, [{ ...A, step: ' ' }], 'needs one step'],
   [
     'an excuse names only a check',
     { a: 2 },
@@ -97,9 +97,9 @@ test.each([
     'does not name one value',
   ],
   [
-    'the excuses are reasons by the names of checks',
+    'the excuses are steps by the names of checks',
     { a: 2 },
-    { [A.check]: A.reason },
+    { [A.check]: A.step },
     'expected a list',
   ],
 ])('a release fails if %s', (_, changes, excuses, text) => {

@@ -5,14 +5,6 @@ import { countersign, isRecording, runMany, words } from './workspace.mjs'
 /** With two unknown flags, a switch that has begun to take a value shows, and still starts nothing. */
 const UNKNOWN = ['--compat-unknown', '--compat-second']
 
-/** Flags that work, although `--help` does not list them. */
-const UNLISTED = {
-  simulate: '  --dry-run <mode>  (choices: "server", "none")',
-  report:
-    '  -f, --format <format>  (choices: "policyreport", "openreports", "sarif", "junit", "csv", "text", "json", "html")',
-  verify: '  --annotations <key=value...>  as --annotation',
-}
-
 /** A value for a flag without choices: that of the first pattern which its line in the help matches. */
 const SAMPLES = [
   [/namespace\/name/, 'a/b'],
@@ -26,15 +18,10 @@ const SAMPLES = [
   [/./, '1'],
 ]
 
-/** `--record` reads the flags from the help, and leaves out those that the `earlier` releases have recorded. */
-export async function checkFlags(...earlier) {
+/** `--record` reads the flags from the help. */
+export async function checkFlags() {
   const commands = getRecorded('commands')
-  const listed = isRecording ? await readAllCommands(earlier) : []
-  for (const [command, { base, flags }] of listed) {
-    const known = earlier.flatMap((each) => each[command] ?? [])
-    const added = flags.filter((flag) => !known.some((each) => each.flags.includes(flag)))
-    if (added.length > 0 || known.length === 0) commands[command] = { base, flags: added }
-  }
+  if (isRecording) Object.assign(commands, Object.fromEntries(await readCommands([[]])))
   const runs = Object.entries(commands).flatMap(([command, { base, flags }]) =>
     ['', ...flags].map((flag) => ({
       command,
@@ -63,17 +50,6 @@ function isParsed(answer) {
   )
 }
 
-/** Throws if a released command is missing, since the help may have a layout that hides new ones too. */
-async function readAllCommands(earlier) {
-  const listed = await readCommands([[]])
-  const missing = earlier
-    .flatMap(Object.keys)
-    .find((each) => !listed.some(([name]) => name === each))
-  if (missing)
-    throw new Error(`the command ${missing} was not found in the help: adapt readCommands`)
-  return listed
-}
-
 /** These commands and all below them, as `[name, { base, flags }]`. */
 async function readCommands(level) {
   if (level.length === 0) return []
@@ -87,7 +63,7 @@ async function readCommands(level) {
   for (const [index, command] of level.entries()) {
     const [name, help] = [command.join(' '), answers[2 * index].out]
     const base = [...command, ...listRequired(command, answers[2 * index + 1].err)]
-    if (name) found.push([name, { base, flags: readFlags(`${help}\n${UNLISTED[name] ?? ''}`) }])
+    if (name) found.push([name, { base, flags: readFlags(help) }])
     // The program lists its commands under several headings, between its options and `help`.
     const list = (
       name ? /^Commands:\n((?: {2}.*\n)+)/m : /^Options:\n.*?\n\n(.*?)^ {2}help /ms

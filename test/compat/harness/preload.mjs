@@ -1,4 +1,4 @@
-// Loaded into every process that compat.mjs starts (node --import): a clock that stands where the data was made, and a fence around the network.
+// Loaded into every process that a script starts (node --import): a clock that stands where the data was made, and a fence around the network.
 import { appendFileSync } from 'node:fs'
 import net from 'node:net'
 

@@ -9,8 +9,6 @@ const INDEX = 'application/vnd.oci.image.index.v1+json'
 const BLOB = 'application/octet-stream'
 
 export class Registry {
-  /** The `path` and `headers` of every request. */
-  requests = []
   #files
   #stored = new Map()
   #uploads = new Map()
@@ -60,7 +58,6 @@ export class Registry {
 
   #answer({ method, url, headers }, body) {
     const { pathname, searchParams } = new URL(url, 'http://registry')
-    this.requests.push({ path: pathname, headers })
     if (pathname in this.#files) return [200, {}, this.#files[pathname]]
     const [, repository, kind, name] =
       /^\/v2\/(.+?)\/(manifests|blobs|referrers)\/(.*)$/.exec(pathname) ?? []

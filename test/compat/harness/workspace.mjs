@@ -1,5 +1,5 @@
-// The checkout that a release's script checks, and a temporary folder in which its build runs.
-import { execFileSync, spawn } from 'node:child_process'
+// The checkout that a script checks, and a temporary folder in which its build runs.
+import { spawn } from 'node:child_process'
 import {
   cpSync,
   existsSync,
@@ -7,7 +7,6 @@ import {
   mkdtempSync,
   readFileSync,
   rmSync,
-  symlinkSync,
   writeFileSync,
 } from 'node:fs'
 import os from 'node:os'
@@ -20,30 +19,26 @@ const MAX_RUN_MS = 300_000
 const harness = path.dirname(fileURLToPath(import.meta.url))
 const [, script, ...args] = process.argv
 
-export const release = path.basename(path.dirname(script))
 export const data = path.join(path.dirname(script), 'data')
 export const isRecording = args.includes('--record')
 export const checkout = path.resolve(args.find((arg) => !arg.startsWith('--')) ?? '.')
 export const program = path.join(checkout, 'dist/cli/countersign.mjs')
 
-if (!existsSync(program)) refuse(`${program} does not exist: give a checkout with dist built`)
-if (isRecording) refuseOtherCheckout()
+/** The commits of the releases, by version. That of a release which is being prepared is null. */
+export const RELEASES = JSON.parse(readFileSync(path.join(harness, '../releases.json'), 'utf8'))
 
-/** A release whose commit is null is still being prepared, so its version has to do. */
-function refuseOtherCheckout() {
-  const readJson = (...parts) => JSON.parse(readFileSync(path.join(...parts), 'utf8'))
-  const commit = readJson(harness, '../releases.json')[release]
-  if (commit === null) {
-    const { version } = readJson(checkout, 'package.json')
-    if (version.split('-')[0] === release) return
-    refuse(`${checkout} has version ${version}: record from a checkout of ${release}`)
-  }
-  const head = execFileSync('git', ['-C', checkout, 'rev-parse', 'HEAD'], { encoding: 'utf8' })
-  if (!head.startsWith(commit))
-    refuse(`${checkout} is at another commit: record from a checkout of ${commit}`)
+if (!existsSync(program)) refuse(`${program} does not exist: give a checkout with dist built`)
+if (isRecording) refuseOtherVersion()
+
+/** Recording a later version would make whatever it does the promise. */
+export function refuseOtherVersion() {
+  const [release, commit] = Object.entries(RELEASES).at(-1)
+  const { version } = JSON.parse(readFileSync(path.join(checkout, 'package.json'), 'utf8'))
+  if (version === release || (commit === null && version === `${release}-dev`)) return
+  refuse(`${checkout} has version ${version}: give a checkout of ${release}`)
 }
 
-function refuse(message) {
+export function refuse(message) {
   console.error(message)
   process.exit(2)
 }
@@ -52,7 +47,7 @@ export const scratch = mkdtempSync(path.join(os.tmpdir(), 'countersign-compat-')
 /** The working folder of every command. */
 export const work = path.join(scratch, 'work')
 
-/** The whole environment of every command. A release's script adds its own variables. */
+/** The whole environment of every command. A script adds its own variables. */
 export const env = {
   PATH: process.env.PATH,
   HOME: scratch,
@@ -72,6 +67,10 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exi
 
 export const read = (...parts) => readFileSync(path.join(...parts), 'utf8')
 export const words = (line) => line.split(' ')
+
+/** The path of something that a release has stored. */
+export const locateStored = (release, ...parts) =>
+  path.join(harness, '..', release, 'data', ...parts)
 
 export function copyToWork(folder) {
   cpSync(folder, work, { recursive: true })
@@ -96,12 +95,17 @@ export function routePorts(ports) {
 /**
  * Starts Node on a file. `out` and `err` grow while it runs, and `ended` adds the exit `code`. With
  * `input: null`, its standard input stays open. With `isServer`, it may run as long as the script.
+ * `cwd` is a folder below the working folder.
  */
-export function start(file, parameters = [], { input = '', env: added, isServer = false } = {}) {
+export function start(
+  file,
+  parameters = [],
+  { input = '', env: added, isServer = false, cwd = '' } = {},
+) {
   // Most commands end before optimized code has paid for its compilation.
   const preload = ['--no-opt', '--import', path.join(harness, 'preload.mjs')]
   const child = spawn(process.execPath, [...preload, file, ...parameters], {
-    cwd: work,
+    cwd: path.join(work, cwd),
     env: { ...env, ...added },
     timeout: isServer ? undefined : MAX_RUN_MS,
     killSignal: 'SIGKILL',
@@ -124,17 +128,21 @@ export function start(file, parameters = [], { input = '', env: added, isServer 
   return running
 }
 
+export function writeFiles(files) {
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(path.dirname(path.join(work, name)), { recursive: true })
+    writeFileSync(path.join(work, name), text)
+  }
+}
+
 export const node = (file, parameters, options) => start(file, parameters, options).ended
 export const countersign = (parameters, options) => node(program, parameters, options)
 
-/** Runs the release's module.mjs with the checkout as its dependency, and returns the JSON that it prints. */
-export async function runModule() {
-  mkdirSync(path.join(work, 'node_modules'))
-  symlinkSync(checkout, path.join(work, 'node_modules/countersign'), 'junction')
-  cpSync(path.join(data, '../module.mjs'), path.join(work, 'module.mjs'))
-  const { code, out, err } = await node('module.mjs')
-  if (code !== 0) throw new Error(err)
-  return JSON.parse(out)
+/** Throws unless the command exits with 0. It prints its notes first, and the reason last. */
+export async function run(line, options) {
+  const answer = await countersign(words(line), options)
+  if (answer.code === 0) return answer
+  throw new Error(`${line} exits with ${answer.code}: ${(answer.err || answer.out).slice(-200)}`)
 }
 
 export function parseLog(out) {
