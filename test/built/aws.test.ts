@@ -15,6 +15,7 @@ import {
   SEAL,
   TOKEN,
 } from '#test/functions/policy-bundle/setup.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { policyDocument } from '#test/shared/policy/documents.ts'
 import { PLATFORMS } from './platforms.ts'
 
@@ -58,7 +59,7 @@ function awsWith(object: () => Response) {
   return { fetch, calls }
 }
 
-test.each(Object.entries(PLATFORMS))(
+testVariants(Object.entries(PLATFORMS))(
   '%s calls the FIPS endpoints of S3, ECR and EventBridge, and reports an error of S3',
   async (_, platform) => {
     const outDir = await mkdtemp(path.join(tmpdir(), 'countersign-aws-'))

@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished } from 'vitest'
 import { bundleFunctions } from '#cli/common/build/functions.ts'
 import { localSigner } from '#cli/emulators/publish/evidence.ts'
 import { pushImage } from '#cli/emulators/publish/image.ts'
@@ -11,13 +11,14 @@ import type { Phase } from '#shared/admission/response.ts'
 import { deploymentOf, MUST_BE_SIGNED, TOKEN } from '#test/contract/deploy.ts'
 import { pod, review } from '#test/fakes/review.ts'
 import { ENV, startInternet } from '#test/functions/adapters/registry-credentials/setup.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { policyDocument } from '#test/shared/policy/documents.ts'
 import { PLATFORMS } from './platforms.ts'
 
 const REGISTRY = 'shop.westeurope.geo.azurecr.io'
 const LOGIN = { tenantEnv: 'AZURE_TENANT', clientIdEnv: 'AZURE_CLIENT', awsRole: true }
 
-test.each(Object.entries(PLATFORMS))(
+testVariants(Object.entries(PLATFORMS))(
   '%s logs in to Key Vault and a regional registry with its AWS role',
   async (_, platform) => {
     const internet = await startInternet()

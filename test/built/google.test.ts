@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished } from 'vitest'
 import { bundleFunctions } from '#cli/common/build/functions.ts'
 import { localSigner } from '#cli/emulators/publish/evidence.ts'
 import { pushImage } from '#cli/emulators/publish/image.ts'
@@ -15,6 +15,7 @@ import { AWS_ROLE, PROVIDER, TARGET } from '#test/fakes/google/logins.ts'
 import { startGoogle } from '#test/fakes/google/server.ts'
 import { signPss } from '#test/fakes/pki.ts'
 import { pod, review } from '#test/fakes/review.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { policyDocument } from '#test/shared/policy/documents.ts'
 import { PLATFORMS } from './platforms.ts'
 import { fetchAt } from './relay.ts'
@@ -22,7 +23,7 @@ import { fetchAt } from './relay.ts'
 const REGISTRY = 'docker.europe-west3.rep.pkg.dev'
 const LOGIN = { workloadIdentityProvider: PROVIDER, impersonate: TARGET }
 
-test.each(Object.entries(PLATFORMS))(
+testVariants(Object.entries(PLATFORMS), (_, at) => at === 1)(
   '%s logs in to Cloud KMS and a regional registry with its AWS role',
   async (_, platform) => {
     const [google, registry] = await Promise.all([startGoogle(), startRegistry()])

@@ -47,7 +47,7 @@ describeVariants(
     },
     { name: 'infra/', make: shipped, denies: true, says: OF_INFRA },
   ],
-  ({ name }) => ['init', 'init --local-key, set to Deny', 'infra/'].includes(name),
+  ({ name }) => ['init', 'infra/'].includes(name),
 )('the project of $name', ({ make, denies, says }) => {
   const registries = createRegistries()
   let folder: string

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs'
 import path from 'node:path'
+import { IS_FULL } from '#test/runner/full.ts'
 import { runCelKubernetes, runCelSpec, type SuiteResult } from './cel.ts'
 import { runChain } from './chain.ts'
 import { runDefaults, runFields } from './kinds.ts'
@@ -59,6 +60,15 @@ const PUBLIC_SUITES: Suites = {
   'scan: fixes': runScanFixes,
 }
 
+/** The slowest public suites, which only a full run includes. */
+const FULL_ONLY_SUITES = [
+  'kyverno-cluster-policies',
+  'vap/live/library-all.jsonl',
+  'scan: library-all.jsonl',
+  'scan: fields at fault',
+  'scan: fixes',
+]
+
 /** The most failures printed per suite; the totals include all. */
 const MAX_PRINTED = 20
 
@@ -72,9 +82,16 @@ if (library !== undefined) {
   failed += await runAll(OWN_SUITES, OWN_CASES)
   if (publicCases === undefined)
     console.log('The public suites did not run: they need --cases DIR.')
-  else failed += await runAll(PUBLIC_SUITES, publicCases)
+  else failed += await runAll(selectPublicSuites(), publicCases)
 }
 process.exitCode = failed === 0 ? 0 : 1
+
+function selectPublicSuites(): Suites {
+  if (IS_FULL) return PUBLIC_SUITES
+  console.log(`Left out: ${FULL_ONLY_SUITES.join(', ')}. To run them, set TEST_FULL=1.`)
+  const suites = Object.entries(PUBLIC_SUITES)
+  return Object.fromEntries(suites.filter(([name]) => !FULL_ONLY_SUITES.includes(name)))
+}
 
 /** Runs the suites and returns the number of failures. */
 async function runAll(suites: Suites, casesDir: string): Promise<number> {

@@ -4,11 +4,12 @@ import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect } from 'vitest'
 import { bundleFunctions } from '#cli/common/build/functions.ts'
 import { closeServer, listenLocally, readRequestBody } from '#cli/http/loopback.ts'
 import { deploymentOf, TOKEN } from '#test/contract/deploy.ts'
 import { pod, review } from '#test/fakes/review.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { policyDocument } from '#test/shared/policy/documents.ts'
 
 const SCRIPT = `
@@ -74,16 +75,19 @@ afterAll(async () => {
   await rm(folder, { recursive: true })
 })
 
-test.each<[string, () => NodeJS.ProcessEnv, string]>([
-  ['a profile', () => ({ AWS_PROFILE: 'keys' }), 'PROFILE'],
-  ['a container', () => ({ AWS_CONTAINER_CREDENTIALS_FULL_URI: url }), 'CONTAINER'],
-  ['a role that a profile assumes', () => ({ AWS_PROFILE: 'role' }), 'AssumeRole'],
+testVariants<[string, () => NodeJS.ProcessEnv, string]>(
   [
-    'a web identity',
-    () => ({ AWS_WEB_IDENTITY_TOKEN_FILE: 'token', AWS_ROLE_ARN: ROLE }),
-    'AssumeRoleWithWebIdentity',
+    ['a profile', () => ({ AWS_PROFILE: 'keys' }), 'PROFILE'],
+    ['a container', () => ({ AWS_CONTAINER_CREDENTIALS_FULL_URI: url }), 'CONTAINER'],
+    ['a role that a profile assumes', () => ({ AWS_PROFILE: 'role' }), 'AssumeRole'],
+    [
+      'a web identity',
+      () => ({ AWS_WEB_IDENTITY_TOKEN_FILE: 'token', AWS_ROLE_ARN: ROLE }),
+      'AssumeRoleWithWebIdentity',
+    ],
   ],
-])('a Lambda bundle calls KMS with the credentials of %s', async (_, variables, signer) => {
+  oneIn(3),
+)('a Lambda bundle calls KMS with the credentials of %s', async (_, variables, signer) => {
   const env = {
     HOME: folder,
     AWS_CONFIG_FILE: 'config',

@@ -10,6 +10,7 @@ import { bundleFunctions } from '#cli/common/build/functions.ts'
 import { type LocalRegistry, startRegistry } from '#cli/emulators/registry/server.ts'
 import { applyPatch } from '#shared/admission/patch.ts'
 import { node24 } from '#test/contract/runtimes/node24.ts'
+import { describeVariants } from '#test/runner/variants.ts'
 
 /** Starts a function, takes its files away, and only then calls it. */
 const SCRIPT = `
@@ -22,10 +23,13 @@ const web = process.moduleLoadList.filter((name) => /undici|readablestream/.test
 console.log(JSON.stringify({ ...JSON.parse(body), web }))
 `
 
-describe.each([
-  ['this Node', async () => process.execPath],
-  ['Node 24', node24],
-])('the first answer of a Lambda bundle on %s', (_, findNode) => {
+describeVariants(
+  [
+    ['this Node', async () => process.execPath],
+    ['Node 24', node24],
+  ],
+  ([name]) => name === 'Node 24',
+)('the first answer of a Lambda bundle on %s', (_, findNode) => {
   let registry: LocalRegistry
   let reference: Reference
   let outDir: string

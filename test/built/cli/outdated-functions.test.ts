@@ -14,6 +14,7 @@ import { packageBuild } from '#cli/common/package.ts'
 import { writeProject } from '#test/cli/commands/bundle-project.ts'
 import { Workspace } from '#test/cluster/parts/workspace.ts'
 import { ROOT } from '#test/docs/pages.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { copyPackage } from './package-copy.ts'
 
 type Change = (at: (name: string) => string) => void
@@ -46,31 +47,40 @@ const refused = (advice: string) => ({
   hasWritten: false,
 })
 
-test.each([
-  ['an installed package', []],
-  ['a checkout whose sources are as they were compiled', [addSources]],
-])('%s builds', async (_, changes) => {
+testVariants(
+  [
+    ['an installed package', []],
+    ['a checkout whose sources are as they were compiled', [addSources]],
+  ],
+  oneIn(3),
+)('%s builds', async (_, changes) => {
   expect(await build(...changes)).toMatchObject({ code: 0, hasWritten: true })
 })
 
-test.each<[string, Change]>([
-  ['a source has changed', (at) => appendFileSync(at('functions/validate.ts'), '// new\n')],
+testVariants<[string, Change]>(
   [
-    'the lock file has another version of a library',
-    (at) => replaceIn(at('package-lock.json'), /(?<=\/hono": \{\s+"version": ")\d/, '9'),
+    ['a source has changed', (at) => appendFileSync(at('functions/validate.ts'), '// new\n')],
+    [
+      'the lock file has another version of a library',
+      (at) => replaceIn(at('package-lock.json'), /(?<=\/hono": \{\s+"version": ")\d/, '9'),
+    ],
+    ['its functions were never compiled', (at) => rmSync(at(INDEX_FILE))],
   ],
-  ['its functions were never compiled', (at) => rmSync(at(INDEX_FILE))],
-])('a checkout builds nothing if %s', async (_, change) => {
+  oneIn(3),
+)('a checkout builds nothing if %s', async (_, change) => {
   expect(await build(addSources, change)).toMatchObject(refused('run "npm run build" in '))
 })
 
-test.each<[string, Change]>([
-  ['are of another build', (at) => replaceIn(at(INDEX_FILE), packageBuild(), '0'.repeat(12))],
+testVariants<[string, Change]>(
   [
-    'are cut off',
-    (at) => writeFileSync(at(CODE_FILE), readFileSync(at(CODE_FILE)).subarray(0, 1e5)),
+    ['are of another build', (at) => replaceIn(at(INDEX_FILE), packageBuild(), '0'.repeat(12))],
+    [
+      'are cut off',
+      (at) => writeFileSync(at(CODE_FILE), readFileSync(at(CODE_FILE)).subarray(0, 1e5)),
+    ],
   ],
-])('an installed package builds nothing if its functions %s', async (_, change) => {
+  oneIn(3),
+)('an installed package builds nothing if its functions %s', async (_, change) => {
   expect(await build(change)).toMatchObject(refused('install Countersign again'))
 })
 

@@ -16,6 +16,7 @@ import { Workspace } from '#test/cluster/parts/workspace.ts'
 import { hashOf, review } from '#test/fakes/review.ts'
 import { call, recordsOf, total } from '#test/fakes/served.ts'
 import { TOKEN } from '#test/functions/policy-bundle/setup.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { copyPackage } from './package-copy.ts'
 
 let workspace: Workspace
@@ -54,7 +55,7 @@ async function setUp(cluster: object = {}) {
 const listChildren = (pid?: number) =>
   readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').match(/\d+/g)?.map(Number) ?? []
 
-test.each([
+testVariants([
   ['one process answers each new kind of request once its package is removed', 1, 'remove'],
   ['workers restart as the same build once their package is replaced', 2, 'replace'],
 ] as const)('serve: %s', async (_, workers, change) => {

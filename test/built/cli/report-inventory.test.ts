@@ -1,10 +1,11 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import type { Profiler } from 'node:inspector'
 import path from 'node:path'
-import { afterAll, expect, test } from 'vitest'
+import { afterAll, expect } from 'vitest'
 import { LONG_LOGS, writeLog } from '#test/cli/commands/report-long-logs.ts'
 import { succeeded, Workspace } from '#test/cluster/parts/workspace.ts'
 import { ROOT } from '#test/docs/pages.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 
 const SIZE = 1000
 
@@ -30,7 +31,7 @@ async function countCalls(records: readonly object[]): Promise<number> {
     .reduce((sum, { ranges }) => sum + (ranges[0]?.count ?? 0), 0)
 }
 
-test.each(Object.entries(LONG_LOGS))(
+testVariants(Object.entries(LONG_LOGS), oneIn(3))(
   'the work of a report grows in proportion to a log with %s',
   async (_, create) => {
     const growth = (await countCalls(create(2 * SIZE))) / (await countCalls(create(SIZE)))

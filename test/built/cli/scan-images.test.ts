@@ -43,7 +43,11 @@ const exception = (spec: object) => ({
   apiVersion: 'policies.kyverno.io/v1',
   kind: 'PolicyException',
   metadata: { name: 'e', namespace: 'default' },
-  spec: { policyRefs: [{ kind: 'ImageValidatingPolicy', name: 'signed-images' }], ...spec },
+  spec: {
+    policyRefs: [{ kind: 'ImageValidatingPolicy', name: 'signed-images' }],
+    matchConditions: [{ name: 'own', expression: "request.namespace == 'default'" }],
+    ...spec,
+  },
 })
 const OBJECTS = ['@signed', '@pinned', '@unsigned', '@mixed', '@deployment', '@absent']
 

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { createRecordingFetch } from '#cli/commands/test/record.ts'
 import { scratch } from '#test/cli/commands/simulate/scratch.ts'
 import { imagePolicy, signedProject, TOKEN } from '#test/cli/commands/simulate/signed-project.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { manifest, POD } from '#test/shared/tools/apiserver/input/manifests.ts'
 
 describe("a project's functions", () => {
@@ -57,31 +58,34 @@ describe("a project's functions", () => {
     ])
   })
 
-  test.each([
+  testVariants(
     [
-      'replace the generated ones',
-      'countersign.dev',
-      'renamed.dev',
-      1,
-      /Cause .*renamed.dev \(dump:\d+\)/,
+      [
+        'replace the generated ones',
+        'countersign.dev',
+        'renamed.dev',
+        1,
+        /Cause .*renamed.dev \(dump:\d+\)/,
+      ],
+      ['count as they are', /\bCREATE/g, 'DELETE', 0, /no rule covers CREATE pods/],
+      [
+        'have their token checked',
+        TOKEN,
+        'f'.repeat(40),
+        1,
+        /could not find the requested resource.*functions answer 404/,
+      ],
+      [
+        'have a base32 token checked',
+        TOKEN,
+        'z'.repeat(32),
+        1,
+        /could not find the requested resource.*functions answer 404/,
+      ],
+      ['must be of a known cluster', '/prod/', '/lab/', 2, /those of cluster lab/],
     ],
-    ['count as they are', /\bCREATE/g, 'DELETE', 0, /no rule covers CREATE pods/],
-    [
-      'have their token checked',
-      TOKEN,
-      'f'.repeat(40),
-      1,
-      /could not find the requested resource.*functions answer 404/,
-    ],
-    [
-      'have a base32 token checked',
-      TOKEN,
-      'z'.repeat(32),
-      1,
-      /could not find the requested resource.*functions answer 404/,
-    ],
-    ['must be of a known cluster', '/prod/', '/lab/', 2, /those of cluster lab/],
-  ])('in a dump, their webhooks %s', async (_, from, to, code, text) => {
+    oneIn(3),
+  )('in a dump, their webhooks %s', async (_, from, to, code, text) => {
     const { run, simulate, write } = await signedProject()
     const { out } = await run('webhooks --config @config --cluster prod --token-file @token')
     write('dump', out.replaceAll(from, to))
@@ -101,22 +105,25 @@ describe('an image policy among the inputs', () => {
     expect((await simulate('-f @unsigned @same --config @config')).code).toBe(0)
   })
 
-  test.each([
-    ["resource.Get('v1', 'configmaps', 'default', 'rules').data.open == 'always'", 0, 'Admitted'],
-    ["resource.List('v1', 'configmaps', 'default').items.size() == 0", 1, 'not so'],
+  testVariants(
     [
-      "resource.List('v1', 'configmaps', 'default', {'a': 'b'}).items.size() == 0",
-      0,
-      'saw only those',
+      ["resource.Get('v1', 'configmaps', 'default', 'rules').data.open == 'always'", 0, 'Admitted'],
+      ["resource.List('v1', 'configmaps', 'default').items.size() == 0", 1, 'not so'],
+      [
+        "resource.List('v1', 'configmaps', 'default', {'a': 'b'}).items.size() == 0",
+        0,
+        'saw only those',
+      ],
+      [
+        "resource.Get(resource.ToGVR('v1', 'ConfigMap'), 'default', 'other').data.a == ''",
+        1,
+        'configmaps "other", which was not given',
+      ],
+      ["namespaceObject.metadata.name == 'default'", 0, 'Admitted'],
+      ['1 +', 2, 'spec.validations[0].expression'],
     ],
-    [
-      "resource.Get(resource.ToGVR('v1', 'ConfigMap'), 'default', 'other').data.a == ''",
-      1,
-      'configmaps "other", which was not given',
-    ],
-    ["namespaceObject.metadata.name == 'default'", 0, 'Admitted'],
-    ['1 +', 2, 'spec.validations[0].expression'],
-  ])('works without a project, on the given objects: %s', async (expression, code, text) => {
+    oneIn(3),
+  )('works without a project, on the given objects: %s', async (expression, code, text) => {
     const rules = manifest('v1', 'ConfigMap', 'rules', { data: { open: 'always' } })
     const ran = await scratch({
       app: [rules, POD],

@@ -7,6 +7,7 @@ import { startLambda } from '#test/contract/runtimes/lambda.ts'
 import { node24 } from '#test/contract/runtimes/node24.ts'
 import { startWorker } from '#test/contract/runtimes/workerd.ts'
 import { FAULTS, sendSlowly, type Trouble } from '#test/fakes/faulty-registry.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { type Cluster, create, ENV, type Functions, startProject, startServe } from './project.ts'
 
 const MB = 1e6
@@ -116,15 +117,22 @@ const onNode = (denial: RegExp): BadBody => [
 /** A limit has to end these responses, unless `chunksDenial` also accepts a timeout. */
 function testBadBodies(pods: number, chunksDenial: RegExp, ...more: BadBody[]): void {
   const { tinyChunks, neverEnds, unpacksToGigabytes } = FAULTS
-  test.each<BadBody>([
-    ['a manifest in chunks of one byte', { fault: tinyChunks }, chunksDenial],
-    ['an SBOM in chunks of one byte', { fault: tinyChunks, bytes: 4 * MB }, chunksDenial],
-    ['a manifest that never ends', { fault: neverEnds }, TOO_LARGE],
-    ['an SBOM that never ends', { fault: neverEnds, bytes: 4 * MB }, TOO_LARGE],
-    ['a manifest that unpacks to gigabytes', { fault: unpacksToGigabytes }, TOO_LARGE],
-    ['an SBOM that unpacks to gigabytes', { fault: unpacksToGigabytes, bytes: 4 * MB }, TOO_LARGE],
-    ...more,
-  ])('%s denies only its own Pod', async (_, trouble, denial) => {
+  testVariants<BadBody>(
+    [
+      ['a manifest in chunks of one byte', { fault: tinyChunks }, chunksDenial],
+      ['an SBOM in chunks of one byte', { fault: tinyChunks, bytes: 4 * MB }, chunksDenial],
+      ['a manifest that never ends', { fault: neverEnds }, TOO_LARGE],
+      ['an SBOM that never ends', { fault: neverEnds, bytes: 4 * MB }, TOO_LARGE],
+      ['a manifest that unpacks to gigabytes', { fault: unpacksToGigabytes }, TOO_LARGE],
+      [
+        'an SBOM that unpacks to gigabytes',
+        { fault: unpacksToGigabytes, bytes: 4 * MB },
+        TOO_LARGE,
+      ],
+      ...more,
+    ],
+    oneIn(3),
+  )('%s denies only its own Pod', async (_, trouble, denial) => {
     const expectHealthy = await prepareHealthy([0.3 * MB])
     await Promise.all([createFaulty(pods, trouble).expectDenied(denial), expectHealthy('lab')])
     await expectHealthy('edge')
@@ -135,20 +143,23 @@ function testBadBodies(pods: number, chunksDenial: RegExp, ...more: BadBody[]): 
 function testHeld(
   rows: [name: string, pods: number, trouble: Trouble, healthyBytes: number][],
 ): void {
-  test.each(rows)('%s hold up no other registry', async (_, pods, trouble, healthyBytes) => {
-    const expectHealthy = await prepareHealthy([healthyBytes])
-    const countStopped = () =>
-      functions.logged('memory').filter(({ reason }) => reason === 'stalled').length
-    const [before, held] = [countStopped(), createFaulty(pods, trouble)]
-    await held.untilHeld()
-    await expectHealthy('lab')
-    await expectHealthy('edge')
-    // No Pod got through only because it has outwaited the others.
-    const answered = held.countMutated()
-    await expect.poll(() => countStopped() - before).toBeGreaterThanOrEqual(answered)
-    held.end()
-    await held.expectDenied()
-  })
+  testVariants(rows, oneIn(2))(
+    '%s hold up no other registry',
+    async (_, pods, trouble, healthyBytes) => {
+      const expectHealthy = await prepareHealthy([healthyBytes])
+      const countStopped = () =>
+        functions.logged('memory').filter(({ reason }) => reason === 'stalled').length
+      const [before, held] = [countStopped(), createFaulty(pods, trouble)]
+      await held.untilHeld()
+      await expectHealthy('lab')
+      await expectHealthy('edge')
+      // No Pod got through only because it has outwaited the others.
+      const answered = held.countMutated()
+      await expect.poll(() => countStopped() - before).toBeGreaterThanOrEqual(answered)
+      held.end()
+      await held.expectDenied()
+    },
+  )
 }
 
 function testLargeSbom(megabytes: number): void {

@@ -123,7 +123,7 @@ describe.each(Object.entries(WAYS))('%s', (_, run) => {
   test.each<[string, object[], number, string]>([
     ['denies an image that no exception lists', [forbidding(), exception(['other:1'])], 1, ''],
     ["applies another namespace's exception", [forbidding(), exception([IMAGE], 'kyverno')], 0, ''],
-    ['refuses a policy with a variable', [forbidding('${REGISTRY}/*')], 2, 'does not fill in'],
+    ['refuses a policy with a variable', [forbidding(`\${REGISTRY}/*`)], 2, 'does not fill in'],
   ])('%s', async (_, policies, code, says) => {
     expect(await run(policies, POD)).toMatchObject({ code, said: expect.stringContaining(says) })
   })
