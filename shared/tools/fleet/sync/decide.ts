@@ -7,12 +7,7 @@ import type { Deployed } from '../inspect/functions/compare.ts'
 import { formatProblem } from '../inspect/problems.ts'
 import { isStaticCluster } from '../inspect/static-webhooks.ts'
 import { type Comparison, compareCluster } from './compare.ts'
-import {
-  checkThroughCluster,
-  describeOlderRules,
-  refuseOlderBundle,
-  refuseUnknownShortNames,
-} from './functions.ts'
+import { checkThroughCluster, describeOlderRules, refuseOlderBundle } from './functions.ts'
 import { changesOwner, describeTakingBack, leaveToTool, takeBack } from './gitops.ts'
 import { dropOlderHashes, prepareList } from './list.ts'
 import { describeWeakening, warnOfUncovered } from './losses.ts'
@@ -97,9 +92,8 @@ async function checkBeforeWriting(
   refuseOlderBundle(sequence, deployed)
   if (refusal !== undefined) throw new AdmissionError('CONFIG_INVALID', refusal)
   if (leaveToTool(run, comparison, notes)) return undefined
-  const older = hasChanges && describeOlderRules(run, deployed)
+  const older = hasChanges && describeOlderRules(run, comparison, deployed)
   if (older) throw new AdmissionError('CONFIG_INVALID', older)
-  if (!hasDirectAnswer) refuseUnknownShortNames(run, comparison, deployed)
   const loss = (isController || hasChanges) && describeWeakening(run, comparison, deployed)
   if (loss && isController) {
     notes.warn(
@@ -124,7 +118,7 @@ async function preview(run: SyncRun, comparison: Comparison, notes: Notes): Prom
   } = knowsFunctions ? { deployed, refusal: undefined } : await checkThroughCluster(run, stored)
   notes.add(found)
   if (refusal !== undefined) notes.warn(refusal)
-  const older = changes.length > 0 && describeOlderRules(run, reported)
+  const older = changes.length > 0 && describeOlderRules(run, comparison, reported)
   if (older) notes.warn(older)
   const isLeft = leaveToTool(run, comparison, notes)
   const loss = !isLeft && deployed.length > 0 && describeWeakening(run, comparison, deployed)

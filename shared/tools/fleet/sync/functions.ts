@@ -2,18 +2,14 @@ import { isForbidden } from '../../../cluster/kube-client.ts'
 import { AdmissionError } from '../../../errors.ts'
 import type { JsonObject } from '../../../json.ts'
 import { NAMESPACE_NAME_LABEL } from '../../../policy/selector.ts'
+import type { UrlSegments } from '../../../policy/url-segments.ts'
 import { readSegments } from '../../webhook/url.ts'
 import { listUrls } from '../inspect/cluster/installation.ts'
 import { runsMutations } from '../inspect/cluster/objects.ts'
 import { listNamespaces, type Namespace } from '../inspect/dry-run/namespaces.ts'
 import { groupWebhooks } from '../inspect/dry-run/webhook-groups.ts'
 import { askAgain, isRefusedDirectly, runsOtherFiles } from '../inspect/functions/ask-again.ts'
-import {
-  type Deployed,
-  type Difference,
-  describeFiles,
-  differsIn,
-} from '../inspect/functions/compare.ts'
+import { type Deployed, describeFiles, differsIn } from '../inspect/functions/compare.ts'
 import { askDirectly, type Credentials } from '../inspect/functions/direct.ts'
 import { listShortUrls, type ShortUrl } from '../inspect/functions/routes.ts'
 import {
@@ -87,45 +83,24 @@ export async function checkThroughCluster(
 }
 
 /**
- * Says why no webhooks may be written for functions that may have older rules. Those can deny a stale
- * webhook, or take a scan in the webhook of default deny for a signer. Equal settings rule that out.
+ * Says why the webhooks must not change while the functions may have older rules. Those can deny a
+ * stale webhook, or take a scan in the webhook of default deny for a signer. Equal settings rule that
+ * out. If the functions do not report, only a stored URL without hashes points to such rules.
  */
 export function describeOlderRules(
   run: SyncRun,
+  { stored }: Plan,
   deployed: readonly Deployed[],
 ): string | undefined {
+  const effect = 'so they may answer the new webhooks wrongly: deploy first'
+  const lacksHashes = ({ policies, hashes }: UrlSegments) => policies.length > 0 && !hashes
+  if (deployed.length === 0 && listUrls(stored).map(readSegments).some(lacksHashes))
+    return `the stored webhooks are from an earlier version, and the functions did not say what they run, ${effect}. If they still cannot be asked then, apply the output of \`countersign webhooks --cluster ${run.cluster.name}\` once`
   const files = describeFiles(run)
   const older = deployed.find(
     (each) => mayHaveOlderRules(each) && differsIn(each, files, 'settings'),
   )
-  if (older === undefined) return undefined
-  return `the functions run Countersign ${older.version} with other settings, so they may answer the new webhooks wrongly: deploy first`
-}
-
-/**
- * Throws `CONFIG_INVALID` for a new short name that the functions may deny. It is for functions that
- * cannot be called directly, and goes by what they have reported through the cluster.
- */
-export function refuseUnknownShortNames(
-  run: SyncRun,
-  { stored, wanted }: Plan,
-  deployed: readonly Deployed[],
-): void {
-  const applied = listUrls(stored)
-  const names = new Set(listShortUrls(applied).flatMap((each) => each.names))
-  if (listShortUrls(listUrls(wanted)).every((url) => url.names.every((each) => names.has(each))))
-    return
-  const files = { ...describeFiles(run), ...run.code }
-  const agreeIn = (...ways: Difference[]) =>
-    deployed.length > 0 && !deployed.some((each) => differsIn(each, files, ...ways))
-  // Applied URLs without hashes are from `staleWebhooks: deny`, which functions of 0.10 may have.
-  const isEvaluated =
-    applied.every((url) => readSegments(url).hashes !== undefined) || agreeIn('access')
-  if (isEvaluated || (run.code && agreeIn('policy-set', 'version', 'build'))) return
-  throw new AdmissionError(
-    'CONFIG_INVALID',
-    'the functions did not report these policies and this version of Countersign, so they may deny everything for the short name in the URL of a new webhook: deploy first',
-  )
+  return older && `the functions run Countersign ${older.version} with other settings, ${effect}`
 }
 
 /**

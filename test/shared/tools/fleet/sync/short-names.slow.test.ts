@@ -14,8 +14,8 @@ const many = (count: number, start = 'p'): PolicyText[] =>
   Array.from({ length: count }, (_, at) => ({ name: `${start}-${at}` }))
 
 const UNKNOWN = 'does not know the short name'
-const UNREPORTED = 'did not report these policies and this version'
-const DEPLOY_FIRST = /everything.* deploy first/
+const UNREPORTED = 'did not say what they run'
+const DEPLOY_FIRST = /: deploy first/
 
 /** The functions do not say that they have evaluated a stale webhook. */
 const DENYING = { editAnswer: (text: string) => text.replace(AUDIT_STALE_WEBHOOK, 'other') }
