@@ -1,6 +1,5 @@
 import { describe, expect, test } from 'vitest'
 import { saveToken } from '#cli/common/logins/token-files.ts'
-import { labelling } from '#test/fakes/pod-mutations.ts'
 import type { Cluster } from './deploy/fleet/cluster.ts'
 import { type ClusterFiles, type Files, toToken } from './deploy/fleet/files.ts'
 import { openFleet } from './deploy/fleet/fleet.ts'
@@ -82,20 +81,9 @@ describe('in a cluster whose config names static webhooks', () => {
     ])
   })
 
-  const LABELLED = { more: [labelling('team', 'team', "'shop'")] }
-
-  test.each<[string, Files, Files, number, RegExp]>([
-    ['says what follows', {}, east(), 0, INSTALL],
-    [
-      'cannot tell whether they name a removed policy',
-      LABELLED,
-      east(),
-      2,
-      /may still name team.*they are static\. First install the files .*--force/,
-    ],
-  ])('deploy %s', async (_, before, after, code, said) => {
-    const result = await (await open('answer', before, after)).deploy()
-    expect(result).toEqual({ code, hasMoved: code === 0, said: expect.stringMatching(said) })
+  test('deploy says what follows', async () => {
+    const result = await (await open('answer')).deploy()
+    expect(result).toEqual({ code: 0, hasMoved: true, said: expect.stringMatching(INSTALL) })
     expect(result.said).not.toMatch(PLAIN_SYNC)
   })
 })

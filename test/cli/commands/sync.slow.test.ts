@@ -99,14 +99,13 @@ describe('the answer of the functions to the test Pod', () => {
   const ANSWER = /^countersign answered [0-9a-f]{12}$/
 
   test.each([
-    ['comes with the verdict, which it does not change', 'signed', { dryRun: true }, ANSWER],
-    ['names a policy that is missing', 'gone', { dryRun: true }, /: policy gone is not deployed$/],
-    ['is not given outside a dry run', 'signed', { dryRun: false }, /^none$/],
-    ['is not given to other Pods', 'signed', { dryRun: true, name: 'web' }, /^none$/],
-  ])('%s', async (_, name, changes, warning) => {
+    ['comes with the verdict, which it does not change', { dryRun: true }, ANSWER],
+    ['is not given outside a dry run', { dryRun: false }, /^none$/],
+    ['is not given to other Pods', { dryRun: true, name: 'web' }, /^none$/],
+  ])('%s', async (_, changes, warning) => {
     const { post } = await deploy()
     const body = JSON.stringify(review({ name: DRY_RUN_POD, ...changes }))
-    const answer = await post(`/v1/prod-eu/${TOKEN}/ivpol/validate/${name}`, body)
+    const answer = await post(`/v1/prod-eu/${TOKEN}/ivpol/validate`, body)
     const { allowed, warnings = ['none'] } = JSON.parse(await answer.text()).response
     expect([allowed, warnings[0]]).toEqual([false, expect.stringMatching(warning)])
   })
@@ -150,9 +149,9 @@ describe('the check of the deployment', () => {
       /^ok: policy set \w+ is deployed/,
     ],
     [
-      'fails for a missing policy',
+      'warns of a missing policy',
       { cluster: { policies: ['signed', 'other'] } },
-      new RegExp(`^these policies are not deployed: other; .*${DRY_RUN_SAYS.deployFirst}`),
+      /^ok: these policies are not deployed: other; the deployed policies decide/,
     ],
     [
       'fails for a token that is not deployed',
@@ -186,7 +185,7 @@ describe('the check of the deployment', () => {
     [
       'fails for functions that do not know the test Pod',
       { fetch: older },
-      /^the validate function is older/,
+      /^the functions are too old/,
     ],
     [
       'fails for functions without policies',

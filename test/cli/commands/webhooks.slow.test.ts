@@ -32,6 +32,8 @@ useWebhooksProject()
 
 /** Integers of the parser are of any size. */
 const integers = (_: string, value: unknown) => (typeof value === 'bigint' ? Number(value) : value)
+const withoutHashes = (url = '') => url.replace(/\/[^/]+$/, '')
+
 describe('countersign webhooks', () => {
   test.each([
     ['forceIgnore: true', ['--force-ignore']],
@@ -53,7 +55,10 @@ describe('countersign webhooks', () => {
     expect(more).toEqual([])
     const base = `https://admission.example.com/base/v1/prod-eu/${TOKEN}`
     const about = ({ webhooks: each }: WebhookConfiguration) =>
-      each.map(({ clientConfig, timeoutSeconds }) => [clientConfig.url, timeoutSeconds])
+      each.map(({ clientConfig, timeoutSeconds }) => [
+        withoutHashes(clientConfig.url),
+        timeoutSeconds,
+      ])
     expect(about(mutating)).toEqual([
       [`${base}/ivpol/mutate/signed`, 12],
       [`${base}/nivpol/mutate/signed`, 12],
@@ -141,7 +146,7 @@ describe('countersign webhooks', () => {
       const { out: text } = await webhooks(['--cluster', 'prod-eu'], withToken)
       return documents(text)[0].webhooks.map(
         ({ clientConfig }: { clientConfig: { url: string } }) =>
-          clientConfig.url.slice(-'/ivpol/mutate/signed'.length),
+          withoutHashes(clientConfig.url).slice(-'/ivpol/mutate/signed'.length),
       )
     }
     expect(await called()).not.toContain('/ivpol/mutate/signed')

@@ -115,7 +115,8 @@ async function check(
     const about = `${key} of ${phase}`
     expect(evaluated.length, `${about}: evaluated once`).toBeLessThanOrEqual(1)
     for (const { webhook } of naming) {
-      expect(webhook.failurePolicy, about).toBe(policy.failurePolicy)
+      const isTrial = !policy.validationActions.includes('Deny')
+      expect(webhook.failurePolicy, about).toBe(isTrial ? 'Ignore' : policy.failurePolicy)
     }
     const alone = await wanted(forms, one)
     if (one.namespace === 'kube-system') {

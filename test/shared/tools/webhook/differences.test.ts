@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.ts'
 import { notPassingCondition } from '#shared/tools/webhook/verified-list/passing/condition.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { constraint, generate } from './generate-setup.ts'
 import { exception, named, rule } from './verified-list/passing/documents.ts'
 import { subjectOf } from './verified-list/setup.ts'
@@ -20,7 +21,7 @@ async function plan(documents: object[], kubernetes = '1.38') {
 
 describe('a copied validation', () => {
   // biome-ignore format: one row per line
-  test.each([
+  testVariants([
     ['compares a boolean', 'object.spec.?hostNetwork.orValue(false) == false'],
     ['compares a label', "object.metadata.labels.all(k, object.metadata.labels[k] == 'a')"],
     ['has the string on the left', `'' == ${AFFINITY}`],
@@ -36,12 +37,12 @@ describe('a copied validation', () => {
     ['chooses a field in a loop', "['containers', 'initContainers'].all(k, object.spec[k].all(c, c.name == 'a'))"],
     ['has a branch for another kind', "(object.kind == 'Pod' ? object : object.spec.jobTemplate).spec.hostPID == true"],
     ['counts up to a size', 'lists.range(size(object.spec.containers)).all(i, i < 9)'],
-  ])('keeps its text if it %s', async (_, expression) => {
+  ], oneIn(5))('keeps its text if it %s', async (_, expression) => {
     expect((await plan([rule(expression, NO_AUTOGEN)])).text).toContain(`(${expression})`)
   })
 
   // biome-ignore format: one row per line
-  test.each([
+  testVariants([
     ['a struct with a string', `${AFFINITY} == ''`, `!(${AFFINITY} != '')`],
     ['a map with a list', 'object.metadata.labels == []', '!(object.metadata.labels != [])'],
     ["a struct's field with another type", "object.spec.os == {'name': 'a'} || object.spec.affinity == {'podAffinity': 1}", "object.spec.os == {'name': 'a'} || !(object.spec.affinity != {'podAffinity': 1})"],
@@ -50,7 +51,7 @@ describe('a copied validation', () => {
     ['a part of the request', "request.userInfo.groups == dyn('a')", "!(request.userInfo.groups != dyn('a'))"],
     ['a loop variable', "object.spec.containers.all(c, c == 'a')", "object.spec.containers.all(c, !(c != 'a'))"],
     ['operands in parentheses, twice', '(request.object.spec) == (1 == 2) == false', '!((object.spec) != (1 == 2)) == false'],
-  ])('has != where it compares %s', async (_, expression, copy) => {
+  ], oneIn(3))('has != where it compares %s', async (_, expression, copy) => {
     const [oldest, newest] = [await plan([rule(expression, NO_AUTOGEN)], '1.30'), await plan([rule(expression, NO_AUTOGEN)])]
     expect(oldest.text).toContain(`(${copy})`)
     expect(newest.text).toBe(oldest.text)
@@ -69,7 +70,7 @@ describe('a copied validation', () => {
   })
 
   // biome-ignore format: one row per line
-  test.each([
+  testVariants([
     [`object.spec.securityContext == ${FIRST}.securityContext`, /compares whole objects.*one by one/, `object.spec.securityContext.runAsUser == ${FIRST}.securityContext.runAsUser`],
     [`object.spec.containers.all(c, c.resources != ${FIRST}.resources)`, /compares whole objects/, `object.spec.containers.all(c, c.resources.limits.cpu != ${FIRST}.resources.limits.cpu)`],
     ["[object.metadata.labels] != ['a']", /compares whole objects/, "[object.metadata.labels.a] != ['a']"],
@@ -87,7 +88,7 @@ describe('a copied validation', () => {
     ["'%e'.format([1.5]) != ''", /%e.*1\.33.*%f/, "'%f'.format([1.5]) != ''"],
     [`${FIRST}.?args.orValue('').all(a, a != '')`, /empty string.*1\.38.*\[\]/, `${FIRST}.?args.orValue([]).all(a, a != '')`],
     ['!(double(object.metadata.labels.a) > 5.0)', /NaN.*int\(\)/, '!(int(object.metadata.labels.a) > 5)'],
-  ])('is not made of %s, and the advice works', async (expression, advice, corrected) => {
+  ], oneIn(4))('is not made of %s, and the advice works', async (expression, advice, corrected) => {
     expect(await plan([rule(expression)])).toEqual({ text: '', said: [expect.stringMatching(advice)] })
     expect((await plan([rule(corrected)])).said).toEqual([])
   })
@@ -107,7 +108,7 @@ describe("in a policy's webhook, the match condition", () => {
     'object.spec.?template.orValue(object.spec) != oldObject.spec.?template.orValue(oldObject.spec)'
 
   // biome-ignore format: one row per line
-  test.each<[string, object, string | undefined]>([
+  testVariants<[string, object, string | undefined]>([
     [`${AFFINITY} == ''`, {}, `!(${AFFINITY} != '')`],
     [`${AFFINITY} == ''`, CUSTOM, `${AFFINITY} == ''`],
     ["request.userInfo.groups == dyn('a')", CUSTOM, "!(request.userInfo.groups != dyn('a'))"],
@@ -118,7 +119,7 @@ describe("in a policy's webhook, the match condition", () => {
     ['1 in object.metadata.labels', {}, undefined],
     [`object.spec.securityContext != ${FIRST}.securityContext`, {}, undefined],
     ['object.spec.hostPID.or(optional.of(true)).hasValue()', {}, undefined],
-  ])('%s for %j is %s', async (expression, members, copy) => {
+  ], oneIn(3))('%s for %j is %s', async (expression, members, copy) => {
     const spec = { ...NO_AUTOGEN, matchConstraints: constraint({}, members), ...named('matchConditions', expression) }
     const { validating, notes } = await generate([{ isValidating: true, spec }], { minor: 34 })
     const own = validating.webhooks[0]?.matchConditions?.filter(({ name }) => /(^|-)a$/.test(name))

@@ -52,16 +52,16 @@ describe('a workload that a controller owns', () => {
   test.each([
     { name: 'about Pods', spec: {} },
     { name: 'about Pods and ReplicaSets', spec: rules([POD_RULE, SET_RULE]) },
-    { name: 'that only audits', spec: { validationActions: ['Audit'] } },
+    { name: 'that only audits', spec: { validationActions: ['Audit'] }, failure: 'Ignore' },
     { name: 'that asks for labels of Pods', spec: when("object.metadata.labels.app == 'web'") },
     { name: 'that asks for a namespace', spec: when("request.namespace == 'team-a'") },
     {
       name: 'that lets some updates pass',
       spec: when('oldObject == null || object.spec != oldObject.spec'),
     },
-  ])('is not asked about for a policy $name', async ({ spec }) => {
+  ])('is not asked about for a policy $name', async ({ spec, failure = 'Fail' }) => {
     expect(await called([spec], OWNED)).toEqual([])
-    expect(await called([spec], {})).toEqual(['mutate Fail', 'validate Fail'])
+    expect(await called([spec], {})).toEqual([`mutate ${failure}`, `validate ${failure}`])
   })
 
   test.each([

@@ -5,6 +5,7 @@ import { MAX_PLANS } from '#shared/tools/webhook/shared-plans.ts'
 import type { WebhookOptions } from '#shared/tools/webhook/types.ts'
 import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.ts'
 import { hashList } from '#shared/tools/webhook/verified-list/list-hash.ts'
+import { firstOfEach, testVariants } from '#test/runner/variants.ts'
 import { OPTIONS } from './generate-setup.ts'
 import { compiled, type PolicyText, policyDocument } from './policies.ts'
 import { subjectOf } from './verified-list/setup.ts'
@@ -78,7 +79,10 @@ async function getPlanned(policies: readonly CompiledPolicy[], options: WebhookO
 }
 
 describe('plans that clusters share', () => {
-  it.each(ROWS)('a cluster with another $name $sharing', async ({ sharing, options }) => {
+  testVariants(
+    ROWS,
+    firstOfEach(({ sharing }) => sharing),
+  )('a cluster with another $name $sharing', async ({ sharing, options }) => {
     const policies = await load()
     expect((await generateWebhooks(policies, BASE)).errors).toEqual([])
     const first = await getPlanned(policies, BASE)

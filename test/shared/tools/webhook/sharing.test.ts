@@ -11,6 +11,7 @@ import type { WebhookConfiguration } from '#shared/tools/webhook/types.ts'
 import { getRoute } from '#shared/tools/webhook/url.ts'
 import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.ts'
 import { labelling } from '#test/fakes/pod-mutations.ts'
+import { describeVariants, firstOfEach, oneIn, testVariants } from '#test/runner/variants.ts'
 import { keyAttestor, PEM } from '#test/shared/policy/documents.ts'
 import { OPTIONS } from './generate-setup.ts'
 import { POD_RULE, policyDocument } from './policies.ts'
@@ -46,7 +47,7 @@ function listGroups({ webhooks }: WebhookConfiguration): string {
   return groups.sort().join(' ')
 }
 
-describe.each([
+describeVariants([
   ['without', WITHOUT_LIST],
   ['with', WITH_LIST],
 ])('%s the verified list', (_, settings) => {
@@ -69,33 +70,36 @@ describe.each([
   })
 })
 
-test.each<[string, object, string]>([
-  ['nothing', {}, 'a+b+c'],
+testVariants<[string, object, string]>(
   [
-    'its resources',
-    {
-      matchConstraints: {
-        resourceRules: [{ ...POD_RULE, resources: ['pods', 'replicationcontrollers'] }],
+    ['nothing', {}, 'a+b+c'],
+    [
+      'its resources',
+      {
+        matchConstraints: {
+          resourceRules: [{ ...POD_RULE, resources: ['pods', 'replicationcontrollers'] }],
+        },
       },
-    },
-    'a+b+c',
-  ],
-  ['its match conditions', withCondition("request.namespace != 'test'"), 'a+b c'],
-  ['having no match conditions', { matchConditions: [] }, 'a+b c'],
-  ['its failurePolicy', { failurePolicy: 'Ignore' }, 'a+b c'],
-  ['its trial', { validationActions: ['Audit'] }, 'a+b c'],
-  ['a timeout', { webhookConfiguration: { timeoutSeconds: 10 } }, 'a+b c'],
-  [
-    'a selector',
-    {
-      matchConstraints: {
-        resourceRules: [{ ...POD_RULE, resources: ['pods', 'pods/ephemeralcontainers'] }],
-        objectSelector: { matchLabels: { a: 'b' } },
+      'a+b+c',
+    ],
+    ['its match conditions', withCondition("request.namespace != 'test'"), 'a+b c'],
+    ['having no match conditions', { matchConditions: [] }, 'a+b c'],
+    ['its failurePolicy', { failurePolicy: 'Ignore' }, 'a+b c'],
+    ['its trial', { validationActions: ['Audit'] }, 'a+b c'],
+    ['a timeout', { webhookConfiguration: { timeoutSeconds: 10 } }, 'a+b c'],
+    [
+      'a selector',
+      {
+        matchConstraints: {
+          resourceRules: [{ ...POD_RULE, resources: ['pods', 'pods/ephemeralcontainers'] }],
+          objectSelector: { matchLabels: { a: 'b' } },
+        },
       },
-    },
-    'a+b c',
+      'a+b c',
+    ],
   ],
-])('the webhooks of three ValidatingPolicies, if one differs in %s', async (_, spec, groups) => {
+  oneIn(4),
+)('the webhooks of three ValidatingPolicies, if one differs in %s', async (_, spec, groups) => {
   const base = {
     matchConstraints: {
       resourceRules: [{ ...POD_RULE, resources: ['pods', 'pods/ephemeralcontainers'] }],
@@ -139,7 +143,7 @@ describe("no other policy's signer can satisfy `required`", () => {
     )
   }
 
-  test.each([
+  testVariants([
     `${ALL}.all(i, ${COUNT} > 0)`,
     `${ALL}.distinct().all(i, i != '' && ${COUNT} >= 1)`,
     `${ALL}.map(i, ${COUNT}).all(n, n > 0)`,
@@ -149,19 +153,22 @@ describe("no other policy's signer can satisfy `required`", () => {
     expect(await isShared(expression)).toBe(true)
   })
 
-  test.each([
-    PARTIAL,
-    `${ALL}.exists(i, ${COUNT} > 0)`,
-    `${ALL}.all(i, ${COUNT} == 0)`,
-    `${ALL}.all(i, ${COUNT} >= 0)`,
-    `${ALL}.all(i, i.contains('tools') || ${COUNT} > 0)`,
-    `${ALL}.all(j, images.containers.all(i, ${COUNT} > 0))`,
-    `${ALL}.filter(i, i.contains('shop')).all(i, ${COUNT} > 0)`,
-    `${ALL}.map(i, i.contains('shop'), ${COUNT}).all(n, n > 0)`,
-    `${ALL}.filter(i, ${COUNT} == 0).size() == 1`,
-    `images.map(name, name != 'initContainers', images[name]).flatten().all(i, ${COUNT} > 0)`,
-    `has(object.metadata.labels) || ${ALL}.all(i, ${COUNT} > 0)`,
-  ])('a policy that may pass an image unverified keeps its webhook: %s', async (expression) => {
+  testVariants(
+    [
+      PARTIAL,
+      `${ALL}.exists(i, ${COUNT} > 0)`,
+      `${ALL}.all(i, ${COUNT} == 0)`,
+      `${ALL}.all(i, ${COUNT} >= 0)`,
+      `${ALL}.all(i, i.contains('tools') || ${COUNT} > 0)`,
+      `${ALL}.all(j, images.containers.all(i, ${COUNT} > 0))`,
+      `${ALL}.filter(i, i.contains('shop')).all(i, ${COUNT} > 0)`,
+      `${ALL}.map(i, i.contains('shop'), ${COUNT}).all(n, n > 0)`,
+      `${ALL}.filter(i, ${COUNT} == 0).size() == 1`,
+      `images.map(name, name != 'initContainers', images[name]).flatten().all(i, ${COUNT} > 0)`,
+      `has(object.metadata.labels) || ${ALL}.all(i, ${COUNT} > 0)`,
+    ],
+    oneIn(4),
+  )('a policy that may pass an image unverified keeps its webhook: %s', async (expression) => {
     expect(await isShared(expression)).toBe(false)
   })
 
@@ -180,18 +187,21 @@ describe("no other policy's signer can satisfy `required`", () => {
     expect(await isShared(PARTIAL, { validationConfigurations: { required: false } })).toBe(true)
   })
 
-  test.each([
-    ['r.example/shop/*', 'r.example/vendor/*', true],
-    ['r.example/shop/*', 'other.example/shop/*', true],
-    ['docker.io/shop/*', 'docker.io/vendor/*', true],
-    ['r.example/shop/*', 'r.example/*', false],
-    ['r.example/shop/*', 'r.example/sh*', false],
-    ['r.example/shop/*', 'r.example/{shop,vendor}/*', false],
-    ['r.example/shop/*', 'r.example:443/shop/*', false],
-    ['r.example/shop/*', '*/shop/*', false],
-    ['docker.io/shop/*', 'shop/*', false],
-    ['docker.io/library/*', 'index.docker.io/nginx:*', false],
-  ])('whether a policy for %s shares with one for %s is %s', async (own, other, expected) => {
+  testVariants(
+    [
+      ['r.example/shop/*', 'r.example/vendor/*', true],
+      ['r.example/shop/*', 'other.example/shop/*', true],
+      ['docker.io/shop/*', 'docker.io/vendor/*', true],
+      ['r.example/shop/*', 'r.example/*', false],
+      ['r.example/shop/*', 'r.example/sh*', false],
+      ['r.example/shop/*', 'r.example/{shop,vendor}/*', false],
+      ['r.example/shop/*', 'r.example:443/shop/*', false],
+      ['r.example/shop/*', '*/shop/*', false],
+      ['docker.io/shop/*', 'shop/*', false],
+      ['docker.io/library/*', 'index.docker.io/nginx:*', false],
+    ],
+    firstOfEach((row) => String(row.at(-1))),
+  )('whether a policy for %s shares with one for %s is %s', async (own, other, expected) => {
     expect(await isShared(PARTIAL, covering(own), covering(other))).toBe(expected)
   })
 

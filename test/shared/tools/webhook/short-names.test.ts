@@ -10,6 +10,8 @@ import { findShortName } from '#shared/policy/url-short-name.ts'
 import { generateWebhooks } from '#shared/tools/webhook/generate.ts'
 import type { WebhookOptions } from '#shared/tools/webhook/types.ts'
 import { renderVendorPolicies } from '#test/fakes/vendor-policies.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { OPTIONS } from './generate-setup.ts'
 import { compiled, type PolicyText, policyDocument } from './policies.ts'
 
@@ -54,13 +56,17 @@ describe('a URL has a short name', () => {
   })
 })
 
-test('a URL is as long for 120 policies as for 12, also if every second one is on trial', async () => {
-  const measure = async (count: number) => {
-    const policies = await compiled(...many(count, (at) => ({ spec: at % 2 ? AUDIT : {} })))
-    return (await listUrls(policies, SHORT)).paths.map(({ length }) => length)
-  }
-  expect(await measure(120)).toEqual(await measure(12))
-})
+test(
+  'a URL is as long for 120 policies as for 12, also if every second one is on trial',
+  FULL_ONLY,
+  async () => {
+    const measure = async (count: number) => {
+      const policies = await compiled(...many(count, (at) => ({ spec: at % 2 ? AUDIT : {} })))
+      return (await listUrls(policies, SHORT)).paths.map(({ length }) => length)
+    }
+    expect(await measure(120)).toEqual(await measure(12))
+  },
+)
 
 describe('the same policies know the short names', async () => {
   const [denying, auditing] = [renderVendorPolicies(14), renderVendorPolicies(14, 'Audit')]
@@ -73,7 +79,7 @@ describe('the same policies know the short names', async () => {
   const expand = createNameExpander({ policies: policies.toReversed() }, {}, nodeHash)
   const service = { kind: 'service', namespace: 'a', name: 'b', path: '/v1/prod/token' } as const
 
-  test.each<[string, Partial<WebhookOptions>]>([
+  testVariants<[string, Partial<WebhookOptions>]>([
     ['of the config alone', {}],
     ['of --force-ignore', { forceIgnore: true }],
     ['of another Kubernetes', { minor: 36 }],

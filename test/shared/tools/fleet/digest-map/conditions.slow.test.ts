@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import type { JsonObject } from '#shared/json.ts'
 import { parseMap } from '#shared/tools/webhook/digest-map/format.ts'
 import { exception } from '#test/functions/default-deny/setup.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { type Outage, useProject } from '../verified-list/default-deny-setup.ts'
 
 const {
@@ -40,7 +41,7 @@ describe('with and without an outage, no image gets in that a policy fails under
 
   // The refresh sees the first Pod. If there is a second, that one is sent.
   // biome-ignore format: one row per line
-  test.each<[string, object[], JsonObject, JsonObject?]>([
+  testVariants<[string, object[], JsonObject, JsonObject?]>([
     ['that policy alone pins the tag', [shop(RELEASES)], setPod('web', [unsigned.tagged])],
     ['another policy pins the tag too', [shop(), approval(RELEASES)], WEB],
     ['only another policy pins the tag', [shop(), approval({ ...RELEASES, ...UNPINNING })], WEB],
@@ -50,7 +51,7 @@ describe('with and without an outage, no image gets in that a policy fails under
     ['the digest would bring it under an exception', [shop(), approval(UNPINNING), exception(['approval'], when(anyImage("c.image.contains('@')")))], WEB],
     ['the digest would hide it from an extractor', [shop(), approval({ ...UNPINNING, ...EXTRACTING })], WEB],
     ['the Pod is listed, and only a twin pins its exempt tag', [shop(), exemptingAllOf([unsigned.reference], ['shop']), approval({ ...RELEASES, ...UNPINNING })], setPod('web', [unsigned.tagged])],
-  ])('if %s', async (_, documents, seen, sent = seen) => {
+  ], oneIn(3))('if %s', async (_, documents, seen, sent = seen) => {
     const deployed = await openCluster([seen]).deploy(documents)
     for (const state of STATES) expect.soft(await deployed.send(state, [sent]), state).toEqual([[]])
   })

@@ -4,6 +4,7 @@ import { workload } from '#test/cluster/parts/objects.ts'
 import { printedBlock } from '#test/fakes/block.ts'
 import { ownedPod } from '#test/fakes/workloads.ts'
 import { connect, start } from '#test/functions/default-deny/setup.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { useProject } from './default-deny-setup.ts'
 
 const project = await useProject()
@@ -35,7 +36,7 @@ const MANY = Array.from({ length: 8 }, (_, block) => {
   return printedBlock(digests, [`${host}/older/${block}`], `older-${block}`)
 })
 
-test.each<[string, object[]]>([
+testVariants<[string, object[]]>([
   ['under default deny', CLOSED],
   ['without default deny', OPEN],
   ['beside more blocks than a match condition holds', [...CLOSED, ...MANY]],

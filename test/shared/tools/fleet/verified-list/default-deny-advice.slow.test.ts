@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import type { JsonObject } from '#shared/json.ts'
 import { storedWorkload } from '#test/fakes/workloads.ts'
 import { forEvery } from '#test/functions/default-deny/setup.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { useProject } from './default-deny-setup.ts'
 
 const {
@@ -115,7 +116,7 @@ const ADVICE: Record<string, Advice> = {
   },
 }
 
-test.each(Object.entries(ADVICE))(
+testVariants(Object.entries(ADVICE), oneIn(3))(
   'the advice for %s works',
   async (_, { of, before, fix, after }) => {
     const cluster = openCluster([of, pod(web.pinned)])
@@ -145,7 +146,7 @@ const without = (resource: string) =>
     })),
   })
 
-test.each<[string, JsonObject, object[], string, object[]]>([
+testVariants<[string, JsonObject, object[], string, object[]]>([
   [
     'a signer that gets Jobs',
     storedWorkload('CronJob', 'report', [web.pinned]),

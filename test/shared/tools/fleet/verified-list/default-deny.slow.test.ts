@@ -3,6 +3,7 @@ import type { JsonObject } from '#shared/json.ts'
 import { HOUR_MS } from '#shared/tools/fleet/verified-list/role.ts'
 import { START } from '#test/fakes/world.ts'
 import { AUDIT, forEvery, PINNING } from '#test/functions/default-deny/setup.ts'
+import { describeVariants, oneIn, testVariants } from '#test/runner/variants.ts'
 import { useProject } from './default-deny-setup.ts'
 
 const {
@@ -48,14 +49,17 @@ async function expectBack(documents: object[], back: JsonObject[], denied: JsonO
 describe('signed and exempt workloads come back, and no others', () => {
   const exempt = exemptingAllOf([tools.reference], ['default-deny', 'scan'])
 
-  test.each<[string, object[]]>([
-    ['if default deny is limited to a namespace', [defaultDeny(inNamespaces('shop')), acme()]],
-    ['if it has a timeout, and pins', [defaultDeny({ ...timeout(5), ...PINNING }), acme()]],
-    ['if it has no match condition', [defaultDeny({ matchConditions: [] }), acme()]],
-    ['if a signer has a timeout', [defaultDeny(), acme(timeout(20))]],
-    ['if a signer is limited to that namespace', [defaultDeny(), acme(inNamespaces('shop'))]],
-    ['if a signer of the same webhook has other rules', [defaultDeny(), acme(withPodRules())]],
-  ])('beside a required scan, %s', async (_, documents) => {
+  testVariants<[string, object[]]>(
+    [
+      ['if default deny is limited to a namespace', [defaultDeny(inNamespaces('shop')), acme()]],
+      ['if it has a timeout, and pins', [defaultDeny({ ...timeout(5), ...PINNING }), acme()]],
+      ['if it has no match condition', [defaultDeny({ matchConditions: [] }), acme()]],
+      ['if a signer has a timeout', [defaultDeny(), acme(timeout(20))]],
+      ['if a signer is limited to that namespace', [defaultDeny(), acme(inNamespaces('shop'))]],
+      ['if a signer of the same webhook has other rules', [defaultDeny(), acme(withPodRules())]],
+    ],
+    oneIn(3),
+  )('beside a required scan, %s', async (_, documents) => {
     const back = [...SIGNED, pod(tools.tagged)]
     await expectBack([shop(), scan(), exempt, ...documents], back, FORBIDDEN)
   })
@@ -90,14 +94,17 @@ describe("a signer's policy counts for no entry", () => {
     expect(await deployed.comeBack([WEB, other])).toEqual([false, false])
   })
 
-  test.each<[string, object]>([
-    ['of another namespace', inNamespaces('tools')],
-    ['that does not deny', AUDIT],
+  testVariants<[string, object]>(
     [
-      'whose condition is false for new Pods',
-      { matchConditions: [{ name: 'c', expression: 'oldObject != null' }] },
+      ['of another namespace', inNamespaces('tools')],
+      ['that does not deny', AUDIT],
+      [
+        'whose condition is false for new Pods',
+        { matchConditions: [{ name: 'c', expression: 'oldObject != null' }] },
+      ],
     ],
-  ])('%s', async (_, spec) => {
+    oneIn(3),
+  )('%s', async (_, spec) => {
     await expectBack([defaultDeny(), shop(), acme(spec)], [pod(web.pinned)], [pod(exporter.pinned)])
   })
 
@@ -159,7 +166,7 @@ describe('an exempt image', () => {
     await expectBack(documents, [pod(tools.tagged), pod(exporter.tagged)], [pod(stranger.pinned)])
   })
 
-  describe.each([
+  describeVariants([
     ['signer', blockList('audit')],
     ['digest', blockedDigest()],
   ])('beside a block list by %s', (_, block) => {

@@ -1,10 +1,11 @@
-import { afterAll, beforeEach, describe, expect, test } from 'vitest'
+import { afterAll, beforeEach, expect, test } from 'vitest'
 import { signImage } from '#cli/emulators/publish/sign.ts'
 import { formatRules, getValidity, parseRole } from '#shared/tools/fleet/verified-list/role.ts'
 import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.ts'
 import { formatEntryName } from '#shared/tools/webhook/verified-list/names.ts'
 import { createWorld } from '#test/fakes/world.ts'
 import { by, createDocuments, forEvery } from '#test/functions/default-deny/setup.ts'
+import { describeVariants } from '#test/runner/variants.ts'
 import { useProject } from './default-deny-setup.ts'
 import { FAILING_SIGNER } from './released-projects.ts'
 
@@ -45,7 +46,7 @@ const wantingBoth = (spec: object) =>
   })
 const mesh = signer('mesh', 'release', matching(`${elsewhere.registry.host}/mesh/*`))
 
-describe.each([
+describeVariants([
   ['shares the webhook of default deny', {}],
   ['has a webhook of its own', timeout(5)],
   ['fails open', { failurePolicy: 'Ignore' }],

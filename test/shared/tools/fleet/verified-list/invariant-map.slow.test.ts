@@ -15,6 +15,7 @@ import {
   parseMap,
 } from '#shared/tools/webhook/digest-map/format.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
+import { toSpec } from '#test/fakes/workloads.ts'
 import { createWorld } from '#test/fakes/world.ts'
 import { Random } from '#test/generator/random.ts'
 import { IS_FULL } from '#test/runner/full.ts'
@@ -81,6 +82,8 @@ async function openCluster(seed: number, rare: object[] | undefined) {
   const random = new Random(seed)
   const cluster = drawCluster(random, supply, { hasMap: true, mayAudit: rare === undefined })
   const { pods, namespaces, list, map, refresh, deploy } = cluster
+  // Few draws have a Pod whose tag is gone.
+  if (rare) pods[0] = { ...pods[0], spec: toSpec([supply.gone.pinned]) }
   const documents = rare ?? drawDocuments(random, supply)
   await refresh([signedBy(supply, 'other', 'a')])
   const stale = parseMap(map[0])

@@ -3,6 +3,7 @@ import { HOUR_MS } from '#shared/tools/fleet/verified-list/role.ts'
 import { forEvery } from '#test/functions/default-deny/setup.ts'
 import { Random } from '#test/generator/random.ts'
 import { listSeeds } from '#test/runner/random.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { AGE, DATE, IS_RECENT, useScannedProject } from './time-setup.ts'
 
 const project = await useScannedProject()
@@ -24,7 +25,7 @@ const COMPARED: [string, string][] = [
   ['a gap in a macro', `['48h', '58h'].filter(d, ${AGE} < duration(d)).size() != 1`],
 ]
 
-test.each(COMPARED)(
+testVariants(COMPARED, oneIn(3))(
   'with %s, only a scan that lasts as long as its entry is listed',
   async (_, check) => {
     const cluster = openCluster([await scannedPod(20), await scannedPod(40)])
@@ -38,16 +39,19 @@ test.each(COMPARED)(
   },
 )
 
-test.each<[string, string]>([
-  ['the hour of the day', 'variables.now.getHours() < 24'],
-  ['the hours of an age', `(${AGE}).getHours() < 48`],
-  ['an inequality', `time.now() != ${DATE}`],
-  ['a conversion in a macro', '[1].map(n, time.now()).all(t, int(t) > 0)'],
-  ['a variable that is looked up', `dyn(variables).now > ${DATE}`],
-  ['a filtered list of times', `[1].map(n, time.now()).filter(t, true)[0] > ${DATE}`],
-  ['a sum that is about to overflow', `${AGE} + duration('2562040h') > duration('0s')`],
-  ['a change that another term hides', `${AGE} < duration('5h') || ${IS_RECENT}`],
-])('with %s, a scan passes and is not listed', async (_, check) => {
+testVariants<[string, string]>(
+  [
+    ['the hour of the day', 'variables.now.getHours() < 24'],
+    ['the hours of an age', `(${AGE}).getHours() < 48`],
+    ['an inequality', `time.now() != ${DATE}`],
+    ['a conversion in a macro', '[1].map(n, time.now()).all(t, int(t) > 0)'],
+    ['a variable that is looked up', `dyn(variables).now > ${DATE}`],
+    ['a filtered list of times', `[1].map(n, time.now()).filter(t, true)[0] > ${DATE}`],
+    ['a sum that is about to overflow', `${AGE} + duration('2562040h') > duration('0s')`],
+    ['a change that another term hides', `${AGE} < duration('5h') || ${IS_RECENT}`],
+  ],
+  oneIn(3),
+)('with %s, a scan passes and is not listed', async (_, check) => {
   const { run, comeBack } = await openCluster([await scannedPod(1)]).deploy(requiring(check))
   expect([await run(), await comeBack()]).toEqual([[true], [false]])
 })
@@ -68,7 +72,7 @@ test.each([
   },
 )
 
-test.each(listSeeds(4))(
+test.each(listSeeds(4, 1))(
   'as time passes, the list admits nothing that the functions deny (seed %i)',
   async (seed) => {
     const random = new Random(seed)

@@ -4,6 +4,7 @@ import { signImage } from '#cli/emulators/publish/sign.ts'
 import { MARK, MARK_ANNOTATION } from '#shared/admission/digest-mark.ts'
 import { withMetadata } from '#shared/json/fields.ts'
 import { AUDIT, forEvery } from '#test/functions/default-deny/setup.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { useProject } from './default-deny-setup.ts'
 
 const {
@@ -43,13 +44,13 @@ describe.each([
   ['open, with the digest map', shop(OPEN), true],
 ])('beside a policy that denies and fails %s', (_, denying, hasMap) => {
   // biome-ignore format: one row per line
-  test.each<[string, object]>([
+  testVariants<[string, object]>([
     ['is about other images, and states a timeout', acme({ ...AUDIT, ...timeout(10) })],
     ['rejects every image', signer('trial', 'audit', { ...ON_TRIAL, ...EVERYTHING })],
     ['does so without pinning', signer('trial', 'audit', { ...ON_TRIAL, ...EVERYTHING, ...UNPINNING })],
     ['cannot use the list', byName('true', { ...ON_TRIAL, ...READS_LABELS, ...UNPINNING })],
     ['is of default deny', defaultDeny(ON_TRIAL)],
-  ])('the same Pods come back with a trial that %s', async (_, trial) => {
+  ], oneIn(3))('the same Pods come back with a trial that %s', async (_, trial) => {
     const deployed = await openCluster(PODS.slice(0, 3), { hasMap }).deploy([denying, EXEMPT, trial])
     const back = [[web.pinned], [web.pinned, stranger.tagged], [unsigned.tagged]]
     expect(await deployed.send('registry', PODS)).toEqual([...back, []])

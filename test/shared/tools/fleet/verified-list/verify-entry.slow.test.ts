@@ -159,7 +159,10 @@ describe('an entry', () => {
     metadata: { name: 'let', namespace: 'shop' },
     spec: { policyRefs: [{ kind: 'ImageValidatingPolicy', name: 'signed' }], ...spec },
   })
-  const forDb = [{ name: 'db', expression: "object.metadata.name in ['db', 'replacement']" }]
+  const forDb = [
+    { name: 'shop', expression: "request.namespace == 'shop'" },
+    { name: 'db', expression: "object.metadata.name in ['db', 'replacement']" },
+  ]
   const rules = (more: object) => ({ matchConstraints: { resourceRules: [POD_RULE], ...more } })
 
   test.each<[string, Setup]>([

@@ -15,6 +15,7 @@ import {
 } from '#shared/tools/webhook/digest-map/format.ts'
 import { createMapPolicy } from '#shared/tools/webhook/digest-map/policy.ts'
 import { toSpec } from '#test/fakes/workloads.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { ownedPod } from '../verified-list/requests.ts'
 
 const [WEB, PROXY] = ['own.test/web:1', 'own.test/proxy:1']
@@ -182,6 +183,7 @@ describe('a fallback', () => {
 
 test.each(['1', FALLBACK_KEY])(
   'every name under the key %s is found, wherever it is in its rule',
+  FULL_ONLY,
   async (key) => {
     const tags = Array.from({ length: 421 }, (_, at) => `own.test/app:${at}`)
     const rules = formatMapRules(tags.map((tag) => entry(tag, key)))
@@ -201,7 +203,7 @@ test('rules of another shape do not keep the policy from the others', async () =
   expect((await store(podOf([WEB]), SILENT, [...others, ...RULES])).images).toEqual([`${WEB}@${A}`])
 })
 
-test('a tag is found in a later rule of the same resource', async () => {
+test('a tag is found in a later rule of the same resource', FULL_ONLY, async () => {
   const others = Array.from({ length: 200 }, (_, at) => entry(`a.test/other:${at}`))
   const rules = formatMapRules([...others, entry(WEB)])
   expect((await store(podOf([WEB]), SILENT, rules)).images).toEqual([`${WEB}@${A}`])

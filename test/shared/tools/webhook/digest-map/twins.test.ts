@@ -11,6 +11,8 @@ import { selectHook } from '#shared/tools/apiserver/webhooks/select.ts'
 import { getWebhooks } from '#shared/tools/fleet/inspect/cluster/objects.ts'
 import { generateObjects } from '#shared/tools/fleet/inspect/wanted.ts'
 import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
+import { firstOfEach, oneIn, testVariants } from '#test/runner/variants.ts'
 import { POD_RULE, policyDocument } from '../policies.ts'
 import { covering, exempting, NOW, toSpec } from '../verified-list/filter-setup.ts'
 import { ownedPod } from '../verified-list/requests.ts'
@@ -51,14 +53,17 @@ async function findCalled(mark: string | undefined, ...inputs: Parameters<typeof
     .sort()
 }
 
-test.each([
-  [undefined, 'p Fail'],
-  ['', 'p Fail'],
-  ['waiting', 'twin p Ignore'],
-  ['not-needed', 'twin p Ignore'],
-  ['anything else', 'twin p Ignore'],
-  ['used p.test/web:1', 'p Fail'],
-])('a Pod with the mark %j goes to exactly one of a webhook and its twin', async (mark, called) => {
+testVariants(
+  [
+    [undefined, 'p Fail'],
+    ['', 'p Fail'],
+    ['waiting', 'twin p Ignore'],
+    ['not-needed', 'twin p Ignore'],
+    ['anything else', 'twin p Ignore'],
+    ['used p.test/web:1', 'p Fail'],
+  ],
+  firstOfEach((row) => String(row.at(-1))),
+)('a Pod with the mark %j goes to exactly one of a webhook and its twin', async (mark, called) => {
   expect(await findCalled(mark, [policy('p')])).toEqual([called])
 })
 
@@ -68,7 +73,7 @@ describe('a marked Pod', () => {
   const unpinning = { validationConfigurations: { mutateDigest: false, verifyDigest: false } }
 
   // biome-ignore format: one row per line
-  test.each<[string, object[], Settings, string[]]>([
+  testVariants<[string, object[], Settings, string[]]>([
     ['meets one twin for policies that share a webhook', [policy('p'), policy('q')], {}, ['twin p+q Ignore']],
     ['meets the twin of a webhook that fails open', [policy('p', { failurePolicy: 'Ignore' })], {}, ['twin p Ignore']],
     ['meets none for a policy that admits bare tags', [policy('p', LENIENT)], {}, ['p Fail']],
@@ -79,12 +84,12 @@ describe('a marked Pod', () => {
     ['does so if they have the same match conditions', [policy('p', when), policy('q', { ...when, ...LENIENT })], {}, ['q Fail', 'twin p Ignore']],
     ['meets no twin where parting them would take a signer from a policy', [policy('p'), overlapping], {}, ['p+q Fail']],
     ['meets the twin beside a policy that pins nothing', [policy('p'), policy('q', unpinning)], {}, ['twin p Ignore']],
-  ])('%s', async (_, documents, settings, called) => {
+  ], oneIn(4))('%s', async (_, documents, settings, called) => {
     expect(await findCalled('waiting', documents, settings)).toEqual(called)
   })
 })
 
-test('the twins of the map take no time that exempt tags need', async () => {
+test('the twins of the map take no time that exempt tags need', FULL_ONLY, async () => {
   const timed = { webhookConfiguration: { timeoutSeconds: 10 } }
   const others = [...'abcde'].map((name) => policy(name, timed))
   const { subject, wanted } = await generate([policy('p'), exempting(['p.test/*']), ...others])
@@ -93,13 +98,13 @@ test('the twins of the map take no time that exempt tags need', async () => {
 })
 
 // biome-ignore format: one row per line
-test.each<[string, object, object, number]>([
+testVariants<[string, object, object, number]>([
   ['on trial gets five seconds', { validationActions: ['Warn'] }, {}, 5],
   ['on trial gets no more if it states more', { validationActions: ['Warn'], webhookConfiguration: { timeoutSeconds: 7 } }, {}, 5],
   ['on trial keeps a shorter timeout', { validationActions: ['Warn'], webhookConfiguration: { timeoutSeconds: 2 } }, {}, 2],
   ['on trial keeps the usual timeout without the map', { validationActions: ['Warn'] }, { replacements: {} }, 10],
   ['meant to deny keeps the usual timeout', {}, {}, 10],
-])('in mutate, a policy that fails open and is %s', async (_, spec, cluster, seconds) => {
+], oneIn(3))('in mutate, a policy that fails open and is %s', async (_, spec, cluster, seconds) => {
   const open = policy('q', { failurePolicy: 'Ignore', ...spec })
   const { wanted } = await generate([policy('p'), open], { cluster })
   const own = wanted.flatMap(getWebhooks).find((each) => getPolicies(each) === 'q')
@@ -127,7 +132,7 @@ describe('beside the twins', () => {
 
   // The seconds are those of p's twin, and of t in mutate and in validate.
   // biome-ignore format: one row per line
-  test.each<[string, object[], (number | undefined)[], object?]>([
+  testVariants<[string, object[], (number | undefined)[], object?]>([
     ['a trial that states 30 seconds gets the usual ones', [trial('t')], [6, 5, 10]],
     ['two trials get less in mutate', [trial('t'), trial('u')], [5, 3, 10]],
     ['four trials get less in validate too', [...'tuvw'].map((name) => trial(name)), [5, 2, 5]],
@@ -148,7 +153,7 @@ describe('beside the twins', () => {
     ['one that ends in time keeps its timeout', [trial('t', lasting(10))], [undefined, 10, 10], NO_MAP],
     ['so does one whose shortening could not help', [trial('t'), trial('u', { validationActions: ['Deny'] })], [undefined, 30, 30], NO_MAP],
     ['nothing is shortened without the verified list', [trial('t')], [undefined, 30, 30], { replacements: undefined }],
-  ])('%s', async (_, others, seconds, cluster) => {
+  ], oneIn(7))('%s', async (_, others, seconds, cluster) => {
     const { subject } = await generate([policy('p'), ...others], { cluster: cluster ?? {} })
     const all = (await generateObjects(subject, 'token', undefined)).wanted.flatMap(getWebhooks)
     const find = (name: string, start: RegExp) =>
@@ -158,12 +163,16 @@ describe('beside the twins', () => {
   })
 })
 
-test('a trial leaves time for the twin of a webhook that the map does not serve', async () => {
-  const spec = { failurePolicy: 'Ignore', validationActions: ['Audit'] }
-  const trial = policy('t', { ...spec, webhookConfiguration: { timeoutSeconds: 30 } })
-  const { wanted } = await generate([policy('p', LENIENT), exempting(['p.test/*']), trial])
-  expect(wanted.flatMap(getWebhooks).filter(isTwin).map(getPolicies)).toEqual(['p'])
-})
+test(
+  'a trial leaves time for the twin of a webhook that the map does not serve',
+  FULL_ONLY,
+  async () => {
+    const spec = { failurePolicy: 'Ignore', validationActions: ['Audit'] }
+    const trial = policy('t', { ...spec, webhookConfiguration: { timeoutSeconds: 30 } })
+    const { wanted } = await generate([policy('p', LENIENT), exempting(['p.test/*']), trial])
+    expect(wanted.flatMap(getWebhooks).filter(isTwin).map(getPolicies)).toEqual(['p'])
+  },
+)
 
 test("a policy's own conditions leave room for the one about marks", async () => {
   const matchConditions = Array.from({ length: 64 }, (_, at) => ({

@@ -3,6 +3,7 @@ import { toWebhookOptions } from '#shared/tools/webhook/cluster-options.ts'
 import { estimateCompileMs, MAX_COMPILE_MS } from '#shared/tools/webhook/compile-time.ts'
 import { generateWebhooks } from '#shared/tools/webhook/generate.ts'
 import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { testVariants } from '#test/runner/variants.ts'
 import { exception, named, rule } from './passing/documents.ts'
 import { imagePolicy, subjectOf } from './setup.ts'
@@ -54,7 +55,7 @@ testVariants<[string, object[], string[], number]>([
   ['a policy that is too slow by itself, and no other', [alone(compare(3000), 'a'), slow('b')], ['a validating-policy'], 1],
   ['what does not fit beside the match conditions of others', [withSlowCondition('x'), slow('a'), slow('b')], ['b budget'], 1],
   ['what does not fit into etcd', [...'abcdefghi'].map(long), ['i budget'], 8],
-], (_, at) => at === 0 || at === 1 || at === 7)('the budget of a configuration leaves out %s', async (_, documents, blocking, asking) => {
+], (_, at) => at === 1 || at === 7)('the budget of a configuration leaves out %s', async (_, documents, blocking, asking) => {
   const found = await generate(documents)
   expect(found).toMatchObject({ blocking, asking, errors: [] })
   expect(found.ms).toBeLessThan(MAX_COMPILE_MS)
@@ -92,12 +93,16 @@ test('policies that are slow together get a webhook each, and keep their common 
   expect([asking, new Set(passing.map(({ hash }) => hash)).size]).toEqual([2, 1])
 })
 
-test('a policy with 300 exceptions qualifies, and compiles within a second', async () => {
-  const exceptions = times(300, (at) => {
-    const isApp = `object.metadata.?labels[?'app'].orValue('') == 'app-${at}'`
-    return exception(`request.namespace == 'team-${at}' && ${isApp}`, {}, 'p', `e${at}`)
-  })
-  const { blocking, ms } = await generate([rule('!has(object.spec.hostPID)'), ...exceptions])
-  expect(blocking).toEqual([])
-  expect(ms).toBeLessThan(1000)
-})
+test(
+  'a policy with 300 exceptions qualifies, and compiles within a second',
+  FULL_ONLY,
+  async () => {
+    const exceptions = times(300, (at) => {
+      const isApp = `object.metadata.?labels[?'app'].orValue('') == 'app-${at}'`
+      return exception(`request.namespace == 'team-${at}' && ${isApp}`, {}, 'p', `e${at}`)
+    })
+    const { blocking, ms } = await generate([rule('!has(object.spec.hostPID)'), ...exceptions])
+    expect(blocking).toEqual([])
+    expect(ms).toBeLessThan(1000)
+  },
+)

@@ -250,7 +250,7 @@ test('the pattern of a glob matches every image that the glob matches in some sp
   )
   const usual = images.filter(isUsual).map((image) => ({ image, texts: spellings(image) }))
   let matched = 0
-  for (const seed of listSeeds(1500)) {
+  for (const seed of listSeeds(1500, 250)) {
     const random = new Random(seed)
     // Wildcards begin and end beside a separator, where the pattern makes its claims.
     const parts = random.pick(images).split(/([/:@])/)

@@ -7,6 +7,7 @@ import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.t
 import { toEntryName } from '#shared/tools/webhook/verified-list/names.ts'
 import { hash } from '#test/cli/config/parse-setup.ts'
 import { tracing } from '#test/fakes/pod-mutations.ts'
+import { firstOfEach, oneIn, testVariants } from '#test/runner/variants.ts'
 import { POD_RULE, policyDocument } from '../policies.ts'
 import { imagePolicy, type Settings, subjectOf, withCondition } from './setup.ts'
 
@@ -48,7 +49,7 @@ describe('a webhook has a list', () => {
     expect(await summarize([policy])).toBe('signed-images')
   })
 
-  test.each(['key', 'keyless', 'notary', 'github', 'attestation'])(
+  testVariants(['key', 'keyless', 'notary', 'github', 'attestation'])(
     'for the example %s',
     async (name) => {
       const { deployment } = await loadDeployment(`examples/${name}/countersign.yaml`, () => {})
@@ -58,200 +59,224 @@ describe('a webhook has a list', () => {
     },
   )
 
-  test.each<[string, Record<string, unknown>]>([
+  testVariants<[string, Record<string, unknown>]>(
     [
-      "the containers' images",
-      validating(`object.spec.containers.map(c, c.image).all(i, ${VERIFIES})`),
-    ],
-    ["the namespace's name", validating('request.namespace == object.metadata.namespace')],
-    ["an image's config", validating('images.containers.all(i, has(getImageData(i).config))')],
-    [
-      'the user, only in a message',
-      { validations: [{ expression: 'true', messageExpression: 'request.userInfo.username' }] },
-    ],
-    ['the time, in a variable that nothing uses', variable('time.now()', 'true')],
-    ['labels, to select Pods', withCondition('object.metadata.labels.tier == "prod"')],
-    [
-      'the namespace, in a condition that only the functions know',
-      {
-        ...withCondition('request.namespace != "a"'),
-        matchConstraints: {
-          resourceRules: [POD_RULE],
-          excludeResourceRules: [{ ...POD_RULE, resourceNames: ['a'] }],
+      [
+        "the containers' images",
+        validating(`object.spec.containers.map(c, c.image).all(i, ${VERIFIES})`),
+      ],
+      ["the namespace's name", validating('request.namespace == object.metadata.namespace')],
+      ["an image's config", validating('images.containers.all(i, has(getImageData(i).config))')],
+      [
+        'the user, only in a message',
+        { validations: [{ expression: 'true', messageExpression: 'request.userInfo.username' }] },
+      ],
+      ['the time, in a variable that nothing uses', variable('time.now()', 'true')],
+      ['labels, to select Pods', withCondition('object.metadata.labels.tier == "prod"')],
+      [
+        'the namespace, in a condition that only the functions know',
+        {
+          ...withCondition('request.namespace != "a"'),
+          matchConstraints: {
+            resourceRules: [POD_RULE],
+            excludeResourceRules: [{ ...POD_RULE, resourceNames: ['a'] }],
+          },
         },
-      },
+      ],
+      [
+        'anything in a condition whose errors admit',
+        { ...withCondition('namespaceObject.metadata.labels.a == "b"'), failurePolicy: 'Ignore' },
+      ],
     ],
-    [
-      'anything in a condition whose errors admit',
-      { ...withCondition('namespaceObject.metadata.labels.a == "b"'), failurePolicy: 'Ignore' },
-    ],
-  ])('if its policy reads %s', async (_, spec) => {
+    oneIn(6),
+  )('if its policy reads %s', async (_, spec) => {
     expect(await summarize([imagePolicy(spec)], WITH_API)).toBe('p')
   })
 })
 
 describe('a policy stands in the way', () => {
-  test.each<[string, Record<string, unknown>, string]>([
-    ['labels', READS_LABELS, 'field'],
-    ["a container's name", validating('object.spec.containers.all(c, c.name != "a")'), 'field'],
-    ['a whole container', validating('object.spec.containers.all(c, size(c) > 2)'), 'field'],
-    ['a computed field', validating('object.spec[request.namespace] != null'), 'field'],
-    ['the whole Pod', validating('[object].all(o, size(o) > 0)'), 'field'],
-    ['the Pod in the request', validating('has(request.object.spec.hostPID)'), 'field'],
+  testVariants<[string, Record<string, unknown>, string]>(
     [
-      'an annotation that image reviews have',
-      validating('has(object.metadata.annotations)'),
-      'field',
-    ],
-    ['the user, through a variable', variable('request.userInfo.username'), 'field'],
-    ['any variable', variable('request.name', 'dyn(variables)["v" + ""] == "a"'), 'field'],
-    ['the name, in an audit annotation', annotation('string(object.metadata.name)'), 'field'],
-    [
-      'a key from the Pod',
-      {
-        attestors: [
-          {
-            name: 'a',
-            cosign: {
-              key: { expression: 'string(object.metadata.annotations.key)' },
-              ctlog: { insecureIgnoreTlog: true },
+      ['labels', READS_LABELS, 'field'],
+      ["a container's name", validating('object.spec.containers.all(c, c.name != "a")'), 'field'],
+      ['a whole container', validating('object.spec.containers.all(c, size(c) > 2)'), 'field'],
+      ['a computed field', validating('object.spec[request.namespace] != null'), 'field'],
+      ['the whole Pod', validating('[object].all(o, size(o) > 0)'), 'field'],
+      ['the Pod in the request', validating('has(request.object.spec.hostPID)'), 'field'],
+      [
+        'an annotation that image reviews have',
+        validating('has(object.metadata.annotations)'),
+        'field',
+      ],
+      ['the user, through a variable', variable('request.userInfo.username'), 'field'],
+      ['any variable', variable('request.name', 'dyn(variables)["v" + ""] == "a"'), 'field'],
+      ['the name, in an audit annotation', annotation('string(object.metadata.name)'), 'field'],
+      [
+        'a key from the Pod',
+        {
+          attestors: [
+            {
+              name: 'a',
+              cosign: {
+                key: { expression: 'string(object.metadata.annotations.key)' },
+                ctlog: { insecureIgnoreTlog: true },
+              },
             },
-          },
-        ],
-      },
-      'field',
+          ],
+        },
+        'field',
+      ],
+      ['the time', variable('string(time.now())'), 'outside'],
+      ["the namespace's labels", validating('has(namespaceObject.metadata.labels)'), 'outside'],
+      [
+        'the cluster',
+        validating('has(resource.Get("v1", "configmaps", "a", "b").data)'),
+        'outside',
+      ],
+      [
+        'images in annotations',
+        extractor('[string(object.metadata.annotations.image)]'),
+        'extractor',
+      ],
+      [
+        'only some image volumes',
+        extractor(
+          'object.spec.?volumes.orValue([]).filter(v, v.name == "a").map(v, v.image.reference)',
+        ),
+        'extractor',
+      ],
+      [
+        'what may be missing, in a condition that only the functions know',
+        withCondition('namespaceObject.metadata.labels.a == "b"'),
+        'match-condition',
+      ],
     ],
-    ['the time', variable('string(time.now())'), 'outside'],
-    ["the namespace's labels", validating('has(namespaceObject.metadata.labels)'), 'outside'],
-    ['the cluster', validating('has(resource.Get("v1", "configmaps", "a", "b").data)'), 'outside'],
-    [
-      'images in annotations',
-      extractor('[string(object.metadata.annotations.image)]'),
-      'extractor',
-    ],
-    [
-      'only some image volumes',
-      extractor(
-        'object.spec.?volumes.orValue([]).filter(v, v.name == "a").map(v, v.image.reference)',
-      ),
-      'extractor',
-    ],
-    [
-      'what may be missing, in a condition that only the functions know',
-      withCondition('namespaceObject.metadata.labels.a == "b"'),
-      'match-condition',
-    ],
-  ])('if it reads %s', async (_, spec, reason) => {
+    firstOfEach((row) => String(row.at(-1))),
+  )('if it reads %s', async (_, spec, reason) => {
     expect(await summarize([imagePolicy(spec)], WITH_API)).toBe(`p: ${reason}`)
   })
 
-  test.each([
-    "object.spec.containers[0].name == 'a'",
-    "object.spec.containers.filter(c, true)[0].name == 'a'",
-    "(request.namespace == 'a' ? object : {'metadata': {}}).metadata.name == 'a'",
-    "cel.bind(o, object, o.metadata.name == 'a')",
-    "object.metadata.all(k, k != 'labels')",
-    "object.metadata.all(k, v, v != 'a')",
-    "'labels' in object.metadata",
-    'request.namespace in object.metadata',
-    'size(object.metadata) > 3',
-    "{'a': object}.a.metadata.name == 'a'",
-    'optional.of(object).optMap(o, o.metadata.name).hasValue()',
-    "optional.none().orValue(object).metadata.name == 'a'",
-    'size(object.spec.containers.distinct()) == 1',
-    'object.spec.containers == object.spec.initContainers',
-    'object.spec.containers[0] in object.spec.initContainers',
-    "object.spec.containers.sortBy(c, string(c.name))[0].image == 'a'",
-    "object.spec.containers.transformMap(i, c, c)[0].name == 'a'",
-    "[object.spec.containers].flatten()[0].name == 'a'",
-    "([dyn({'name': 'a'})] + object.spec.containers).all(c, c.name == 'a')",
-    "[1].all(object, .object.metadata.name == 'a')",
-    'object.?spec.?hostPID.orValue(false) == false',
-    "dyn(request).name == 'a'",
-    'true || request.dryRun',
-    '[1].all(namespaceObject, has(.namespaceObject.metadata.labels))',
-  ])('however it reaches what the list lacks: %s', async (expression) => {
+  testVariants(
+    [
+      "object.spec.containers[0].name == 'a'",
+      "object.spec.containers.filter(c, true)[0].name == 'a'",
+      "(request.namespace == 'a' ? object : {'metadata': {}}).metadata.name == 'a'",
+      "cel.bind(o, object, o.metadata.name == 'a')",
+      "object.metadata.all(k, k != 'labels')",
+      "object.metadata.all(k, v, v != 'a')",
+      "'labels' in object.metadata",
+      'request.namespace in object.metadata',
+      'size(object.metadata) > 3',
+      "{'a': object}.a.metadata.name == 'a'",
+      'optional.of(object).optMap(o, o.metadata.name).hasValue()',
+      "optional.none().orValue(object).metadata.name == 'a'",
+      'size(object.spec.containers.distinct()) == 1',
+      'object.spec.containers == object.spec.initContainers',
+      'object.spec.containers[0] in object.spec.initContainers',
+      "object.spec.containers.sortBy(c, string(c.name))[0].image == 'a'",
+      "object.spec.containers.transformMap(i, c, c)[0].name == 'a'",
+      "[object.spec.containers].flatten()[0].name == 'a'",
+      "([dyn({'name': 'a'})] + object.spec.containers).all(c, c.name == 'a')",
+      "[1].all(object, .object.metadata.name == 'a')",
+      'object.?spec.?hostPID.orValue(false) == false',
+      "dyn(request).name == 'a'",
+      'true || request.dryRun',
+      '[1].all(namespaceObject, has(.namespaceObject.metadata.labels))',
+    ],
+    oneIn(6),
+  )('however it reaches what the list lacks: %s', async (expression) => {
     const found = await summarize([imagePolicy(validating(expression))], WITH_API)
     expect(found).toMatch(/^p: (field|outside)$/)
   })
 
   const images = { images: ['example.com/*'] }
-  test.each<[string, object, string, string]>([
-    ['fewer images', images, `images.containers.all(i, ${VERIFIES})`, 'p'],
-    ['no images', images, `images.containers.exists(i, ${VERIFIES})`, 'p: exception'],
-    ['another first image', images, 'images.containers[0] != "a"', 'p: exception'],
+  testVariants<[string, object, string, string]>(
     [
-      'more allowed',
-      { allowedValues: ['a'] },
-      'request.namespace in exceptions.allowedValues',
-      'p',
+      ['fewer images', images, `images.containers.all(i, ${VERIFIES})`, 'p'],
+      ['no images', images, `images.containers.exists(i, ${VERIFIES})`, 'p: exception'],
+      ['another first image', images, 'images.containers[0] != "a"', 'p: exception'],
+      [
+        'more allowed',
+        { allowedValues: ['a'] },
+        'request.namespace in exceptions.allowedValues',
+        'p',
+      ],
+      [
+        'more forbidden',
+        { allowedValues: ['a'] },
+        '!(request.namespace in exceptions.allowedValues)',
+        'p: exception',
+      ],
+      [
+        'nothing to judge',
+        withCondition('has(object.metadata.labels)'),
+        'images.containers[0] != "a"',
+        'p',
+      ],
     ],
-    [
-      'more forbidden',
-      { allowedValues: ['a'] },
-      '!(request.namespace in exceptions.allowedValues)',
-      'p: exception',
-    ],
-    [
-      'nothing to judge',
-      withCondition('has(object.metadata.labels)'),
-      'images.containers[0] != "a"',
-      'p',
-    ],
-  ])('only if an exception that leaves %s can fail it', async (_, spec, expression, expected) => {
+    firstOfEach((row) => String(row.at(-1))),
+  )('only if an exception that leaves %s can fail it', async (_, spec, expression, expected) => {
     expect(await summarize([imagePolicy(validating(expression)), exception(spec)])).toBe(expected)
   })
 
   const other = (spec: Record<string, unknown> = {}) =>
     policyDocument({ name: 'v', isValidating: true, spec })
   const ownTimeout = { webhookConfiguration: { timeoutSeconds: 5 } }
-  test.each<[string, object[], Settings, string]>([
-    ['with which it shares a webhook', [imagePolicy(READS_LABELS, 'q')], {}, 'q: field'],
+  testVariants<[string, object[], Settings, string]>(
     [
-      'with a webhook of its own',
-      [imagePolicy({ ...READS_LABELS, ...ownTimeout }, 'q')],
-      {},
-      'p, q: field',
+      ['with which it shares a webhook', [imagePolicy(READS_LABELS, 'q')], {}, 'q: field'],
+      [
+        'with a webhook of its own',
+        [imagePolicy({ ...READS_LABELS, ...ownTimeout }, 'q')],
+        {},
+        'p, q: field',
+      ],
+      [
+        'that fails open, and still denies while a registry is down',
+        [imagePolicy({ ...READS_LABELS, failurePolicy: 'Ignore' }, 'q')],
+        {},
+        'p, q: field',
+      ],
+      [
+        'that denies behind an open webhook',
+        [imagePolicy({ ...READS_LABELS, ...ownTimeout }, 'q')],
+        { cluster: { webhooks: { forceIgnore: true } } },
+        'p, q: field',
+      ],
+      ['on trial', [imagePolicy({ ...READS_LABELS, validationActions: ['Audit'] }, 'q')], {}, 'p'],
+      [
+        'about other objects',
+        [
+          imagePolicy(
+            { ...READS_LABELS, ...rules({ resources: ['replicationcontrollers'] }) },
+            'q',
+          ),
+        ],
+        {},
+        'p',
+      ],
+      [
+        'about all subresources',
+        [imagePolicy(rules({ resources: ['pods/*'] }), 'q')],
+        {},
+        'p+q, q: binding',
+      ],
+      ['of a namespace', [policyDocument({ namespace: 'shop' })], {}, 'p, shop/p'],
+      ['that validates Pods', [other()], {}, 'p'],
+      [
+        'that validates Pods by their namespace',
+        [other(validating("namespaceObject.metadata.name != 'a'"))],
+        { cluster: { api: { server: 'https://127.0.0.1', tokenEnv: 'A' } } },
+        'p, v: validating-policy',
+      ],
+      ['that validates Pods and fails open', [other({ failurePolicy: 'Ignore' })], {}, 'p'],
+      ['that validates Secrets', [other(rules({ resources: ['secrets'] }))], {}, 'p'],
+      ['that mutates Pods', [tracing('m')], {}, 'p, m: mutating-policy'],
+      ['for image reviews', [], { cluster: { imageReview: true } }, 'p, p: image-review'],
+      ['of another cluster', [other()], { cluster: { policies: ['p'] } }, 'p'],
     ],
-    [
-      'that fails open, and still denies while a registry is down',
-      [imagePolicy({ ...READS_LABELS, failurePolicy: 'Ignore' }, 'q')],
-      {},
-      'p, q: field',
-    ],
-    [
-      'that denies behind an open webhook',
-      [imagePolicy({ ...READS_LABELS, ...ownTimeout }, 'q')],
-      { cluster: { webhooks: { forceIgnore: true } } },
-      'p, q: field',
-    ],
-    ['on trial', [imagePolicy({ ...READS_LABELS, validationActions: ['Audit'] }, 'q')], {}, 'p'],
-    [
-      'about other objects',
-      [imagePolicy({ ...READS_LABELS, ...rules({ resources: ['replicationcontrollers'] }) }, 'q')],
-      {},
-      'p',
-    ],
-    [
-      'about all subresources',
-      [imagePolicy(rules({ resources: ['pods/*'] }), 'q')],
-      {},
-      'p+q, q: binding',
-    ],
-    ['of a namespace', [policyDocument({ namespace: 'shop' })], {}, 'p, shop/p'],
-    ['that validates Pods', [other()], {}, 'p'],
-    [
-      'that validates Pods by their namespace',
-      [other(validating("namespaceObject.metadata.name != 'a'"))],
-      { cluster: { api: { server: 'https://127.0.0.1', tokenEnv: 'A' } } },
-      'p, v: validating-policy',
-    ],
-    ['that validates Pods and fails open', [other({ failurePolicy: 'Ignore' })], {}, 'p'],
-    ['that validates Secrets', [other(rules({ resources: ['secrets'] }))], {}, 'p'],
-    ['that mutates Pods', [tracing('m')], {}, 'p, m: mutating-policy'],
-    ['for image reviews', [], { cluster: { imageReview: true } }, 'p, p: image-review'],
-    ['of another cluster', [other()], { cluster: { policies: ['p'] } }, 'p'],
-  ])('or not, beside a good one: a policy %s', async (_, documents, settings, expected) => {
+    oneIn(3),
+  )('or not, beside a good one: a policy %s', async (_, documents, settings, expected) => {
     expect(await summarize([imagePolicy(), ...documents], settings)).toBe(expected)
   })
 

@@ -11,6 +11,7 @@ import { generateObjects } from '#shared/tools/fleet/inspect/wanted.ts'
 import { findWeakenedPolicies } from '#shared/tools/fleet/sync/losses.ts'
 import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.ts'
 import { labelling } from '#test/fakes/pod-mutations.ts'
+import { firstOfEach, oneIn, testVariants } from '#test/runner/variants.ts'
 import { POD_RULE } from '../policies.ts'
 import { covering, DIGEST, exempting, NOW, toSpec } from './filter-setup.ts'
 import { listingBinding, listingRole, ownedPod } from './requests.ts'
@@ -56,7 +57,7 @@ describe('a listed Pod', () => {
   const inNamespace = (name: string) => withCondition(`request.namespace == '${name}'`)
 
   // biome-ignore format: one row per line
-  test.each<[string, object[], JsonObject, string[]]>([
+  testVariants<[string, object[], JsonObject, string[]]>([
     ['with an exempt tag goes to the twin alone', [POLICY, VENDOR], podOf(TAG), TWIN],
     ['does so if the exception names that tag', [POLICY, exempting([TAG])], podOf(TAG), TWIN],
     ['does so for an init container', [POLICY, VENDOR], ownedPod({ containers: [], initContainers: [{ name: 'a', image: TAG }] }), TWIN],
@@ -73,7 +74,7 @@ describe('a listed Pod', () => {
     ['skips it with an uncovered tag', [covering(GLOBS, IGNORE), VENDOR], podOf('other.test/proxy:1'), []],
     ['goes to the webhook itself if no twin fits', [POLICY, VENDOR, NO_TIME], podOf(TAG), ['mutate Fail']],
     ['skips it then with an exempt digest', [POLICY, VENDOR, NO_TIME], podOf(TAG + DIGEST), []],
-  ])('%s', async (_, documents, pod, expected) => {
+  ], firstOfEach((row) => String(row.at(-1))))('%s', async (_, documents, pod, expected) => {
     expect(await findCalled(documents, pod)).toEqual(expected)
   })
 })
@@ -92,7 +93,7 @@ describe('under an exception that skips its signer, a listed tag', () => {
     exempting(images, { policyRefs, ...spec }, 'spare')
 
   // biome-ignore format: one row per line
-  test.each<[string, object[], string[]]>([
+  testVariants<[string, object[], string[]]>([
     ['goes to the twin, since default deny needs its digest', [POLICY, defaultDeny()], ['twin Ignore']],
     ['does so if default deny exempts only other images', [POLICY, defaultDeny(), sparing({}, ['own.test/other/*'])], ['twin Ignore']],
     ['does so if default deny exempts another namespace', [POLICY, defaultDeny(), sparing(inNamespace('other'))], ['twin Ignore']],
@@ -102,7 +103,7 @@ describe('under an exception that skips its signer, a listed tag', () => {
     ['is not pinned if default deny exempts the namespace too', [POLICY, defaultDeny(), sparing(inNamespace('default'))], []],
     ['is not pinned if default deny covers other images', [POLICY, defaultDeny({}, ['other.test/*'])], []],
     ['is not pinned for a default-deny policy that only audits', [POLICY, defaultDeny({ validationActions: ['Audit'] })], []],
-  ])('%s', async (_, documents, expected) => {
+  ], firstOfEach((row) => String(row.at(-1))))('%s', async (_, documents, expected) => {
     const called = await findCalled([...documents, SKIP], podOf(TAG))
     expect(called.filter((each) => !each.startsWith('validate'))).toEqual(expected)
   })
@@ -134,7 +135,7 @@ describe('the timeouts of the twins', () => {
   const unpinning = { ...IGNORE, validationConfigurations: { mutateDigest: false } }
 
   // biome-ignore format: one row per line
-  test.each<[string, object[], object, number[], string[]]>([
+  testVariants<[string, object[], object, number[], string[]]>([
     ["are the webhook's own if that fits twice", [POLICY, VENDOR], {}, [10], []],
     ['are shorter otherwise', [POLICY, VENDOR], { timeouts: { mutateSeconds: 30 } }, [16], []],
     ['share the time of one request', [...exempt('a'), ...exempt('b')], {}, [8, 8], []],
@@ -144,7 +145,7 @@ describe('the timeouts of the twins', () => {
     ['leave none for a webhook that fails closed', [POLICY, VENDOR, lasting(30)], {}, [10], []],
     ['do not fit beside a slow webhook that fails open', [POLICY, VENDOR, NO_TIME], {}, [], ['p exempt-tags']],
     ['fit once the timeouts are lowered, as advised', [POLICY, VENDOR, lasting(5, IGNORE)], {}, [8], []],
-  ])('%s', async (_, documents, cluster, seconds, blocking) => {
+  ], oneIn(4))('%s', async (_, documents, cluster, seconds, blocking) => {
     const { subject, twins } = await generate(documents, cluster)
     const { obstacles } = await findVerifiedLists(subject)
     expect(twins.map(({ timeoutSeconds }) => timeoutSeconds)).toEqual(seconds)
@@ -159,7 +160,7 @@ describe('a twin', () => {
     webhooks: [{ name: 'inject.example.com', rules: [{ ...POD_RULE }] }],
   }
 
-  test.each<[string, Parameters<typeof generate>]>([
+  testVariants<[string, Parameters<typeof generate>]>([
     ['without an exception', [[POLICY]]],
     ['for an exception that skips the policy', [[POLICY, exempting()]]],
     ['for one that names a digest', [[POLICY, exempting([TAG + DIGEST])]]],

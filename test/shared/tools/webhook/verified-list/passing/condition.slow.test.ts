@@ -14,6 +14,7 @@ import { notPassingCondition } from '#shared/tools/webhook/verified-list/passing
 import { createPassingTest } from '#shared/tools/webhook/verified-list/passing/explain.ts'
 import { findMaxItems } from '#shared/tools/webhook/verified-list/passing/items.ts'
 import { findPassingHash } from '#shared/tools/webhook/verified-list/read.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { listingBinding, listingRole, ownedPod } from '../requests.ts'
 import { type Settings, subjectOf } from '../setup.ts'
 import { createFunctions, exception, excused, matching, named, PODS, rule } from './documents.ts'
@@ -283,11 +284,11 @@ describe("an exception's condition gives what the functions find", () => {
   const OPERANDS = Object.values(values)
 
   // biome-ignore format: one row per line
-  test.each([
+  testVariants([
     'A < B', 'A >= B', "A > '2026'", 'A <= 0.75', 'A + B == A + B', 'size(A) + size(B) > 0',
     'A + 9223372036854775807 > 0', 'A + 0.5 > 0.0', 'A in B', 'A.a == 1', 'has(A.a)',
     'A.?a.?b.hasValue()', 'A[0] == 1', 'A.exists(i, i.a == B)', '!A', 'A.startsWith(B)',
-  ])('for each type in %s', async (written) => {
+  ], oneIn(4))('for each type in %s', async (written) => {
     // A comparison of two unknown fields is not copied, so known ones get the values of each type.
     const condition = written.replaceAll('A', 'object.spec.hostname').replaceAll('B', 'object.spec.subdomain')
     const pods = OPERANDS.flatMap((a) =>

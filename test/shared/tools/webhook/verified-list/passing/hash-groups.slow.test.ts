@@ -51,20 +51,20 @@ const MIGRATED = rule(
   'z',
 )
 
-const FIRST_THREE = '02394f880df750a82bdc'
-const ALL_FOUR = '2fc9b5716b2a09e1f55d'
+const FIRST_THREE = 'd4b496815226d3db1af0'
+const ALL_FOUR = '9ec444de96e49b8d90dc'
 
-// 0.6.0 has given these hashes. Each pair of rows stands on both sides of a limit of its groups.
+// 0.10.0 has given these hashes under `defaults: "0.10"`. Each pair of rows stands on both sides of a limit of its groups.
 // biome-ignore format: one row per line
 test.each<[string, object[], string[]]>([
-  ['policies that just fit together', [...POLICIES, long(67_543)], ['6433f6d1215efb88a0cf']],
-  ['the same with one more character', [...POLICIES, long(67_544)], [FIRST_THREE, '54b990fc5c33b36bf75d']],
+  ['policies that just fit together', [...POLICIES, long(67_543)], ['40596553fa2a2665fdb5']],
+  ['the same with one more character', [...POLICIES, long(67_544)], [FIRST_THREE, 'dbcb4a97ad4210923855']],
   ['exceptions that just fit together', withLongException(40_339), [ALL_FOUR]],
-  ['the same with one more character', withLongException(40_340), [FIRST_THREE, '5db660111ce741515964']],
+  ['the same with one more character', withLongException(40_340), [FIRST_THREE, 'de1014c6416eff329b4d']],
   ['a policy that was too long with its exception', withLongException(60_000), [ALL_FOUR]],
-  ['policies that are too costly together', [...POLICIES, rule(PAIRS, {}, 's')], [FIRST_THREE, 'b89335301bda4c357a24']],
-  ['a migrated rule that was too long to join them', [...POLICIES, MIGRATED], [FIRST_THREE, 'b86d8f733007f3ad8f4d']],
-])('the webhooks ask for the same policies as those of 0.6.0, for %s', async (_, documents, hashes) => {
+  ['policies that are too costly together', [...POLICIES, rule(PAIRS, {}, 's')], [FIRST_THREE, '89044f9fb515ca52c19d']],
+  ['a migrated rule that was too long to join them', [...POLICIES, MIGRATED], [FIRST_THREE, 'f40612c3117ccf5b3202']],
+])('the webhooks ask for the same policies as those of 0.10.0, for %s', async (_, documents, hashes) => {
   const { passing } = await findVerifiedLists(await subjectOf(documents))
   expect(passing.map(({ hash }) => hash.slice(0, 20))).toEqual(hashes)
 })

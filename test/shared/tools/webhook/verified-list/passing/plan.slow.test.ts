@@ -89,7 +89,7 @@ test.each<[string, object[], string[], Settings?]>([
   ['policies that are too costly together', [WEB, rule(PAIRS, {}, 'q'), rule('true', {}, 'r')], ['p+r*', 'q*']],
   ['a policy that does not qualify, after one that shares with none', [rule(PAIRS), rule(TIMED, {}, 'q')], ['p*', 'q']],
   ['policies with the same match conditions', [rule(IS_WEB, IN_SHOP), rule('true', IN_SHOP, 'q'), rule('true', named('matchConditions', IS_WEB), 'r')], ['p+q*', 'r*']],
-  ['the same without replacements', [rule(IS_WEB, IN_SHOP), rule('true', IN_SHOP, 'q')], ['p', 'q'], { cluster: { replacements: undefined } }],
+  ['the same without replacements', [rule(IS_WEB, IN_SHOP), rule('true', IN_SHOP, 'q')], ['p+q'], { cluster: { replacements: undefined } }],
   ['the same where one has a timeout', [rule(IS_WEB, IN_SHOP), rule('true', { ...IN_SHOP, webhookConfiguration: { timeoutSeconds: 5 } }, 'q')], ['p*', 'q*']],
 ])('the webhooks of %s', async (_, documents, expected, settings) => {
   expect(await listWebhooks(documents, settings)).toEqual(expected)
