@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, onTestFinished, vi } from 'vitest'
 import { bundleFunctions } from '#cli/common/build/functions.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { pod, review } from '#test/fakes/review.ts'
