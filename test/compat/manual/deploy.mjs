@@ -4,8 +4,12 @@ import path from 'node:path'
 import { json } from '../harness/answers.mjs'
 import { checkOutputs } from '../harness/checks.mjs'
 import { readYaml } from '../harness/formats.mjs'
+import { createComparison } from '../harness/shape.mjs'
 import { read, work } from '../harness/workspace.mjs'
-import { findMissing } from './setup.mjs'
+import './setup.mjs'
+
+// The key with which deploy asks a Worker is random.
+const findMissing = createComparison({ drawn: /[0-9a-f]{64}/g })
 
 const toUrl = (name) => `https://${name}.lambda-url.eu-central-1.on.aws`
 const print = (value) => `echo '${JSON.stringify(value)}'`
@@ -34,7 +38,7 @@ function createInitRow(target) {
   return [
     `init ${target} --target ${target}${endpoint} --package https://packages.example.com/countersign.tgz -o json`,
     (answer) => ({
-      files: json(answer).files,
+      files: Object.fromEntries(json(answer).files.map((file) => [file, true])),
       scripts: Object.keys(JSON.parse(read(work, target, 'package.json')).scripts),
       ignored: read(work, target, '.gitignore').match(/^[^#\n].*/gm),
     }),

@@ -39,11 +39,10 @@ const REVIEWS = {
   '0.1.0': {
     'a signed image': admits('ivpol', ofFirstRelease('app-1')),
     'an unsigned image': denies('ivpol', ofFirstRelease('unsigned')),
-    'an image with an exception': [
-      { allowed: true },
-      'ivpol/validate/signed',
-      ofFirstRelease('wrong'),
-    ],
+    'an exception to each policy': admits('ivpol', {
+      ...ofFirstRelease('wrong'),
+      metadata: { name: 'batch-1', namespace: 'jobs' },
+    }),
   },
   '0.2.0': { 'a missing image': denies('ivpol', ofImage(`127.0.0.1:${SECOND_PORT}/shop/web:1`)) },
   '0.3.0': {
