@@ -19,7 +19,11 @@ export async function addBundle(story: Story): Promise<void> {
   const key = { file: 'policies.pub' }
   const settings = { url: store.url + PATH, key, onUnavailable: 'deny', refreshSeconds: 10 }
   story.project.edit('countersign.yaml', (config) => config.set('policyBundle', settings))
-  await runAll(story, readBundleCommand())
+  await publishBundle(story)
+}
+
+export async function publishBundle(story: Story, command = 'countersign'): Promise<void> {
+  await runAll(story, readBundleCommand().replace('countersign', command))
   uploadBundle(story)
 }
 

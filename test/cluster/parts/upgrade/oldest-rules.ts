@@ -1,11 +1,11 @@
 import { expect } from 'vitest'
 import { parse } from 'yaml'
-import { readBundleCommand } from '../going-back.ts'
 import { imagesOf } from '../objects.ts'
+import { DEFAULT_DENY } from '../story/default-deny/vendors.ts'
 import type { Story } from '../story/story.ts'
 import { VENDORS } from '../story/workloads.ts'
 import { succeeded } from '../workspace.ts'
-import { uploadBundle, waitForBundle } from './bundle.ts'
+import { publishBundle, waitForBundle } from './bundle.ts'
 import { run, runAll } from './project.ts'
 import { ATTESTED_POLICY, WIDE_EXCEPTION } from './signers.ts'
 
@@ -21,6 +21,9 @@ export function useOldestRules({ project }: Story): void {
       expect(config.deleteIn(key), key.join('.')).toBe(true)
   })
   project.edit(ATTESTED_POLICY, (policy) => expect(policy.deleteIn(SIGNER)).toBe(true))
+  // Unlisted provenance counts only in the webhook of default deny, and each match condition gets another.
+  for (const file of [DEFAULT_DENY, ATTESTED_POLICY])
+    project.edit(file, (policy) => policy.deleteIn(['spec', 'matchConditions']))
   const expression = `request.namespace == '${VENDORS}' && request.name == 'retired'`
   project.write(EMPTIED, {
     apiVersion: 'policies.kyverno.io/v1',
@@ -54,8 +57,7 @@ export async function makeEdits(story: Story): Promise<void> {
 
 /** The new functions first load the bundle that is there, so the command `release` publishes the edits. */
 export async function publishEdits(story: Story, release: string): Promise<void> {
-  await runAll(story, readBundleCommand().replace('countersign', `node '${release}'`))
-  uploadBundle(story)
+  await publishBundle(story, `node '${release}'`)
   await waitForBundle(story)
 }
 
