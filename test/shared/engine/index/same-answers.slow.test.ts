@@ -88,7 +88,7 @@ test('the index changes no verdict, patch, message, log line or event', async ()
         })
       }
     }),
-    { numRuns: scale(40, 20), endOnFailure: true },
+    { numRuns: scale(40), endOnFailure: true },
   )
   tally.expectAllReached()
 })

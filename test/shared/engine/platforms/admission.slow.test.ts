@@ -119,7 +119,10 @@ describeVariants(['verify', 'deny'] as const)('under onMissing: %s', (onMissing)
   })
 
   test('the seal answers for its index, and for no other', async () => {
-    const texts = [asSigner(), defaultDeny()]
+    const texts = [
+      perPlatform(policy(only(VERIFIED)), { 'countersign.dev/signer': 'slsa' }),
+      defaultDeny(),
+    ]
     const [good, other] = [await pushIndex([GOOD, GOOD]), await pushIndex([GOOD, GOOD])]
     const engine = await world.engine(texts, options)
     const { final } = await admit(engine, podWith([good.tagged]))

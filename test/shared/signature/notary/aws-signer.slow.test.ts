@@ -195,7 +195,7 @@ test('verify names the profile, and tells a revocation from an outage', async ()
   const image = await push(bySigner())
   const verify = (state = {}) => {
     arrange(signer, state)
-    return countersign(['verify', image, '--policy', file, '--plain-http'], {
+    return countersign(['verify', image, '--policies', file, '--plain-http'], {
       env: { ...signer.env, DOCKER_CONFIG: folder },
     })
   }
