@@ -13,7 +13,7 @@ export interface Settings {
   cluster?: object
 }
 
-/** A cluster with `replacements` and these documents. A string is the text of a file. Exceptions may apply anywhere. */
+/** A cluster with `replacements` and these documents. A string is the text of a file. Unless the config has `exceptions`, they may apply anywhere. */
 export async function subjectOf(
   documents: readonly (object | string)[],
   { config: members, cluster }: Settings = {},
@@ -24,7 +24,9 @@ export async function subjectOf(
     name: `${at}.yaml`,
     text: typeof each === 'string' ? each : JSON.stringify(each),
   }))
-  const { policies, errors } = await loadPolicies(files, { exceptions: ANY_REACH })
+  const { policies, errors } = await loadPolicies(files, {
+    exceptions: config.exceptions ?? ANY_REACH,
+  })
   if (errors.length > 0) throw new TypeError(JSON.stringify(errors))
   const deployment = await createDeployment(config, policies)
   return { deployment, cluster: config.clusters[0]!, hash: nodeHash }

@@ -375,3 +375,15 @@ test.each<[string, JsonObject, string[]]>([
     found.map((each) => ('policy' in each ? `${each.kind} ${each.policy.name}` : each.kind)),
   ).toEqual(expected)
 })
+
+// biome-ignore format: one row per line
+test.each<[string, string, Change, string]>([
+  ['exempts a Pod in one of its namespaces', "request.namespace in ['lab', 'default']", BAD, SKIPPED],
+  ['exempts none in another', "request.namespace in ['lab', 'bank']", BAD, DENIED],
+  ['leaves its error to the functions in its namespace', "oldObject.metadata.namespace == 'default'", GOOD, DENIED],
+  ['holds up no Pod by its error in another', "oldObject.metadata.namespace == 'lab'", GOOD, SKIPPED],
+])('a central exception %s', async (_, expression, change, outcome) => {
+  const central = { ...exception(expression), metadata: { name: 'e', namespace: 'governance' } }
+  const { send } = await start([WEB, central], { config: { exceptions: { central: 'governance' } } })
+  expect(await send(change)).toBe(outcome)
+})
