@@ -8,7 +8,7 @@ import type { JsonObject } from '#shared/json.ts'
 import { readAcceptedResponse } from '#shared/tools/apiserver/webhooks/accepted.ts'
 import { pod, review, UID } from '#test/fakes/review.ts'
 import { TOKEN } from './deploy.ts'
-import { type Answer, opened, type Sent, STAGE, type Target } from './targets.ts'
+import { type Answer, formatHashes, opened, type Sent, STAGE, type Target } from './targets.ts'
 import { BEARER, type World } from './world.ts'
 
 const PHASES = ['mutate', 'validate'] as const
@@ -28,6 +28,7 @@ export function contract(
       target().send(phase, at(phase, rest), { body })
     const postReview = (phase: Phase, request: Record<string, unknown>, rest = '') =>
       post(phase, JSON.stringify(review(request)), rest)
+    const naming = (names: string) => `${names}/${formatHashes(getWorld().deployment)}`
     const podOf = (...images: string[]) => ({ object: pod(...images) })
 
     describe('probes', () => {
@@ -222,17 +223,21 @@ export function contract(
       test('are decided by what is attested about an image, sealed by mutate or not', async () => {
         const { images } = getWorld()
         const object = pod(images.built) as JsonObject
-        const mutated = verified(await postReview('mutate', { object }, '/built'), 'mutate')
+        const mutated = verified(await postReview('mutate', { object }, naming('/built')), 'mutate')
         const sealed = applyPatch(object, mutated.patch)
         for (const each of [sealed, object]) {
-          const decided = await postReview('validate', { object: each }, '/built')
+          const decided = await postReview('validate', { object: each }, naming('/built'))
           expect(verified(decided, 'validate')).toMatchObject({ allowed: true })
         }
-        const homemade = await postReview('validate', podOf(images.homemade), '/built')
+        const homemade = await postReview('validate', podOf(images.homemade), naming('/built'))
         expectDenial(homemade, 'validate', 403)
         expect(homemade.text).toContain('it is homemade')
-        const unsigned = images.unsigned.replace('/unsigned', '/built')
-        expectDenial(await postReview('validate', podOf(unsigned), '/built'), 'validate', 403)
+        const unsigned = images.unsigned.replace('/unsigned', naming('/built'))
+        expectDenial(
+          await postReview('validate', podOf(unsigned), naming('/built')),
+          'validate',
+          403,
+        )
       })
 
       test('with a huge seal that nobody made are verified live', async () => {
@@ -245,23 +250,23 @@ export function contract(
         expectDenial(await postReview('validate', { object }), 'validate', 403)
       })
 
-      test('that name a policy which is not loaded are denied in validate, and say why', async () => {
+      test('that name a policy which is not loaded get all policies evaluated, and say why', async () => {
         const { images } = getWorld()
-        const signed = podOf(images.signed)
-        expectDenial(await postReview('validate', signed, '/signed/missing'), 'validate', 403)
+        const unsigned = await postReview('validate', podOf(images.unsigned), '/missing')
+        expectDenial(unsigned, 'validate', 403)
         for (const phase of PHASES) {
-          const { text } = await postReview(phase, signed, '/missing')
-          const { response } = JSON.parse(text)
-          expect(response).toMatchObject({
-            allowed: phase === 'mutate',
-            warnings: [expect.stringContaining('"missing"')],
+          const { text } = await postReview(phase, podOf(images.signed), '/missing')
+          expect(JSON.parse(text).response).toMatchObject({
+            allowed: true,
+            warnings: [expect.stringContaining('run `countersign sync`')],
+            auditAnnotations: { 'image-policy-not-loaded': expect.stringContaining('"missing"') },
           })
         }
       })
 
       test('that name loaded policies, or none between slashes, are evaluated', async () => {
         const { images } = getWorld()
-        for (const rest of ['/signed', '//signed/', '/', '//']) {
+        for (const rest of [naming('/signed'), naming('//signed/'), '/', '//']) {
           const answer = await postReview('validate', podOf(images.unsigned), rest)
           expect(answer.text).toContain('not signed by the release key')
         }

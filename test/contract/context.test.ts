@@ -148,7 +148,7 @@ describe('a cluster with an authority of its own', () => {
     })
     try {
       for (const [policy, said] of SAID) {
-        const response = await fetch(`${lambda.url}${validateUrl(policy)}`, {
+        const response = await fetch(`${lambda.url}${validateUrl(served.deployment, policy)}`, {
           method: 'POST',
           headers: { 'content-type': 'application/json' },
           body,
@@ -187,7 +187,7 @@ describe('a cluster with an authority of its own', () => {
       maxBodyBytes: MAX_BODY_BYTES,
     }
     const app = createApp(deployment, { ...platform, ...changes }, ALL_PHASES)
-    const response = await ask(app, validateUrl('reads'), {
+    const response = await ask(app, validateUrl(deployment, 'reads'), {
       method: 'POST',
       headers: { 'content-type': 'application/json' },
       body,

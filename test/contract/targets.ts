@@ -7,8 +7,10 @@ import { createApp } from '#functions/app.ts'
 import { STAGE_VARIABLE } from '#functions/middleware/metrics.ts'
 import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
 import { startNodeServer } from '#functions/runtimes/node.ts'
+import { type Deployment, getClusterPolicies } from '#shared/deployment/deployment.ts'
 import type { ReviewPhase } from '#shared/engine/types.ts'
 import { LAMBDA_MAX_BODY_BYTES, MAX_BODY_BYTES } from '#shared/limits/review.ts'
+import { formatUrlHashes } from '#shared/policy/url-hashes.ts'
 import { review } from '#test/fakes/review.ts'
 import { ENV, type Served, TOKEN } from './deploy.ts'
 import { awsClient, USES_AWS_CLIENT } from './runtimes/aws-client.ts'
@@ -27,6 +29,7 @@ export interface Answer {
 /** The functions as one runtime serves them. */
 export interface Target {
   send(phase: ReviewPhase, path: string, request?: Partial<Sent>): Promise<Answer>
+  deployment: Deployment
   maxBodyBytes: number
   /** What the functions have logged, where it can be read. */
   lines?: () => readonly string[]
@@ -60,12 +63,20 @@ export function opened(open: () => Promise<Target>): () => Target {
   return () => target
 }
 
-export const validateUrl = (policy: string) => `/v1/prod/${TOKEN}/ivpol/validate/${policy}`
+/** The end of a URL that names policies. Without it the webhook is stale, and gets all policies evaluated. */
+export function formatHashes(deployment: Deployment): string {
+  const cluster = deployment.config.clusters.find(({ name }) => name === 'prod') ?? {}
+  const { policySet } = getClusterPolicies(deployment, cluster, nodeHash)
+  return formatUrlHashes({ policySet, selector: '', labelWebhooks: '' })
+}
+
+export const validateUrl = (deployment: Deployment, policy: string) =>
+  `/v1/prod/${TOKEN}/ivpol/validate/${policy}/${formatHashes(deployment)}`
 
 /** What the validate phase says of an object for one policy: `admitted`, or why it is not. */
 export async function validate(target: Target, policy: string, object: object): Promise<string> {
   const body = JSON.stringify(review({ object }))
-  const { text } = await target.send('validate', validateUrl(policy), { body })
+  const { text } = await target.send('validate', validateUrl(target.deployment, policy), { body })
   return saidIn(text)
 }
 
@@ -96,6 +107,7 @@ async function lambda(world: Served, frontDoor: FrontDoor, node?: string): Promi
       functions.set(phase, running)
       return send(`${running.url}${path}`, sent)
     },
+    deployment: world.deployment,
     maxBodyBytes: LAMBDA_MAX_BODY_BYTES,
     lines: () => [...functions.values()].flatMap(({ lines }) => lines),
     close: async () => {
@@ -108,6 +120,7 @@ async function worker(world: Served): Promise<Target> {
   const { url, close } = await startWorker(world.bundles.worker, { ...ENV, ...world.env })
   return {
     send: (_, path, sent) => send(`${url}${path}`, sent),
+    deployment: world.deployment,
     maxBodyBytes: MAX_BODY_BYTES,
     close,
   }
@@ -127,6 +140,7 @@ async function server(world: Served): Promise<Target> {
   const { port, close } = await startNodeServer({ app, tls, host: '127.0.0.1' })
   return {
     send: (_, path, sent) => send(`https://127.0.0.1:${port}${path}`, sent, tls.ca),
+    deployment: world.deployment,
     maxBodyBytes: MAX_BODY_BYTES,
     lines: () => lines,
     close,
