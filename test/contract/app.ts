@@ -232,7 +232,7 @@ export function contract(
         const homemade = await postReview('validate', podOf(images.homemade), naming('/built'))
         expectDenial(homemade, 'validate', 403)
         expect(homemade.text).toContain('it is homemade')
-        const unsigned = images.unsigned.replace('/unsigned', naming('/built'))
+        const unsigned = images.unsigned.replace('/unsigned', '/built')
         expectDenial(
           await postReview('validate', podOf(unsigned), naming('/built')),
           'validate',
