@@ -10,7 +10,6 @@ export const ADMISSION_SAYS = {
     `exception ${name} expires at ${time} and exempts ${exempt}: make it pass without the exception by then, or ask for an extension`,
   exceptionExpired: (name: string, time: string) => `exception ${name} expired at ${time}`,
   noPullSecret: (name: string) => `pull secret ${name} does not exist`,
-  staleWebhook: (policy: string) => new RegExp(`names "${policy}".*countersign sync`),
   wouldBeChanged: 'would be changed by',
   whose: (attestor: string, image: string) => `(attestor ${attestor}, image ${image})`,
   noReplicas: 'has no replicas',

@@ -26,7 +26,6 @@ export const DRY_RUN_SAYS = {
   notServed: (route: string) => `${route} is not served \\(HTTP 404\\)`,
   validateDown: /the validate function .* does not answer/,
   deployThis: 'deploy this config',
-  deployFirst: 'deploy first',
   enforcing: /the functions have mode: enforce/,
   throttled: /throttles calls \(HTTP 429\).*reserved concurrency/,
   throttledAtAll: /throttles calls/,
