@@ -10,7 +10,7 @@ import { REGISTRIES } from './registries.ts'
 import { RETIRED_KEYS } from './retired.ts'
 import { SECRETS } from './secrets.ts'
 import { REVOCATION, TRUST } from './signatures.ts'
-import { HOST, integer, listBy, set, text } from './values.ts'
+import { checkFields, HOST, type Issue, integer, listBy, set, text } from './values.ts'
 
 const NAMESPACE = text(
   /^(\*|[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)$/,
@@ -49,6 +49,14 @@ const EXCEPTIONS = z.strictObject({
     ),
 })
 
+/** With that entry, an exception of the central namespace would load without any limit. */
+function checkCentral({ central, clusterWide }: Record<string, unknown>): Issue[] {
+  const at = Array.isArray(clusterWide) ? clusterWide.indexOf(central) : -1
+  if (at === -1) return []
+  const message = `lets every exception of the central namespace apply everywhere: remove it, and list those that need that as ${central}/NAME`
+  return [{ path: ['clusterWide', at], message }]
+}
+
 /** Cloud metadata services, which hand out the machine's credentials. Kyverno blocks them too. */
 const METADATA_HOST =
   /^(169\.254\.\d+\.\d+|metadata\.google\.internal|\[fd00:ec2::254\]|\[fe80:.*\])(:\d+)?$/
@@ -82,7 +90,9 @@ export const CONFIG = z
       .describe(
         'Skip documents of kinds that Countersign does not run, with a warning. By default they are errors. Kustomizations and tests need no key.',
       ),
-    exceptions: EXCEPTIONS.exactOptional().describe('Restricts which policy exceptions apply.'),
+    exceptions: EXCEPTIONS.check(checkFields(checkCentral))
+      .exactOptional()
+      .describe('Restricts which policy exceptions apply.'),
     pin: PIN.exactOptional().describe(
       'Where tags are pinned to digests. With pods, the images of a workload are left as written if the same policy pins its Pods. With workloads, Argo CD and Flux cannot apply a manifest that names a tag while the functions are down. Defaults to pods, and to workloads in a cluster that has replacements without tags.',
     ),

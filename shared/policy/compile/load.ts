@@ -270,7 +270,8 @@ class Loader {
     const toKey = ({ exception }: LoadedException) => exception.name
     const { exceptions = {} } = this.#options
     const holders = this.#exceptions.flatMap(({ exception }) => {
-      if (exception.hasExpired || isListedAsWide(exception, exceptions)) return []
+      // An exception that also names its own namespace is in a team's, which must not become central.
+      if (exception.hasExpired || listLimits(exception)?.includes(exception.namespace)) return []
       const scope = findWideScope(exception, this.#policies, exceptions)
       return scope && fitsCentral(exception, scope) ? exception.namespace : []
     })

@@ -118,6 +118,11 @@ describe('parseConfig', () => {
     ['an endpoint that is no text', having('endpoint', ['https://a.example']), ['endpoint']],
     ['no sealing key at all', having('outcomes.key', {}), ['outcomes.key']],
     [
+      'the whole central namespace among the cluster-wide exceptions',
+      having('exceptions', { central: 'governance', clusterWide: ['mesh/sidecar', 'governance'] }),
+      ['exceptions.clusterWide[1]'],
+    ],
+    [
       'both kinds of sealing key',
       having('outcomes.key', {
         kms: 'awskms:///arn:aws:kms:eu-central-1:111122223333:alias/x',

@@ -185,6 +185,19 @@ describe('the central namespace', () => {
     expect([...advised]).toEqual(['exceptions: { central: "b" }'])
   })
 
+  test.each([
+    ['the exception names it too', [exception('bank/waiver', FOR_TWO)], ''],
+    [
+      'more such exceptions are listed in another',
+      ['shop/waiver', 'governance/a', 'governance/b'].map((key) => exception(key, FOR_TWO)),
+      'exceptions: { clusterWide: [governance/a, governance/b] }\n',
+    ],
+  ])("is not advised for a team's namespace if %s", async (_, exceptions, keys) => {
+    const { said } = await createProject([FORBIDS, ...exceptions], keys).readAdvice()
+    expect(said).toContain('but applies in the namespaces bank, lab')
+    expect(said).not.toContain('central')
+  })
+
   test("takes a team's exception for other namespaces, under a free name that the cluster lists", async () => {
     const there = exception('governance/waiver', when('request.namespace == "other"'))
     const own = exception('shop/waiver', FOR_TWO)

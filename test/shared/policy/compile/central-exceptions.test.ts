@@ -63,7 +63,7 @@ describe('an exception in the central namespace', () => {
   // biome-ignore format: one row per line
   test.each<[string, string, string[], ExceptionOptions]>([
     ['shop', 'exceptions.namespaces lacks that namespace', [IN_SHOP], { namespaces: ['lab'] }],
-    ['shop', 'it has a limit, and is listed too', [IN_SHOP], { clusterWide: ['governance'] }],
+    ['shop', 'it has a limit, and is listed too', [IN_SHOP], { clusterWide: ['governance/waiver'] }],
     ['everywhere', 'it has no limit, and is listed', ['true'], { clusterWide: ['governance/waiver'] }],
     ['refused', 'another namespace is the central one', [IN_SHOP], { central: 'shop' }],
   ])('has the reach %s if %s', async (reach, _, conditions, options) => {
