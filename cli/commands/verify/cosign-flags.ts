@@ -28,7 +28,7 @@ const REFUSED: readonly (readonly [flags: string, advice: string])[] = [
   ['--payload --signature --sct', 'attach the signature to the image in its registry'],
   [
     '--policy',
-    "Rego and CUE are not evaluated. Write that file's conditions as validations of a policy, with extractPayload, and use --policies: see docs/guides/sbom.md",
+    'give a file of policies with --policies. Rego and CUE are not evaluated, so write their conditions as validations of a policy, with extractPayload: see docs/guides/sbom.md',
   ],
   ['--private-infrastructure', 'use --insecure-ignore-tlog'],
   ['--sk --slot', 'export the key with `cosign public-key --sk`, and use --key'],

@@ -90,7 +90,7 @@ export function explainIssuer(issuer: string): string | undefined {
 }
 
 /** Drops what people get wrong in an issuer: capitals, the scheme, spaces and a last slash. */
-export function simplifyUrl(url: string): string {
+function simplifyUrl(url: string): string {
   return url.toLowerCase().replaceAll(/^\s*(https?:\/\/)?|[/\s]+$/g, '')
 }
 
@@ -208,6 +208,6 @@ function findGlobStar(pattern: string): string | undefined {
   return /(\\\.|[\w/@:-])\*(?!\(|\.[*+])/.exec(plain)?.[1]
 }
 
-export function namesNothing(outline: string): boolean {
+function namesNothing(outline: string): boolean {
   return outline !== '^$' && !/[\p{L}\p{N}]/u.test(outline.replace(/^\^?https?:/, ''))
 }

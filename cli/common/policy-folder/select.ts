@@ -17,9 +17,7 @@ import { compareWithKustomizations } from './kustomizations.ts'
 import { buildsForTest, describesTest, findFolderTests, listTestFiles } from './tests.ts'
 
 export interface FolderOptions extends LoadOptions {
-  /**
-   * No config deploys these files, so nothing has to be loaded that clusters do not get.
-   */
+  /** No config deploys these files, so nothing has to be loaded that clusters do not get. */
   isOutsideProject?: boolean
   /** True for a file that the command reads by another way. It takes a real path. */
   isRead?: (real: string) => boolean
