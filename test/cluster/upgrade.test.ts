@@ -86,7 +86,7 @@ async function deployRelease(story: Story): Promise<void> {
 const finishUpgrade = (story: Story) => follow(story, listAfter(DEPLOY, UPGRADE))
 
 async function deleteRetiredKey(story: Story): Promise<void> {
-  const lint = () => follow(story, [`${LINT} --strict`])
+  const lint = () => follow(story, [LINT])
   expect(await lint()).toContain(RETIRED_KEYS)
   story.project.edit('countersign.yaml', (config) => config.delete('defaults'))
   expect(await lint()).not.toContain(RETIRED_KEYS)

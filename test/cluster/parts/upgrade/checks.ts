@@ -146,7 +146,7 @@ export async function readStored({
   const webhooks: object[] = []
   for (const phase of ['mutating', 'validating']) {
     const where = `${ADMISSION}/${phase}webhookconfigurations?labelSelector=countersign.dev/cluster`
-    for (const { metadata, webhooks: own } of (await get(where)).items)
+    for (const { metadata, webhooks: own = [] } of (await get(where)).items)
       webhooks.push(...own.map((each: object) => ({ ...each, generation: metadata.generation })))
   }
   const rules: Rule[] = (await get(ROLE)).rules

@@ -1,5 +1,4 @@
 import { expect } from 'vitest'
-import { parse } from 'yaml'
 import { imagesOf } from '../objects.ts'
 import { DEFAULT_DENY } from '../story/default-deny/vendors.ts'
 import type { Story } from '../story/story.ts'
@@ -40,19 +39,22 @@ export function useOldestRules({ project }: Story): void {
 /** Makes the edits that `lint` names, and keeps the templates pinned. */
 export async function makeEdits(story: Story): Promise<void> {
   const { project } = story
-  const { code, stdout, stderr } = await run(story, 'countersign lint')
-  const named = stdout + stderr
-  expect(code, named).toBe(1)
-  for (const text of [`clusterWide: [${WIDE_EXCEPTION}]`, EMPTIED, ATTESTED_POLICY, SIGNER.at(-1)])
-    expect.soft(named).toContain(text)
+  async function expectNamed(exitCode: number, ...texts: string[]): Promise<void> {
+    const { code, stdout, stderr } = await run(story, 'countersign lint')
+    expect.soft(code, stdout + stderr).toBe(exitCode)
+    for (const text of texts) expect.soft(stdout + stderr).toContain(text)
+  }
 
+  await expectNamed(1, `clusterWide: [${WIDE_EXCEPTION}]`, EMPTIED)
   project.remove(EMPTIED)
-  const [{ name }] = parse(project.read(ATTESTED_POLICY)).spec.attestations
-  project.edit(ATTESTED_POLICY, (policy) => policy.setIn(SIGNER, name))
   project.edit('countersign.yaml', (config) => {
     config.setIn(['exceptions', 'clusterWide'], [WIDE_EXCEPTION])
     config.set('pin', 'workloads')
   })
+
+  // Only policies that load are checked against default deny.
+  await expectNamed(0, ATTESTED_POLICY, 'countersign.dev/signer: provenance')
+  project.edit(ATTESTED_POLICY, (policy) => policy.setIn(SIGNER, 'provenance'))
 }
 
 /** The new functions first load the bundle that is there, so the command `release` publishes the edits. */

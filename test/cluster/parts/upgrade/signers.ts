@@ -14,7 +14,7 @@ import { POLICY } from '../story/project.ts'
 import { translateRules } from '../story/steps/migrating.ts'
 import type { Story } from '../story/story.ts'
 import { OWN, VENDORS } from '../story/workloads.ts'
-import { addBundle, publishBundle } from './bundle.ts'
+import { addBundle } from './bundle.ts'
 import { DEPLOY, runAll, waitUntilInForce } from './project.ts'
 
 /** The workload whose vendor signs nothing, and attests its provenance. */
@@ -109,12 +109,10 @@ export async function writeProject(story: Story): Promise<void> {
 
 /** Deploys that project with a bundle, and gives every workload a Pod that has met its functions. */
 export async function protectCluster(story: Story): Promise<void> {
-  await addBundle(story)
+  // A bundle names the endpoint, which only the first deployment records.
   await runAll(story, DEPLOY)
-  // A bundle names the endpoint, which the first deployment has recorded.
-  await publishBundle(story)
-  await story.project.recycle()
-  await runAll(story, 'countersign sync')
+  await addBundle(story)
+  await runAll(story, DEPLOY, 'countersign sync')
   await waitUntilInForce(story)
   await story.replacePods(story.workloads)
 }
