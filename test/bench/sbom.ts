@@ -74,7 +74,7 @@ function peak(): number {
 async function sendTogether(pods: readonly string[]): Promise<string> {
   const port = await freePort()
   const url = `http://127.0.0.1:${port}`
-  const args = [CLI, 'serve', '--plain-http', '--host=127.0.0.1', `--port=${port}`]
+  const args = [CLI, 'serve', '--behind-proxy', '--listen=127.0.0.1', `--port=${port}`]
   const server = spawn(process.execPath, ['--max-old-space-size=512', ...args], {
     cwd: workspace.folder,
     env,

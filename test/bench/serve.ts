@@ -69,7 +69,7 @@ type Read = (server: Server) => Promise<number>
 
 /** The flags are in the spellings that every release knows. */
 function start(workspace: Workspace, [node, cli]: [string, string], { env }: Reference) {
-  const args = [cli, 'serve', '--config=countersign.yaml', '--plain-http', '--port=0']
+  const args = [cli, 'serve', '--config=countersign.yaml', '--behind-proxy', '--port=0']
   const running = workspace.start(node, args, { env })
   return new Promise<Server>((resolve, reject) => {
     const findPort = (text: string) => {

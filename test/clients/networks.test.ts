@@ -264,7 +264,7 @@ describeSigning('a network whose only way out is tinyproxy', ['tinyproxy'], () =
   test('serve does not start with an invalid proxy address', async () => {
     const env = { ...envOf(`a:${PASSWORD}@:x`), SEAL: Buffer.alloc(32).toString('base64') }
     const { code, stdout, stderr } = await run(
-      'serve --config countersign.yaml --plain-http --port 0',
+      'serve --config countersign.yaml --behind-proxy --port 0',
       env,
     )
     expect([code, stdout + stderr]).toEqual([2, expect.stringContaining(NETWORK_SAYS.invalidProxy)])

@@ -358,7 +358,14 @@ describe.skipIf(['promtool', 'systemd-analyze'].some(isMissing))('serve as a pro
 
   test('workers that cannot listen end the start with one message', async () => {
     const { port } = new URL((await start()).origin)
-    const args = [...BUILT, 'serve', ...FILES, '--workers=2', '--host=127.0.0.1', `--port=${port}`]
+    const args = [
+      ...BUILT,
+      'serve',
+      ...FILES,
+      '--workers=2',
+      '--listen=127.0.0.1',
+      `--port=${port}`,
+    ]
     expect(await workspace.run('env', [`SEAL=${SEAL}`, ...args])).toEqual({
       code: 2,
       stdout: '',

@@ -146,7 +146,7 @@ describeSigning('what sign and attest write with a key file', ['oras', 'script']
         const publicKey = readFileSync(path.join(workspace.folder, 'P-256.pub'), 'utf8')
         const source = `$&\n        source: {repository: "${env.COSIGN_REPOSITORY}"}`
         workspace.write('policy.yaml', renderPolicy({ publicKey }).replace('cosign:', source))
-        await passes(countersign(`verify ${image} --policy policy.yaml`))
+        await passes(countersign(`verify ${image} --policies policy.yaml`))
         // cosign looks for bundles in another repository from 3.1 on.
         if (layout === 'tag') await passes(cosign(3, `verify ${image} ${UNLOGGED}`, env))
         await expectVerdict(image, 'P-256.pub', layout, false)

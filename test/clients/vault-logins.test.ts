@@ -151,7 +151,7 @@ describe.skipIf(['vault', 'etcd', 'kube-apiserver', 'kubectl'].some(isMissing))(
       })
     }
 
-    const SERVE = 'serve --plain-http --host 127.0.0.1 --port 0 --shutdown-delay 0'
+    const SERVE = 'serve --behind-proxy --listen 127.0.0.1 --port 0 --shutdown-delay 0'
 
     async function start(line: string, login: object, env: object = {}) {
       const stop = new AbortController()

@@ -99,7 +99,7 @@ describe.skipIf(MISSING.length > 0)('the built-in library in an API server', () 
   async function deploy(name: string, action: string, lastBreach: Manifest) {
     const params = Object.entries(name === 'good-practices' ? PARAMS : {})
     const flags = params.map(([key, list]) => `--param=${key}=${list}`)
-    flags.push(`--namespace=${name}`, '--namespace=break-glass', `--action=${action}`)
+    flags.push(`--only-namespace=${name}`, '--only-namespace=break-glass', `--action=${action}`)
     const { out } = await countersign(['library', name, ...flags])
     expect(succeeded(await plane.kubectl('apply -f -', out)).stderr).toBe('')
     const last = `countersign-${findLibrary(name).controls.at(-1)?.name}`

@@ -164,7 +164,7 @@ export function startFunctions(
   const pem = (name: 'cert' | 'key') => workspace.write(`functions/${name}.pem`, tls[name])
   return serveLogged(workspace, port, [
     ...['env', `SEAL=${btoa('s'.repeat(32))}`, process.execPath, CLI, 'serve'],
-    ...['--host=127.0.0.1', `--port=${port}`, '--shutdown-delay=0'],
+    ...['--listen=127.0.0.1', `--port=${port}`, '--shutdown-delay=0'],
     ...[`--tls-cert=${pem('cert')}`, `--tls-key=${pem('key')}`],
   ])
 }

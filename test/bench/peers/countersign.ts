@@ -24,7 +24,7 @@ export async function startCountersign(ground: Ground, node: NodeProgram): Promi
   const pem = (name: 'cert' | 'key') => workspace.write(`${namespace}/${name}.pem`, tls[name])
   const pid = await serveLogged(workspace, port, [
     ...['env', `SEAL_SECRET=${randomBytes(32).toString('base64')}`, node.file, CLI, 'serve'],
-    ...[`--config=${config}`, '--host=127.0.0.1', `--port=${port}`, '--shutdown-delay=0'],
+    ...[`--config=${config}`, '--listen=127.0.0.1', `--port=${port}`, '--shutdown-delay=0'],
     ...[`--tls-cert=${pem('cert')}`, `--tls-key=${pem('key')}`],
   ])
   const name = `Countersign, Node ${node.version}`

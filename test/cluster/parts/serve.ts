@@ -26,7 +26,7 @@ export async function startServe(
   const metricsPort = await freePort()
   const seal = Buffer.alloc(32, 7).toString('base64')
   const metrics = async () => (await call(`http://127.0.0.1:${metricsPort}/metrics`)).text
-  const addresses = ['--host=127.0.0.1', `--port=${port}`, `--metrics-port=${metricsPort}`]
+  const addresses = ['--listen=127.0.0.1', `--port=${port}`, `--metrics-port=${metricsPort}`]
   const { child, ended } = workspace.start('env', [`SEAL=${seal}`, ...command, ...addresses])
   onTestFinished(async () => {
     child.kill('SIGKILL')
