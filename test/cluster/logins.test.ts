@@ -107,7 +107,7 @@ describe.skipIf(MISSING.length > 0 || isMissing('vault'))('the logins of a deplo
       env: { ...AWS_ENV, SEAL, ...variables },
       signal: controller.signal,
     })
-    const line = `serve --config ${config} --host 127.0.0.1 --port ${port} --shutdown-delay 0 --tls-cert ${inside('tls.pem')} --tls-key ${inside('tls.key')}`
+    const line = `serve --config ${config} --listen 127.0.0.1 --port ${port} --shutdown-delay 0 --tls-cert ${inside('tls.pem')} --tls-key ${inside('tls.key')}`
     const ended = run(line.split(' '), io)
     stop = async () => {
       controller.abort()

@@ -152,10 +152,11 @@ describeCluster('reports and Events', () => {
         expect(await reports()).toEqual([])
       }))
 
+    // A trial adds no digest, and no kubelet reports one here, so the audited workloads name theirs.
     test('an admitted Deployment gets one report, which the audit takes over', () =>
       whileAwake(async () => {
         const made = await ns.create(
-          workload('Deployment', images.unsigned.tag, {}, { replicas: 3 }),
+          workload('Deployment', images.unsigned.pinned, {}, { replicas: 3 }),
         )
         const owner = { kind: 'Deployment', name: 'web', uid: made.metadata.uid }
         const result = {
@@ -197,8 +198,8 @@ describeCluster('reports and Events', () => {
       "the audit removes its stale reports, moves to another API, and keeps others' reports",
       FULL_ONLY,
       async () => {
-        await ns.create(workload('Deployment', images.signed.tag))
-        await ns.create(pod(images.signed.tag, { name: 'bare' }))
+        await ns.create(workload('Deployment', images.signed.pinned))
+        await ns.create(pod(images.signed.pinned, { name: 'bare' }))
         await expect.poll(() => ns.list('Pod')).toHaveLength(2)
         const theirs = { apiVersion: REPORT_APIS.openreports.apiVersion, kind: 'Report' }
         await stage.plane.api('POST', reportsPath('openreports'), {
@@ -220,7 +221,7 @@ describeCluster('reports and Events', () => {
     )
 
     test('a namespace that is being deleted is a warning', FULL_ONLY, async () => {
-      await ns.create(pod(images.signed.tag))
+      await ns.create(pod(images.signed.pinned))
       // No namespace controller runs here, so the Pod stays.
       await stage.plane.send('DELETE', `/api/v1/namespaces/${ns.name}`)
       const { code, output } = await audit()
