@@ -1,3 +1,4 @@
+import { getUrlHashes } from '#cli/common/webhooks/url-hashes.ts'
 import { parseConfig } from '#cli/config/parse.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { createApp } from '#functions/app.ts'
@@ -120,11 +121,12 @@ async function startFunction(texts: readonly string[], registry: string) {
   const platform = { env, log, fetch, hash: nodeHash, maxBodyBytes: MAX_BODY_BYTES }
   const deployment = await createDeployment(config, policies)
   const handler = toLambdaHandler(createApp(deployment, platform, ALL_PHASES))
+  const hashes = await getUrlHashes(deployment)
   return (route: string, object: JsonObject) => {
     const request = requestFor(object)
     const event = {
       version: '2.0',
-      rawPath: `/v1/prod/${TOKEN}/${route}`,
+      rawPath: `/v1/prod/${TOKEN}/${route}/${hashes}`,
       rawQueryString: 'timeout=5s',
       headers: { 'content-type': 'application/json' },
       requestContext: { stage: '$default', http: { method: 'POST', sourceIp: '203.0.113.1' } },

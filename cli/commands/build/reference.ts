@@ -6,6 +6,7 @@ import {
   REVIEWED_POLICY,
   toReviewPolicy,
 } from '#cli/common/sample-policies/demo.ts'
+import { getUrlHashes } from '#cli/common/webhooks/url-hashes.ts'
 import { parseConfig } from '#cli/config/parse.ts'
 import { localSigner } from '#cli/emulators/publish/evidence.ts'
 import { pushImage } from '#cli/emulators/publish/image.ts'
@@ -65,9 +66,11 @@ export async function createReference(registry: LocalRegistry): Promise<Referenc
   const request = podRequest({ images, annotations: {}, namespace }, randomUUID())
   const project = await describeProject(pem, registry.host, token)
   const { policies } = await loadPolicies(project.files, {})
+  const deployment = await createDeployment(parseConfig(project.config), policies)
+  const hashes = await getUrlHashes(deployment)
   return {
     project,
-    deployment: await createDeployment(parseConfig(project.config), policies),
+    deployment,
     env: { SEAL: randomBytes(32).toString('base64') },
     pod: {
       apiVersion: 'v1',
@@ -76,7 +79,7 @@ export async function createReference(registry: LocalRegistry): Promise<Referenc
       spec: { containers },
     },
     review: (phase, object) =>
-      event(`ivpol/${phase}/signed-images`, {
+      event(`ivpol/${phase}/signed-images/${hashes}`, {
         apiVersion: 'admission.k8s.io/v1',
         kind: 'AdmissionReview',
         request: { ...request, name: 'web', object },

@@ -6,6 +6,7 @@ import {
   RELEASE_KEY,
   REVIEWED_POLICY,
 } from '#cli/common/sample-policies/demo.ts'
+import { getUrlHashes } from '#cli/common/webhooks/url-hashes.ts'
 import { parseConfig } from '#cli/config/parse.ts'
 import { toDiagnostic } from '#cli/config/policy-files.ts'
 import type { OtherWebhook } from '#cli/emulators/apiserver/server.ts'
@@ -87,6 +88,7 @@ async function deploy(registry: LocalRegistry, kms: KmsEmulator) {
     await createConfig(registry, kms, tokens),
     await compilePolicies(kms, sigstore),
   )
+  const hashes = await getUrlHashes(deployment)
   const certificates = await createDevCertificates({ hosts: ['127.0.0.1'] })
   const built = await buildFunctions(deployment, { certificates, env: ENV })
   const warm = await built.start()
@@ -112,7 +114,7 @@ async function deploy(registry: LocalRegistry, kms: KmsEmulator) {
     /** Sends a CREATE request to the API server. */
     async submit(object: JsonObject, route: Route = {}): Promise<DemoAdmission> {
       const functions = route.cold ? await built.start(route) : warm
-      const webhooks = configureWebhooks(functions, tokens, route)
+      const webhooks = configureWebhooks(functions, tokens, hashes, route)
       const server = createApiServer({ ca: certificates.ca, ...webhooks, now: Date.now, meter })
       try {
         const later = route.later ?? []
@@ -167,12 +169,17 @@ async function createConfig(registry: LocalRegistry, kms: KmsEmulator, tokens: T
 }
 
 /** Returns the webhooks that a cluster would register for the route's policy. */
-function configureWebhooks(functions: RunningFunctions, tokens: Tokens, route: Route) {
+function configureWebhooks(
+  functions: RunningFunctions,
+  tokens: Tokens,
+  hashes: string,
+  route: Route,
+) {
   const { cluster = 'prod-eu', policy = 'signed-images', timeoutSeconds = 10 } = route
   const base = `/v1/${cluster}/${tokens[cluster]}`
   const webhook = (phase: 'mutate' | 'validate') => ({
     name: `${phase}.countersign.dev`,
-    url: `${functions[phase]}${base}/ivpol/${phase}/${policy}`,
+    url: `${functions[phase]}${base}/ivpol/${phase}/${policy}/${hashes}`,
     failurePolicy: 'Fail' as const,
     timeoutSeconds,
   })
