@@ -118,7 +118,8 @@ export class Commands {
     const { folder, configFile } = this.#project
     const { io } = recorder({ env: { ...ENV, HOME: folder, PATH: await this.#installKubectl() } })
     const { config } = next.deployment
-    const job: Job = { io, tools: new Tools(io, folder), configFile, folder, config, args: [] }
+    const [tools, written] = [new Tools(io, folder), { retired: {}, clustersWithoutPin: [] }]
+    const job: Job = { io, tools, configFile, folder, config, written, args: [] }
     const rollout = { findServing: async () => this.#toVersion('serving', serving) } as Rollout
     overrideFetch(this.network.fetch)
     try {
