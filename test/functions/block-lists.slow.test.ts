@@ -60,7 +60,7 @@ describe('a blocked image is an error, which is not remembered,', () => {
     const message = 'OCI manifest found, but accept header does not support OCI manifests'
     return Response.json({ errors: [{ code: 'MANIFEST_UNKNOWN', message }] }, { status: 404 })
   }
-  test.each<[string, Mark, Fault, Partial<Habits>?]>([
+  testVariants<[string, Mark, Fault, Partial<Habits>?]>([
     ...keysOf(FAULTS).map((answer): [string, Mark, Fault] => [
       `after ${answer} for its signature tag`,
       'tag',
@@ -97,7 +97,7 @@ describe('a blocked image is an error, which is not remembered,', () => {
       'dsse',
       { on: /manifests\/sha256:/, answer: lacking('MANIFEST_UNKNOWN') },
     ],
-  ])('%s', async (_, mark, fault, habits = {}) => {
+  ], oneIn(3))('%s', async (_, mark, fault, habits = {}) => {
     const list = mark === 'notary' ? undefined : LIST
     const { admit, fix } = await serveBlockList({ mark, list, habits, faults: [fault] })
     expect(await admit(images[mark].pinned)).toEqual(ERROR)
@@ -139,14 +139,14 @@ describe('a signature is found', () => {
     expect(await admit(images.dsse.tagged)).toBe('blocked')
   })
 
-  test.each<[Mark, Scene['login'] & string, Habits['login'], string | undefined]>([
+  testVariants<[Mark, Scene['login'] & string, Habits['login'], string | undefined]>([
     ['tag', 'nobody', 'none', undefined],
     ['tag', 'nobody', 'none', LIST],
     ['dsse', 'nobody', 'none', LIST],
     ['tag', 'config', 'bearer', LIST],
     ['dsse', 'a pull secret', 'bearer', undefined],
     ['dsse', 'a pull secret', 'basic', LIST],
-  ])('as %s by %s (%s, %s) without a request for evidence', async (mark, login, scheme, list) => {
+  ], oneIn(3))('as %s by %s (%s, %s) without a request for evidence', async (mark, login, scheme, list) => {
     const habits = { login: scheme }
     const { admit, frontEnd } = await serveBlockList({ mark, login, list, habits })
     expect(await admit(images[mark].tagged)).toBe('blocked')
@@ -211,7 +211,7 @@ testVariants(await drawCases(anyWorkingScene, 20, 10), oneIn(3))(
   },
 )
 
-test.each(await drawCases(anyScene, 20, 10))(
+testVariants(await drawCases(anyScene, 20, 10), oneIn(4))(
   'no fault of a registry admits a blocked image: case %#',
   async (scene) => {
     const { admit, fix, frontEnd } = await serveBlockList(scene)

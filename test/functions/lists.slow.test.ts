@@ -160,7 +160,7 @@ describe('a list', () => {
     expect(await validate()).toContain(said)
   })
 
-  test('names the limit that as many Pods exceed on a Worker', async () => {
+  test('names the limit that as many Pods exceed on a Worker', FULL_ONLY, async () => {
     const spec = requiring("resource.List('v1', 'pods', '').items.size() > 0")
     const validate = await serve(spec, { maxClusterMemoryBytes: MAX_WORKER_CLUSTER_MEMORY_BYTES })
     expect(await validate()).toContain(

@@ -1,5 +1,5 @@
 import { generateKeyPairSync } from 'node:crypto'
-import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { describeVariants, oneIn } from '#test/runner/variants.ts'
 import { useWorld, world } from '#test/shared/engine/attestations/setup.ts'
 import { type Scene, startInstance } from './round-trips-setup.ts'
@@ -201,7 +201,7 @@ test('a token that has run out is renewed without a challenge', async () => {
   await expectTrips('token > tag', (onCall) => mutate(tag, onCall))
 })
 
-describe.each(['tag', 'bundle', 'attestation tag', 'notary'] as const)(
+describeVariants(['tag', 'bundle', 'attestation tag', 'notary'] as const)(
   'beside a good %s',
   (signed) => {
     test.each([

@@ -4,6 +4,7 @@ import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { packageVersion } from '#cli/common/package.ts'
 import { hashOf } from '#test/fakes/review.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { testVariants } from '#test/runner/variants.ts'
 import { countersign } from '../harness.ts'
 
@@ -42,7 +43,7 @@ describe('init --target', () => {
       ],
       ['server --endpoint https://[::1]:8443', `${LOCAL} package.json values.yaml`, 'countersign'],
     ],
-    ([target]) => /^(terraform|server)/.test(target),
+    ([target]) => target === 'terraform',
   )('%s writes what that needs beside the files of a repository', async (target, own, tools) => {
     await writeFile(inside('README.md'), 'mine')
     await writeFile(inside('.gitignore'), 'mine')
@@ -85,7 +86,7 @@ describe('init --target', () => {
     expect(await read('COUNTERSIGN.md')).toContain(upgrade)
   })
 
-  test('says that nothing checks a server that is restarted by hand', async () => {
+  test('says that nothing checks a server that is restarted by hand', FULL_ONLY, async () => {
     // With a package to pin, nothing has to be packed.
     await init(
       '--target server --endpoint https://admission.shop.test --package https://files.test/a.tgz',
@@ -95,7 +96,7 @@ describe('init --target', () => {
     )
   })
 
-  test('keeps a given packed file in the project', async () => {
+  test('keeps a given packed file in the project', FULL_ONLY, async () => {
     await writeFile(inside('given.tgz'), 'packed')
     const options = ['--target', 'cloudflare', '--package', inside('given.tgz')]
     const { out } = await countersign(['init', inside('new'), ...options])

@@ -2,6 +2,7 @@ import { gzipSync } from 'node:zlib'
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { eventWith } from '#test/fakes/sink.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { countersign } from '../harness.ts'
 import { readBytes, streamOf } from './report-logs.ts'
@@ -79,11 +80,11 @@ describe('events are read', () => {
   })
 
   const many = Array.from({ length: 9000 }, () => first)
-  testVariants<[string, () => string]>([
+  test.each<[string, () => string]>([
     ['filter-log-events', () => pretty({ events: many.map(logged) })],
     ['Insights', () => json(insights(many))],
     ['Firehose', () => many.map((line) => batch(line)).join('')],
-  ])('from megabytes of %s, whose missing end is noticed', async (_, write) => {
+  ])('from megabytes of %s, whose missing end is noticed', FULL_ONLY, async (_, write) => {
     const text = write().trimEnd()
     const whole = await readBytes(text)
     expect([whole.events.length, whole.errors]).toEqual([many.length, []])
@@ -124,7 +125,7 @@ describe('what cannot be read is told', () => {
     }
   })
 
-  test('a line that is cut anywhere, and the lines around it are kept', async () => {
+  test('a line that is cut anywhere, and the lines around it are kept', FULL_ONLY, async () => {
     for (let length = 1; length < second.length; length++) {
       const cut = second.slice(0, length)
       expect(await readBytes(`${first}\n${cut}\n${log}`), cut).toMatchObject({

@@ -4,6 +4,7 @@ import { readBlocks } from '#test/cluster/parts/guide.ts'
 import { runningPod } from '#test/fakes/running.ts'
 import { PROVENANCE } from '#test/fakes/signed-referrer.ts'
 import type { PushedImage } from '#test/fakes/world.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { blockUnder, patternOf, readPage } from '../pages.ts'
 import { deploy, toDeployment, toPod } from './cluster.ts'
 import { DEFAULT_DENY, inDays, type Project, SIGNER, startProjects } from './project.ts'
@@ -80,7 +81,7 @@ test('an exception for every namespace loads only once the config lists it', asy
   expect(await (await deploy(project)).listAdmitted(images, 'lab')).toEqual([...SIGNED, 'stranger'])
 })
 
-test('the printed exception admits its image, also while the registry is down', async () => {
+test('the printed exception admits its image, also while the registry is down', FULL_ONLY, async () => {
   const heading = 'Print the exception for an image without a signer'
   const project = createProject()
   project.write('redis.yaml', toDeployment(stranger.tagged))
@@ -128,7 +129,7 @@ test.each([
   },
 )
 
-test('a required scan adds no trust, and annotated provenance does', async () => {
+test('a required scan adds no trust, and annotated provenance does', FULL_ONLY, async () => {
   const PAGE = 'known-signers.md'
   const unscanned = await world.push('shop/unscanned', ['release'])
   const built = await world.push('builder/app', [])
@@ -164,7 +165,7 @@ test('a required scan adds no trust, and annotated provenance does', async () =>
   expect(await (await deploy(project)).listAdmitted({ built, stranger })).toEqual(['built'])
 })
 
-test('default deny for one namespace leaves the signers checked in all', async () => {
+test('default deny for one namespace leaves the signers checked in all', FULL_ONLY, async () => {
   const [diff] = readBlocks('known-signers.md', 'Limit default deny to some namespaces', 'diff')
   const project = createProject()
   project.write(DEFAULT_DENY, applyDiff(project.read(DEFAULT_DENY), diff))
@@ -174,7 +175,7 @@ test('default deny for one namespace leaves the signers checked in all', async (
   expect(await listAdmitted(images, 'lab')).toEqual([...SIGNED, 'stranger'])
 })
 
-test('a rotation of the signing key stops no signed image, and then ends the old key', async () => {
+test('a rotation of the signing key stops no signed image, and then ends the old key', FULL_ONLY, async () => {
   const all = { ...images, renewed: await world.push('shop/renewed', ['other']) }
   const [diff] = readBlocks('rotating.md', 'Trust both keys', 'diff')
   const project = createProject()

@@ -3,6 +3,8 @@ import { describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { withMetadata } from '#shared/json/fields.ts'
 import { readBlocks, readSection } from '#test/cluster/parts/guide.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
+import { describeVariants, testVariants } from '#test/runner/variants.ts'
 import { deploy, toPod } from './cluster.ts'
 import { CONFIG, DEFAULT_DENY, inDays, type Project, SIGNER, startProjects } from './project.ts'
 
@@ -27,7 +29,7 @@ describe('"A policy denies too much"', () => {
   const section = readSection(PAGE, 'A policy denies too much')
   const glob = /as `images`, such as `registry.example.com(.*?)`/.exec(section)?.[1]
 
-  test.each<[string, (project: Project) => void, inShop: string[], elsewhere: string[]]>([
+  testVariants<[string, (project: Project) => void, inShop: string[], elsewhere: string[]]>([
     ['no step admits the signed images', () => undefined, SIGNED, SIGNED],
     [
       'an exception admits the denied image in its namespace',
@@ -59,7 +61,7 @@ describe('"A policy denies too much"', () => {
       ['vendor'],
       ['vendor'],
     ],
-  ])('%s', async (_, step, inShop, elsewhere) => {
+  ], (_, at) => [1, 3].includes(at))('%s', async (_, step, inShop, elsewhere) => {
     const project = createProject()
     step(project)
     const { listAdmitted } = await deploy(project)
@@ -69,7 +71,7 @@ describe('"A policy denies too much"', () => {
     ])
   })
 
-  test('Audit in both policies admits their images while the registry is down too', async () => {
+  test('Audit in both policies admits their images while the registry is down too', FULL_ONLY, async () => {
     const project = createProject()
     toAudit(project, SIGNER, DEFAULT_DENY)
     stopRegistry()
@@ -77,7 +79,7 @@ describe('"A policy denies too much"', () => {
     expect(await listAdmitted(images)).toEqual(['signed', 'urgent', 'unsigned', 'stranger'])
   })
 
-  test('on its date, the exception for a glob ends and stops no signed image', async () => {
+  test('on its date, the exception for a glob ends and stops no signed image', FULL_ONLY, async () => {
     const project = createProject()
     letIn(project, `${world.registry.host}${glob}`)
     const { listAdmitted } = await deploy(project, { now: Date.parse(inDays(3)) })
@@ -115,7 +117,7 @@ describe('"A registry is down"', () => {
     expect(await listAdmitted({ written }, 'lab')).toEqual([])
   })
 
-  test('an exception for a tag does not admit a Pod that has a digest, as the page says', async () => {
+  test('an exception for a tag does not admit a Pod that has a digest, as the page says', FULL_ONLY, async () => {
     const project = createProject()
     letIn(project, signed.tagged)
     stopRegistry()
@@ -123,10 +125,10 @@ describe('"A registry is down"', () => {
   })
 })
 
-describe.each([
+describeVariants<[string, () => unknown, string[]]>([
   ['up', () => undefined, SIGNED],
   ['down', stopRegistry, []],
-])('while the registry is %s', (_, setRegistry, verified) => {
+], (_, at) => at === 1)('while the registry is %s', (_, setRegistry, verified) => {
   test('the break-glass label admits any image, and only in its namespace', async () => {
     const [, command = ''] = readBlocks(PAGE, 'Let workloads in now', 'sh')
     const [, key = '', value = ''] = /namespace shop (\S+)=(\S+)/.exec(command) ?? []

@@ -5,6 +5,7 @@ import { workload } from '#test/cluster/parts/objects.ts'
 import { applying, rewriting } from '#test/fakes/pod-mutations.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
 import { createWorld, podWith } from '#test/fakes/world.ts'
+import { describeVariants } from '#test/runner/variants.ts'
 import { AUDIT, createDocuments, start } from './setup.ts'
 
 // Denials as a developer reads them, who has nothing but kubectl.
@@ -56,7 +57,7 @@ test("in an outage, the signer's policy gives the cause, and asking for an excep
   )
 })
 
-describe.each(['verify', 'deny'])('with onMissing: %s, a denial names', (onMissing) => {
+describeVariants(['verify', 'deny'])('with onMissing: %s, a denial names', (onMissing) => {
   const outcomes = { key: { secrets: [{ id: 'a', env: 'SEAL' }] }, onMissing }
 
   test.each<[string, JsonObject, string]>([

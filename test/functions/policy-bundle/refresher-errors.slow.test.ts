@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { MAX_POLICY_BUNDLE_BYTES, POLICY_BUNDLE_TIMEOUT_MS } from '#shared/limits/policy-bundle.ts'
 import type { ObjectStore } from '#test/fakes/object-store.ts'
 import { holdTimers } from '#test/fakes/timers.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { denied, instance, KEY, OTHER_KEY, PLACE, store, useStore } from './refresher-setup.ts'
 import { bundleOf, deploymentOf, forbids, NOW, type SigningOptions, signPayload } from './setup.ts'
 
@@ -251,7 +252,7 @@ describe('a place that does not give a bundle', () => {
     expect(String(told()[0]?.[1]).split('/prod.json')).toHaveLength(2)
   })
 
-  test('and never answers is given up', async () => {
+  test('and never answers is given up', FULL_ONLY, async () => {
     const { put, said, settled, told } = await instance()
     await put('stored')
     store.failures.add({ kind: 'stall' })

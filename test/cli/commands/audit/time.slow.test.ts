@@ -12,6 +12,7 @@ import { runningPod, storedMetadata } from '#test/fakes/running.ts'
 import { SCAN, scanOf } from '#test/fakes/scans.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
 import type { PushedImage } from '#test/fakes/world.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { runs, startAudits, WIDE_EXCEPTIONS } from './setup.ts'
 
@@ -142,7 +143,7 @@ testVariants<[string, object[], object[], object, number[]]>(
   expect(await listHoursLeft(objects, policies, cluster)).toEqual([hours, 0])
 })
 
-test('under default deny, only the policy with the limit is named', async () => {
+test('under default deny, only the policy with the limit is named', FULL_ONLY, async () => {
   const denying = parse(readFileSync('examples/pipeline/policies/default-deny.yaml', 'utf8'))
   const signer = {
     ...RECIPE,
@@ -152,7 +153,7 @@ test('under default deny, only the policy with the limit is named', async () => 
   expect(workloads).toMatchObject([{ findings: [], warnings: [{ policy: 'scanned' }] }])
 })
 
-test('a warning costs no request to the registry', async () => {
+test('a warning costs no request to the registry', FULL_ONLY, async () => {
   const count = async (hours: number) => {
     const pod = podOf(await pushScanned(hours))
     world.registry.requests.length = 0
@@ -196,7 +197,7 @@ test.each([
   expect(report.policies.map((each) => each.hasUnforeseenTime)).toEqual([hasUnforeseenTime])
 })
 
-test('the text is as the guide shows it', async () => {
+test('the text is as the guide shows it', FULL_ONLY, async () => {
   const [shown] = /warning {2}shop[^`]+time\n/.exec(readPage('docs/guides/built-and-scanned.md'))!
   expect((await run(AGEING, { policies: [RECIPE] })).out).toMatch(patternOf(`…${shown}…`))
 })

@@ -12,6 +12,8 @@ import { createList } from '#shared/tools/fleet/rbac/verified-list.ts'
 import { toPlural } from '#shared/tools/plural.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { storedNamespace } from '#test/fakes/running.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { CLUSTERS_SAYS } from '#test/sentences/clusters.ts'
 import { POD_RULE, policyDocument } from '#test/shared/tools/webhook/policies.ts'
 import { countersign } from '../../harness.ts'
@@ -129,7 +131,7 @@ const GP_11 = "ValidatingAdmissionPolicy 'countersign-rbac-wildcards' denied req
 const LIST = 'add prod --with replacements --dry-run'
 
 // biome-ignore format: one row per line
-test.each<[string, string | RegExp, Given?]>([
+testVariants<[string, string | RegExp, Given?]>([
   ['add lab', CLUSTERS_SAYS.needsYes],
   ['add lab', CLUSTERS_SAYS.nothingChanged, { answer: 'n' }],
   ['add --all --dry-run', CLUSTERS_SAYS.sameCluster('alias')],
@@ -157,7 +159,7 @@ test.each<[string, string | RegExp, Given?]>([
   ['remove prod --dry-run', CLUSTERS_SAYS.libraryStays, { objects: [OF_LIBRARY] }],
   ['remove prod --dry-run', '(countersign-baseline-*): to delete the bindings, run `kubectl --context alias delete', { objects: [OF_LIBRARY], entry: { context: 'alias' } }],
   ['remove prod --config-only --yes', CLUSTERS_SAYS.blocksPods],
-])('clusters %s says %s', async (...[line, says, given]) => {
+], oneIn(3))('clusters %s says %s', async (...[line, says, given]) => {
   expect(await run(line, given)).toMatch(says)
 })
 
@@ -184,7 +186,7 @@ test.each([
   expect(CLUSTERS_SAYS.next.exec(said)?.[1], said).toBe(next)
 })
 
-test('the step after clusters add is a commit if Flux applies the webhooks', async () => {
+test('the step after clusters add is a commit if Flux applies the webhooks', FULL_ONLY, async () => {
   const given = { entry: { ...LISTED, kubernetes: '1.36' }, objects: [FROM_FLUX] }
   expect(await run('add prod --with replacements --yes', given)).toMatch(
     /^Next: generate .*--cluster prod`.*commit them for Flux's Kustomization a\.$/m,
@@ -228,7 +230,7 @@ test.each<[string, string, Given, string[]]>([
   expect(said.match(/(?<=^ {2})(set replacements\.tags|\w+ \w+(?= countersign-digests$))/gm) ?? []).toEqual(changes)
 })
 
-test('with the digest map, clusters add does not propose to pin workloads', async () => {
+test('with the digest map, clusters add does not propose to pin workloads', FULL_ONLY, async () => {
   expect(await run(LIST)).not.toContain('pin')
 })
 

@@ -67,7 +67,7 @@ describe('the move of the aliases', () => {
     expect(await project.deploy()).toMatchObject({ code: 2, serving: 'new old', said })
   })
 
-  test('does not move mutate back to a version that cannot say what it accepts', async () => {
+  test('does not move mutate back to a version that cannot say what it accepts', FULL_ONLY, async () => {
     const { project, failCalls, lambda } = await openDeployed('terraform')
     lambda.versions[0] = { id: 'old', invoke: async () => ({ statusCode: 400 }) }
     failCalls(VALIDATE, FAULTS.missingRight)
@@ -95,7 +95,7 @@ describe('the move of the aliases', () => {
     expect(await project.deploy()).toMatchObject(expected)
   })
 
-  test('waits for provisioned instances before it removes the previous rights', async () => {
+  test('waits for provisioned instances before it removes the previous rights', FULL_ONLY, async () => {
     const { project, account, lambda, listServing } = await openDeployed('terraform', {}, OLD_KEY)
     lambda.warmUpReadings = 3
     const seen: string[] = []

@@ -30,7 +30,7 @@ describeVariants(['terraform', 'aws'] as const)('deploy --target %s', (target) =
     expect(account.toolCalls.flatMap((each) => each.args)).not.toContain('--force')
   })
 
-  test('says what an upgrade changes before the tool runs', async () => {
+  test('says what an upgrade changes before the tool runs', FULL_ONLY, async () => {
     const { project } = await openDeployed(target, { key: 'other' }, { claims: '0.10.0' })
     const said = says(/replaces functions of 0\.10\.0, and changes.*Nothing was deployed/s)
     expect(await project.deploy()).toMatchObject({ code: 1, said })
@@ -132,7 +132,7 @@ describeVariants(['terraform', 'aws'] as const)('deploy --target %s', (target) =
       expect(await project.readEndpoint()).toEqual(urls)
     })
 
-    test('checks the build that has the recorded endpoint too', async () => {
+    test('checks the build that has the recorded endpoint too', FULL_ONLY, async () => {
       const { project, account, urls } = await prepare()
       account.beforeTool = async ({ command }) => {
         if (command !== 'npm run' || account.lambda.versions.length === 0) return
@@ -261,7 +261,7 @@ describe('osls', () => {
     ])
   })
 
-  test('packages one time in both runs, and gets --force only under deployCheck: warn', async () => {
+  test('packages one time in both runs, and gets --force only under deployCheck: warn', FULL_ONLY, async () => {
     const { project, account } = await openDeployed('aws')
     await project.deploy()
     const runs = () => account.toolCalls.filter(({ command }) => command === 'osls deploy')
@@ -293,7 +293,7 @@ describe('osls', () => {
     },
   )
 
-  test('has functions without an alias checked after they have the traffic', async () => {
+  test('has functions without an alias checked after they have the traffic', FULL_ONLY, async () => {
     const { project, account } = await openDeployed('aws', { key: 'other' })
     account.tools.settings.hasAliases = false
     expect(await project.deploy()).toMatchObject({ code: 1, said: says(/Serving now.*\$LATEST/) })

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { POD_RULE, validatingDocument } from '#test/shared/policy/documents.ts'
 import {
   anyContainer,
@@ -40,7 +41,7 @@ const denies = (image: string) =>
 const LATEST = `${SHOP}/app:latest`
 
 // biome-ignore format: one row per line
-test.each<[string, object[], string]>([
+testVariants<[string, object[], string]>([
   ['forbids latest', [rule(NOT_LATEST)], admits(LATEST)],
   ['forbids latest by the parsed tag', [rule(everyContainer("image(c.image).tag() != 'latest'"))], admits(LATEST)],
   ['forbids latest unless it has a digest', [rule(everyContainer("c.image.contains('@') || !c.image.endsWith(':latest')"))], admits(LATEST)],
@@ -58,14 +59,14 @@ test.each<[string, object[], string]>([
   ['is about one container of one team', [rule("object.metadata.?labels.team.orValue('') != 'shop' || object.spec.containers.filter(c, c.name == 'main').all(c, !c.image.endsWith(':latest'))")], admits(LATEST)],
   ['applies only to latest', [rule('object.spec.?hostNetwork.orValue(false) == false', { matchConditions: toConditions(anyContainer("c.image.endsWith(':latest')")) })], admits(LATEST, 'matchConditions[0]')],
   ['has an exception for one tag', withException(everyContainer(`!${PRIVILEGED}`), { matchConditions: toConditions(anyContainer(`c.image == '${AGENT}'`)) }), `warning spec.matchConditions[0].expression: the exception applies to ${AGENT} but not to ${AGENT}@sha256:…`],
-])('lint names a ValidatingPolicy that %s, until its advice is followed', async (_, documents, says) => {
+], oneIn(3))('lint names a ValidatingPolicy that %s, until its advice is followed', async (_, documents, says) => {
   const found = await lintNames([pinning(), ...documents])
   expect(found).toEqual([expect.stringContaining(says)])
   expect(await lintNames([pinning(), ...followAdvice(documents, found.join())])).toEqual([])
 })
 
 // biome-ignore format: one row per line
-test.each<[string, object[]]>([
+testVariants<[string, object[]]>([
   ['names a registry', [rule(everyContainer(`c.image.startsWith('${SHOP}/')`))]],
   ['requires a digest', [rule(HAS_DIGEST)]],
   ['requires a digest of the parsed name', [rule(everyContainer('image(c.image).containsDigest()'))]],
@@ -75,7 +76,7 @@ test.each<[string, object[]]>([
   ['lists only images that nothing pins', withException(everyContainer(`c.image in exceptions.allowedImages || !${PRIVILEGED}`), { images: ['other.test/agent:7'] })],
   ['spares Pods', [rule(`object.kind == 'Pod' || ${NOT_LATEST}`)]],
   ['is about another kind', [rule(NOT_LATEST, { matchConstraints: { resourceRules: [{ ...POD_RULE, apiGroups: ['shop.test'], resources: ['tasks'] }] } })]],
-])('lint is silent on a ValidatingPolicy that %s', async (_, documents) => {
+], oneIn(3))('lint is silent on a ValidatingPolicy that %s', async (_, documents) => {
   expect(await lintNames([pinning(), ...documents])).toEqual([])
 })
 

@@ -13,6 +13,7 @@ import {
   UNLOGGED,
   WORKFLOWS,
 } from '#test/fakes/vendors.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { createProject, DENYING, follow, KEY, matching, print, pushAttested } from './printed.ts'
 import { registry, useVendors } from './vendors.ts'
@@ -205,7 +206,7 @@ test("a vendor does not get into the company's policy, and is trusted once its i
   expect(await admits(image, await push(UNLOGGED, 'own/web'))).toEqual([true, false])
 })
 
-test("a new key gets all images of a vendor's policy if the line names them", async () => {
+test("a new key gets all images of a vendor's policy if the line names them", FULL_ONLY, async () => {
   const { run, file, admits } = await print(await push(UNLOGGED), [...KEY, ...images('acme/*')])
   await follow((await run(await push(BY_RSA), [...NEW_KEY, '--add-to', file])).err)
   expect(await admits(await push(BY_RSA, 'acme/db'), await push(UNLOGGED, 'acme/db'))).toEqual([
@@ -275,7 +276,7 @@ test.each([
   },
 )
 
-test('a copy that the config names later is added for all signers', async () => {
+test('a copy that the config names later is added for all signers', FULL_ONLY, async () => {
   const { run, file, addCopy, admits } = await print(await push(UNLOGGED), KEY)
   await run(await push(BY_RSA), [...NEW_KEY, '--add-to', file])
   await addCopy()
@@ -284,7 +285,7 @@ test('a copy that the config names later is added for all signers', async () => 
   expect(await admits(image, await push(BY_RSA, 'copy/shop'))).toEqual([true, true])
 })
 
-test('the guide shows the real output', async () => {
+test('the guide shows the real output', FULL_ONLY, async () => {
   const { run, file, policies } = await print(await push(UNLOGGED), KEY)
   const { err } = await run(await push(BY_RSA), [...NEW_KEY, '--add-to', file])
   const shown = blockUnder(readPage('docs/guides/verifying.md'), 'Add a signer to a policy').output!

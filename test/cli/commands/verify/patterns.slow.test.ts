@@ -15,6 +15,7 @@ import {
   VENDOR_LINES,
   WORKFLOWS,
 } from '#test/fakes/vendors.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { listSeeds } from '#test/runner/random.ts'
 import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { drawPattern } from './drawn-patterns.ts'
@@ -42,7 +43,7 @@ const toFlags = (issuer: string, pattern: string) => [
 const readIdentity = (policy: string) =>
   parse(policy).spec.attestors[0].cosign.keyless.identities[0]
 
-test('no pattern that is accepted or advised matches a stranger, and each matches the signer', () => {
+test('no pattern that is accepted or advised matches a stranger, and each matches the signer', FULL_ONLY, () => {
   const counts = { accepted: 0, completed: 0, narrowed: 0 }
   for (const seed of listSeeds(600)) {
     const { issuer, identity, pattern, strangers } = drawPattern(seed)
@@ -59,7 +60,7 @@ test('no pattern that is accepted or advised matches a stranger, and each matche
   expect(Math.min(...Object.values(counts))).toBeGreaterThan(20)
 })
 
-testVariants(listSeeds(12), oneIn(4))(
+testVariants(listSeeds(12), oneIn(12))(
   'the drawn line %i, or the one that is advised for it, gives a policy without strangers',
   async (seed) => {
     const { issuer, identity, pattern, strangers } = drawPattern(seed)
@@ -127,7 +128,7 @@ test('a line that names its own CA may leave the account open', async () => {
   expect(readIdentity(out), err).toEqual({ issuerRegExp: '^$', subjectRegExp: '^release@.+$' })
 })
 
-test('for a certificate with two names, the advised line has the one that the pattern matches', async () => {
+test('for a certificate with two names, the advised line has the one that the pattern matches', FULL_ONLY, async () => {
   const { run } = await createProject()
   const image = await pushAs(UNKNOWN, 'a@labs.example', ADDRESS)
   const { err } = await run(image, [...toFlags(UNKNOWN, '^builds@'), '--print-policy'])
@@ -166,7 +167,7 @@ test('--add-to gives no more images to an open pattern that is in the policy, an
   })
 })
 
-test('the line for other releases has --add-to if the shell writes the policy into the project', async () => {
+test('the line for other releases has --add-to if the shell writes the policy into the project', FULL_ONLY, async () => {
   const { run, file } = await createProject()
   await writeFile(file, '')
   const flags = [

@@ -20,6 +20,7 @@ import {
   VENDOR_LINES,
   WORKFLOWS,
 } from '#test/fakes/vendors.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { DENYING, KEY, OWN, PATTERN, print } from './printed.ts'
 import { folder, MIRROR, registry, TRUSTED, useVendors, verify, writeProject } from './vendors.ts'
@@ -117,7 +118,7 @@ test.each<[string, Signing, object]>([
   expect(err.includes('requires no transparency log')).toBe(signing === UNLOGGED)
 })
 
-test('--images sets the globs, and one that misses the image is pointed out', async () => {
+test('--images sets the globs, and one that misses the image is pointed out', FULL_ONLY, async () => {
   const globs = ['mirror.example.com/acme/*', 'quay.io/acme/shop:*']
   const { policy, err } = await print(await pushSigned(registry, LOGGED), [
     '--images',
@@ -163,7 +164,7 @@ test('a file that exists is not replaced', async () => {
   expect([code, err]).toEqual([2, expect.stringContaining('root.json exists')])
 })
 
-test('an empty file in the policy folder, as the shell makes for the output, does no harm', async () => {
+test('an empty file in the policy folder, as the shell makes for the output, does no harm', FULL_ONLY, async () => {
   const { config } = await writeProject([...DENYING, ''])
   const flags = [...KEY, '--config', config, '--print-policy']
   const { code, out, err } = await verify(await pushSigned(registry, LOGGED), flags)
@@ -201,7 +202,7 @@ test('for an image that only default deny matches, verify says how to add its si
   })
 })
 
-test('the guide shows the real output', async () => {
+test('the guide shows the real output', FULL_ONLY, async () => {
   const { err } = await print(await pushSigned(registry, byRun()), [
     ...OWNER,
     ...ON_GITHUB,

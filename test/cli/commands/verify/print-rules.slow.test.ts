@@ -14,6 +14,7 @@ import {
   UNLOGGED,
   WORKFLOWS,
 } from '#test/fakes/vendors.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { oneIn, testVariants } from '#test/runner/variants.ts'
 import {
   createProject,
@@ -185,7 +186,7 @@ test.each<[string, SigningRun, SigningRun[]]>([
   },
 )
 
-test('a line that leaves both the address and the issuer open needs only one more try', async () => {
+test('a line that leaves both the address and the issuer open needs only one more try', FULL_ONLY, async () => {
   const { run, printing, admits } = await createProject()
   const flags = [
     PATTERN,

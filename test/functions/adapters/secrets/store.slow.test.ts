@@ -7,6 +7,7 @@ import { ANSWERED, withTimeout } from '#shared/timeout.ts'
 import { minimal } from '#test/cli/config/parse-setup.ts'
 import { type SecretService, startSecrets } from '#test/fakes/secrets.ts'
 import { holdTimers, useHeldTimers } from '#test/fakes/timers.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 
 // Only a read that hangs may time out. The pause after a throttled one is shorter than a second.
 useHeldTimers((ms) => ms >= 1000 && aws.failure !== 'hang')
@@ -324,7 +325,7 @@ describe('while AWS throttles', () => {
     expect(await start().read('C')).toBe('s3cr3t-c')
   })
 
-  test("a new instance whose turn never comes names Parameter Store's switch", async () => {
+  test("a new instance whose turn never comes names Parameter Store's switch", FULL_ONLY, async () => {
     holdTimers((ms) => ms >= 1000 && aws.reads.length <= SECRET_TRIES)
     aws.failure = failure
     expect(await start().read('C')).toMatch(/^SECRET_UNAVAILABLE: .*Throttling.*higher throughput/)

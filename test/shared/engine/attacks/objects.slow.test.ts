@@ -4,6 +4,7 @@ import { toReview } from '#shared/admission/response.ts'
 import { isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
 import { MAX_HOST_CALLS } from '#shared/limits/cel.ts'
 import { callFor, patched, podWith, policyText, requestFor } from '#test/fakes/world.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { scale } from '#test/runner/random.ts'
 import { type Answer, KEYS, knowing, PINNED, useWorld, world } from './setup.ts'
 
@@ -73,7 +74,7 @@ describe('an object of any shape', () => {
     })
   }
 
-  test('is admitted only if every container runs the signed image, and every patch applies', async () => {
+  test('is admitted only if every container runs the signed image, and every patch applies', FULL_ONLY, async () => {
     const engine = await world.engine([policyText(world.keys)], bySigned)
     const junk = fc.jsonValue({ maxDepth: 2 }).map((value) => value as JsonValue)
     const image = fc.oneof(

@@ -25,6 +25,7 @@ import type {
 } from '#shared/signature/types.ts'
 import { createVerifier } from '#shared/signature/verify.ts'
 import { mintRoot, pemOf } from '#test/fakes/pki.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { testVariants } from '#test/runner/variants.ts'
 import { attestorOf, keyPair, NO_KMS, NOW, never, openStage } from '../setup.ts'
 import {
@@ -219,7 +220,7 @@ test.each([
   },
 )
 
-test('of signed referrers in such a list, only the newest of the type is read again', async () => {
+test('of signed referrers in such a list, only the newest of the type is read again', FULL_ONLY, async () => {
   const [image, review] = [await stage.image(), openInstance()]
   for (let at = 1; at <= 6; at++) {
     const annotations = { 'in-toto.io/predicate-type': at < 6 ? VULN : SLSA }

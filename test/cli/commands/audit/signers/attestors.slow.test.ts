@@ -5,6 +5,7 @@ import { keylessSigner } from '#cli/emulators/publish/evidence.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { certificateOf, pasteAttestor, type SigningRun } from '#test/fakes/signers.ts'
 import { admit, type PushedImage, podWith } from '#test/fakes/world.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { oneIn, testVariants } from '#test/runner/variants.ts'
 import {
   audit,
@@ -165,7 +166,7 @@ testVariants<[string, SigningRun, SigningRun[], SigningRun[]]>(
       [{ ref: 'refs/pull/1/merge', trigger: 'pull_request' }],
     ],
   ],
-  (_, at) => at === 0 || at === 4 || at === 7,
+  (_, at) => at === 0,
 )(
   'the attestor for %s admits the next release, and no other signer',
   async (_, first, next, others) => {
@@ -216,7 +217,7 @@ testVariants<[string, SigningRun, SigningRun, string]>(
       'no scheduled rebuild',
     ],
   ],
-  oneIn(3),
+  oneIn(6),
 )('the attestor for %s says that it may deny the next release', async (_, first, next, note) => {
   const out = expect.stringContaining(note)
   expect(await admitsEach(first, [next])).toEqual({ admitsFirst: true, admitted: [false], out })
@@ -251,7 +252,7 @@ test('the attestor for a person is exact', async () => {
   expect(await admits(await push([by('1dev+ci@example.com.test')]))).toBe(false)
 })
 
-test('the releases of a workflow are one identity, and equal names are told apart', async () => {
+test('the releases of a workflow are one identity, and equal names are told apart', FULL_ONLY, async () => {
   const runs = [{}, NEXT, { ref: 'refs/heads/main' }]
   const images = await Promise.all(runs.map((run) => push([byRun({ ...run, ownerId: '1001' })])))
   const { identities } = await list(images.map((image) => podOf(image)))

@@ -18,6 +18,7 @@ import { runningPod } from '#test/fakes/running.ts'
 import { PROVENANCE } from '#test/fakes/signed-referrer.ts'
 import { certificateOf, type SigningRun } from '#test/fakes/signers.ts'
 import { type PushedImage, policyText } from '#test/fakes/world.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { policyDocument } from '#test/shared/policy/documents.ts'
 import {
@@ -144,7 +145,7 @@ testVariants<[string, SigningRun, boolean]>(
   expect(said).toBe(isOnly ? run.ref : undefined)
 })
 
-test('the line that is advised for other releases adds their signer to the written policy', async () => {
+test('the line that is advised for other releases adds their signer to the written policy', FULL_ONLY, async () => {
   const byTag = (version: string) => byRun({ ref: `refs/tags/${version}@api` })
   const [first, second] = [await push([byTag('1.0.0')]), await push([byTag('1.0.0')])]
   const file = path.join(folder, 'written.yaml')
@@ -210,7 +211,7 @@ testVariants<[string, () => string, string, boolean]>(
   },
 )
 
-test('one repository may have signed, attested and unsigned images, and the last are named', async () => {
+test('one repository may have signed, attested and unsigned images, and the last are named', FULL_ONLY, async () => {
   const signed = await push([byRun()])
   const [attested, keyed, unsigned] = await Promise.all(
     ['a', 'b', 'c'].map((tag) => pushBeside(signed, tag)),
@@ -350,7 +351,7 @@ test('a file that exists is not replaced', async () => {
   })
 })
 
-test('a policy has the login that its images were read with', async () => {
+test('a policy has the login that its images were read with', FULL_ONLY, async () => {
   const login = { username: 'robot', password: 'secret' }
   const locked = await startRegistry({ auth: { kind: 'basic', ...login } })
   onTestFinished(() => locked.close())
@@ -482,7 +483,7 @@ test.each(['--default-deny', '--default-deny --signers'])('%s is refused', async
   })
 })
 
-test('the guide shows the real output, and no copy of a policy that the project has', async () => {
+test('the guide shows the real output, and no copy of a policy that the project has', FULL_ONLY, async () => {
   const [own, signed, keyed, unsigned] = [
     await world.push('shop/web', ['release']),
     await world.push('acme/operator', []),

@@ -4,6 +4,7 @@ import { CommandError } from '#cli/common/errors.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { startSecrets } from '#test/fakes/secrets.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { DEPLOY_SAYS } from '#test/sentences/deploy.ts'
 import { createProject } from '../setup.ts'
 import {
@@ -54,71 +55,76 @@ describe('the new version gets traffic', () => {
       /^Checked .* 1 key, 0 stored secrets, 1 registry, and 2 running Pods from 1 of 1 cluster\. No workloads had to be compared\.\nServing now: the new version \(v2\)\.\n$/,
     ],
     [
-      'and what was tried is counted',
-      () => ({ after: good(), pods: ['signed', 'unsigned'] }),
-      PASSES,
-      `^${DEPLOY_SAYS.checked}: ${DEPLOY_SAYS.tried(1, 0, 1, '2')}.*\n${DEPLOY_SAYS.servingNew} `,
-    ],
-    [
-      'if only a policy that audits rejects',
-      () => ({ after: { policies: [signed(), audited({ name: 'trial', attestors: ['other'] })] } }),
-      PASSES,
-      /warning: prod: policy trial rejects/,
-    ],
-    [
-      'if the cluster only audits',
-      () => ({ after: wrongKey({ cluster: { mode: 'audit' } }) }),
-      PASSES,
-      /warning: prod: policy signed rejects/,
-    ],
-    [
-      'if the registry refused the serving one too, also under another policy name',
-      () => ({
-        before: good(REFUSED),
-        after: { policies: [signed({ name: 'renamed' })], ...REFUSED },
-      }),
-      PASSES,
-      /not caused by this deployment: prod: policy renamed cannot verify/,
-    ],
-    [
-      'if the serving one has crashed, whatever is wrong with it',
-      () => ({ after: good(REFUSED), serving: CRASHED }),
-      PASSES,
-      /serving version fails: crashed.*warning: prod: policy signed cannot verify/s,
-    ],
-    [
-      'if the serving one answers no check, and the new one admits all',
-      () => ({ after: good(), serving: TOO_OLD }),
-      PASSES,
-      /does not report its clusters.*replaces functions that do not report their policies/s,
-    ],
-    [
       'if --force accepts its rejections',
       () => ({ after: wrongKey(), isForced: true }),
       PASSES,
       /accepted by --force: prod: policy signed denies Pod shop\/signed/,
     ],
-    [
-      'if no Pod may be listed but nothing changes, and that is said',
-      () => ({ after: good(), pods: null }),
-      PASSES,
-      /prod: no running image was checked: this login may not list Pods.*from 0 of 1 cluster/s,
-    ],
-    [
-      'if its cluster may have only one review at a time',
-      () => ({ after: good({ cluster: { limits: { concurrentReviews: 1 } } }) }),
-      PASSES,
-      /^Comparing .*\nChecked .* 1 running Pod .* Compared 1 workload /,
-    ],
-    [
-      'if its policy covers nothing, and that is said',
-      () => ({
-        after: { policies: [signed({ spec: '  matchImageReferences: [{glob: "ghcr.oi/*"}]' })] },
-      }),
-      PASSES,
-      /policy signed was not checked with a real image/,
-    ],
   ])
+
+  describe('also', FULL_ONLY, () => {
+    testRows([
+      [
+        'and what was tried is counted',
+        () => ({ after: good(), pods: ['signed', 'unsigned'] }),
+        PASSES,
+        `^${DEPLOY_SAYS.checked}: ${DEPLOY_SAYS.tried(1, 0, 1, '2')}.*\n${DEPLOY_SAYS.servingNew} `,
+      ],
+      [
+        'if only a policy that audits rejects',
+        () => ({ after: { policies: [signed(), audited({ name: 'trial', attestors: ['other'] })] } }),
+        PASSES,
+        /warning: prod: policy trial rejects/,
+      ],
+      [
+        'if the cluster only audits',
+        () => ({ after: wrongKey({ cluster: { mode: 'audit' } }) }),
+        PASSES,
+        /warning: prod: policy signed rejects/,
+      ],
+      [
+        'if the registry refused the serving one too, also under another policy name',
+        () => ({
+          before: good(REFUSED),
+          after: { policies: [signed({ name: 'renamed' })], ...REFUSED },
+        }),
+        PASSES,
+        /not caused by this deployment: prod: policy renamed cannot verify/,
+      ],
+      [
+        'if the serving one has crashed, whatever is wrong with it',
+        () => ({ after: good(REFUSED), serving: CRASHED }),
+        PASSES,
+        /serving version fails: crashed.*warning: prod: policy signed cannot verify/s,
+      ],
+      [
+        'if the serving one answers no check, and the new one admits all',
+        () => ({ after: good(), serving: TOO_OLD }),
+        PASSES,
+        /does not report its clusters.*replaces functions that do not report their policies/s,
+      ],
+      [
+        'if no Pod may be listed but nothing changes, and that is said',
+        () => ({ after: good(), pods: null }),
+        PASSES,
+        /prod: no running image was checked: this login may not list Pods.*from 0 of 1 cluster/s,
+      ],
+      [
+        'if its cluster may have only one review at a time',
+        () => ({ after: good({ cluster: { limits: { concurrentReviews: 1 } } }) }),
+        PASSES,
+        /^Comparing .*\nChecked .* 1 running Pod .* Compared 1 workload /,
+      ],
+      [
+        'if its policy covers nothing, and that is said',
+        () => ({
+          after: { policies: [signed({ spec: '  matchImageReferences: [{glob: "ghcr.oi/*"}]' })] },
+        }),
+        PASSES,
+        /policy signed was not checked with a real image/,
+      ],
+    ])
+  })
 })
 
 describe('the deployment is stopped', () => {
@@ -134,28 +140,6 @@ describe('the deployment is stopped', () => {
       ),
     ],
     [
-      'by going from Audit to Deny while an unsigned image runs',
-      () => ({ before: { policies: [audited()] }, after: good(), pods: ['signed', 'unsigned'] }),
-      STOPS_EARLY,
-      /denies Pod shop\/unsigned,/,
-    ],
-    [
-      'by a ValidatingPolicy that denies what runs',
-      () => ({ after: { policies: [signed(), newRule] } }),
-      STOPS_EARLY,
-      /policy vpol:team denies/,
-    ],
-    [
-      'by a removed exception, and says that it and a removed token still hold',
-      () => ({
-        before: { policies: [signed(), EXCEPTION] },
-        after: good({ cluster: { tokens: [hashOf('next')] } }),
-        pods: ['unsigned'],
-      }),
-      STOPS_EARLY,
-      /stay valid.*\n {2}a token of cluster prod\n {2}the exception shop\/legacy\n/,
-    ],
-    [
       'by a registry that refuses it, despite --force',
       () => ({ after: good(REFUSED), isForced: true }),
       STOPS,
@@ -168,46 +152,10 @@ describe('the deployment is stopped', () => {
       /error: prod: the functions cannot use the sealing key/,
     ],
     [
-      'by a typo, despite --force',
-      () => ({ after: { policies: [signed(TYPO)] }, isForced: true }),
-      STOPS,
-      /error: prod: policy signed ends in an error .*contaners/,
-    ],
-    [
       'if it crashes',
       () => ({ after: good(), next: failWith(new VersionDown('v2 has crashed')) }),
       STOPS,
       /error: v2 has crashed/,
-    ],
-    [
-      'if it crashes as the serving one does, despite --force',
-      () => ({ after: good(), serving: CRASHED, next: CRASHED, isForced: true }),
-      STOPS,
-      /error: crashed/,
-    ],
-    [
-      'by an unsigned workload that the serving version cannot be asked about',
-      () => ({ after: good(), serving: TOO_OLD, pods: ['signed', 'unsigned'] }),
-      STOPS_EARLY,
-      /denies Pod shop\/unsigned, which the serving version may admit/,
-    ],
-    [
-      'by a fault that the serving version cannot be asked about',
-      () => ({ after: good(REFUSED), serving: TOO_OLD }),
-      STOPS,
-      /previous version \(v1\)\.\nAny key, token or exception that you have removed stays valid/,
-    ],
-    [
-      'if the new version answers no check either, despite --force',
-      () => ({ after: good(), serving: TOO_OLD, next: TOO_OLD, isForced: true }),
-      STOPS,
-      /error: the functions do not support this check/,
-    ],
-    [
-      'before anything is changed, if the serving version cannot be asked',
-      () => ({ after: good(), serving: failWith(new CommandError('no right')) }),
-      '2',
-      /nothing was deployed.*no right.*deployCheck: warn.*remove it after this deployment.*no finding stops/,
     ],
     [
       'if the new version cannot be asked',
@@ -217,7 +165,70 @@ describe('the deployment is stopped', () => {
     ],
   ])
 
-  test('by a stored secret that both versions lose', async () => {
+  describe('also', FULL_ONLY, () => {
+    testRows([
+      [
+        'by going from Audit to Deny while an unsigned image runs',
+        () => ({ before: { policies: [audited()] }, after: good(), pods: ['signed', 'unsigned'] }),
+        STOPS_EARLY,
+        /denies Pod shop\/unsigned,/,
+      ],
+      [
+        'by a ValidatingPolicy that denies what runs',
+        () => ({ after: { policies: [signed(), newRule] } }),
+        STOPS_EARLY,
+        /policy vpol:team denies/,
+      ],
+      [
+        'by a removed exception, and says that it and a removed token still hold',
+        () => ({
+          before: { policies: [signed(), EXCEPTION] },
+          after: good({ cluster: { tokens: [hashOf('next')] } }),
+          pods: ['unsigned'],
+        }),
+        STOPS_EARLY,
+        /stay valid.*\n {2}a token of cluster prod\n {2}the exception shop\/legacy\n/,
+      ],
+      [
+        'by a typo, despite --force',
+        () => ({ after: { policies: [signed(TYPO)] }, isForced: true }),
+        STOPS,
+        /error: prod: policy signed ends in an error .*contaners/,
+      ],
+      [
+        'if it crashes as the serving one does, despite --force',
+        () => ({ after: good(), serving: CRASHED, next: CRASHED, isForced: true }),
+        STOPS,
+        /error: crashed/,
+      ],
+      [
+        'by an unsigned workload that the serving version cannot be asked about',
+        () => ({ after: good(), serving: TOO_OLD, pods: ['signed', 'unsigned'] }),
+        STOPS_EARLY,
+        /denies Pod shop\/unsigned, which the serving version may admit/,
+      ],
+      [
+        'by a fault that the serving version cannot be asked about',
+        () => ({ after: good(REFUSED), serving: TOO_OLD }),
+        STOPS,
+        /previous version \(v1\)\.\nAny key, token or exception that you have removed stays valid/,
+      ],
+      [
+        'if the new version answers no check either, despite --force',
+        () => ({ after: good(), serving: TOO_OLD, next: TOO_OLD, isForced: true }),
+        STOPS,
+        /error: the functions do not support this check/,
+      ],
+      [
+        'before anything is changed, if the serving version cannot be asked',
+        () => ({ after: good(), serving: failWith(new CommandError('no right')) }),
+        '2',
+        /nothing was deployed.*no right.*deployCheck: warn.*remove it after this deployment.*no finding stops/,
+      ],
+    ])
+  })
+
+  test('by a stored secret that both versions lose', FULL_ONLY, async () => {
     const secrets = await startSecrets()
     onTestFinished(secrets.close)
     secrets.values.set('seal', btoa('s'.repeat(32)))
@@ -259,7 +270,7 @@ describe('under deployCheck: warn, deploy only warns', () => {
   ])
 })
 
-test('a denial counts as new where the serving version cannot be asked about the cluster', async () => {
+test('a denial counts as new where the serving version cannot be asked about the cluster', FULL_ONLY, async () => {
   expect(
     await deploy({
       after: good({ cluster: { pin: 'workloads' } }),

@@ -1,6 +1,7 @@
-import { describe, expect, test } from 'vitest'
+import { describe, expect } from 'vitest'
 import { labelling, rewriting } from '#test/fakes/pod-mutations.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import type { Workload } from './cluster.ts'
 import type { Files } from './files.ts'
 import { openFleet } from './fleet.ts'
@@ -153,7 +154,7 @@ describe('a rewrite', () => {
   ]
   const warning = /warning: (.*): this deployment edits .* new Pods of (.*) will get/
   const unknown = ['east', 'Database shop/db, Deployment shop/meshed']
-  test.each([
+  testVariants<[string, Files, Files, string[] | undefined]>([
     ['that is removed has a warning', cached, {}, unknown],
     ['that is new has no warning', {}, cached, undefined],
     [

@@ -1,6 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { objectsAt, stringsAt } from '#shared/json/fields.ts'
 import { rewriting } from '#test/fakes/pod-mutations.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { validatingDocument } from '#test/shared/policy/documents.ts'
 import { type Files, passHours, start, useWorld, world } from './refresh-setup.ts'
 
@@ -72,7 +74,7 @@ const mirror = (askOrigin: boolean) => {
 describe('while the registry is down, a listed Pod stays listed at every moment', () => {
   const audited = validatingDocument({ validationActions: ['Audit'], failurePolicy: 'Ignore' })
 
-  test.each<[string, () => Files]>([
+  testVariants<[string, () => Files]>([
     ['an exception is added', () => ({ documents: [exempting('vendor'), exempting('urgent')] })],
     [
       'an exception for its own image is added, which ends soon',
@@ -104,7 +106,7 @@ describe('while the registry is down, a listed Pod stays listed at every moment'
   })
 })
 
-test('webhooks that lack an added exception keep getting their entries renewed', async () => {
+test('webhooks that lack an added exception keep getting their entries renewed', FULL_ONLY, async () => {
   const cluster = await startSynced()
   const files = { documents: [exempting('vendor'), exempting('urgent')] }
   await cluster.deploy(files)
@@ -119,7 +121,7 @@ describe('a refresh ends the entries of webhooks that let in more than the funct
   }
   const inShop = { matchConditions: [{ name: 'a', expression: "request.namespace == 'shop'" }] }
 
-  test.each<[string, () => object[]]>([
+  testVariants<[string, () => object[]]>([
     ['the exception is deleted', () => []],
     ['it gets an end', () => [exempting('vendor', { expiresAt: '2030-01-01T00:00:00Z' })]],
     ['it gets a namespace', () => [exempting('vendor', inShop)]],
@@ -153,7 +155,7 @@ test('no entry outlives a change of the copies, which a block list may depend on
   expect(cluster.findHours()).toBe('none')
 })
 
-test('an exception that is not deployed gets no entries, and the refresh says what that means', async () => {
+test('an exception that is not deployed gets no entries, and the refresh says what that means', FULL_ONLY, async () => {
   const cluster = await startSynced()
   const { warnings } = await cluster.refresh({
     documents: [exempting('vendor'), exempting('urgent')],

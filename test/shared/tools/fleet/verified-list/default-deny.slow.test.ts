@@ -3,6 +3,7 @@ import type { JsonObject } from '#shared/json.ts'
 import { HOUR_MS } from '#shared/tools/fleet/verified-list/role.ts'
 import { START } from '#test/fakes/world.ts'
 import { AUDIT, forEvery, PINNING } from '#test/functions/default-deny/setup.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { describeVariants, oneIn, testVariants } from '#test/runner/variants.ts'
 import { useProject } from './default-deny-setup.ts'
 
@@ -58,7 +59,7 @@ describe('signed and exempt workloads come back, and no others', () => {
       ['if a signer is limited to that namespace', [defaultDeny(), acme(inNamespaces('shop'))]],
       ['if a signer of the same webhook has other rules', [defaultDeny(), acme(withPodRules())]],
     ],
-    oneIn(3),
+    oneIn(6),
   )('beside a required scan, %s', async (_, documents) => {
     const back = [...SIGNED, pod(tools.tagged)]
     await expectBack([shop(), scan(), exempt, ...documents], back, FORBIDDEN)
@@ -82,12 +83,12 @@ describe("a signer's policy counts for no entry", () => {
     '!has(object.metadata.labels.tier) || verifyImageSignatures(i, [attestors.project]) > 0',
   )
 
-  test.each<[string, object]>([
+  testVariants<[string, object]>([
     ['with an objectSelector', WEB_TIER],
     ['with a match condition on labels', { matchConditions: ofWebTier }],
     ['that excludes a name', selecting({ excludeResourceRules: [named] })],
     ['that reads labels', { ...readsLabels, validationConfigurations: { required: false } }],
-  ])('%s, since another Pod has the same entry', async (_, spec) => {
+  ], (_, at) => [0, 3].includes(at))('%s, since another Pod has the same entry', async (_, spec) => {
     const other = pod(exporter.pinned)
     const deployed = await openCluster([WEB]).deploy([defaultDeny(), shop(), acme(spec)])
     expect(await deployed.run([WEB, other])).toEqual([true, false])
@@ -108,7 +109,7 @@ describe("a signer's policy counts for no entry", () => {
     await expectBack([defaultDeny(), shop(), acme(spec)], [pod(web.pinned)], [pod(exporter.pinned)])
   })
 
-  test('unless default deny has the same objectSelector', async () => {
+  test('unless default deny has the same objectSelector', FULL_ONLY, async () => {
     const stranded = pod(stranger.pinned, { labels: { tier: 'web' } })
     await expectBack(
       [defaultDeny(WEB_TIER), acme({ ...WEB_TIER, ...timeout(5) })],
@@ -117,7 +118,7 @@ describe("a signer's policy counts for no entry", () => {
     )
   })
 
-  test('if it selects by a label that the functions cannot read, and has a webhook of its own', async () => {
+  test('if it selects by a label that the functions cannot read, and has a webhook of its own', FULL_ONLY, async () => {
     const selector = { matchExpressions: [{ key: 'free', operator: 'DoesNotExist' }] }
     const byLabel = selecting({ namespaceSelector: selector })
     const documents = [defaultDeny(byLabel), shop(byLabel), acme({ ...byLabel, ...timeout(5) })]
@@ -139,7 +140,7 @@ describe('while the registry is down', () => {
   const vendor = acme(OPEN)
   const pods = [pod(exporter.pinned)]
 
-  test.each<[string, object[], boolean]>([
+  testVariants<[string, object[], boolean]>([
     ['an entry stays', [vendor], true],
     ['it outlives a new exception', [vendor, exempting([tools.tagged])], true],
     ['it does not outlive its signer', [], false],
@@ -149,7 +150,7 @@ describe('while the registry is down', () => {
       false,
     ],
     ['nor a change of that signer', [acme({ ...OPEN, attestors: shop().spec.attestors })], false],
-  ])('%s', async (_, later, stays) => {
+  ], (_, at) => [0, 2].includes(at))('%s', async (_, later, stays) => {
     const cluster = openCluster(pods)
     const before = await cluster.deploy([defaultDeny(), shop(), vendor])
     stopRegistry()
@@ -161,7 +162,7 @@ describe('while the registry is down', () => {
 describe('an exempt image', () => {
   const references = [tools.reference, blocked.reference]
 
-  test("comes back if a vendor's repository is a prefix of its name", async () => {
+  test("comes back if a vendor's repository is a prefix of its name", FULL_ONLY, async () => {
     const documents = [defaultDeny(), acme(), exempting([tools.tagged])]
     await expectBack(documents, [pod(tools.tagged), pod(exporter.tagged)], [pod(stranger.pinned)])
   })
@@ -220,7 +221,7 @@ describe('an exempt image', () => {
       )
     })
 
-    test.each<[string, object[], boolean]>([
+    testVariants<[string, object[], boolean]>([
       ['stays listed', [exempt], true],
       [
         'outlives a further image in the exception',
@@ -228,7 +229,7 @@ describe('an exempt image', () => {
         true,
       ],
       ['does not outlive the exception', [], false],
-    ])('%s while the registry is down', async (_, later, stays) => {
+    ], (_, at) => at === 2)('%s while the registry is down', async (_, later, stays) => {
       const cluster = openCluster([pod(unsigned.pinned), pod(web.pinned)])
       await cluster.deploy([...documents, exempt])
       stopRegistry()

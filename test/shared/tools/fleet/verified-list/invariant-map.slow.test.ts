@@ -1,3 +1,4 @@
+// @module-tag full
 import { afterAll, expect, test } from 'vitest'
 import { type OtherWebhook, toReply } from '#cli/emulators/apiserver/server.ts'
 import { parseWebhookPath } from '#functions/middleware/webhook-url.ts'

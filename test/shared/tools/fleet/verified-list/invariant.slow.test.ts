@@ -1,3 +1,4 @@
+// @module-tag full
 import { afterAll, expect, test } from 'vitest'
 import type { Submission } from '#cli/http/submission.ts'
 import { auditClusters } from '#functions/fleet/audit.ts'

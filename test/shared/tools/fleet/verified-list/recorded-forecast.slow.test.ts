@@ -8,6 +8,8 @@ import { readStatus } from '#shared/tools/fleet/status/status.ts'
 import { listStatusCells, listStatusColumns } from '#shared/tools/fleet/status/table.ts'
 import { forecastOutage } from '#shared/tools/fleet/verified-list/forecast/count.ts'
 import { FORECAST_ANNOTATION } from '#shared/tools/fleet/verified-list/role.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { validatingDocument } from '#test/shared/policy/documents.ts'
 import {
   BINDING,
@@ -74,7 +76,7 @@ const validating = (expression: string) => ({
   documents: [validatingDocument({ validations: [{ expression }] })],
 })
 
-test.each<[string, Files, number]>([
+testVariants<[string, Files, number]>([
   ['an image policy', {}, 1],
   ['a ValidatingPolicy that the Pods pass', validating('true'), 1],
   ['one that they fail', validating('has(object.spec.securityContext)'), 0],
@@ -108,7 +110,7 @@ test("the table and the audit's page show the count with its time", async () => 
   expect(JSON.stringify(renderStatus({ exitCode: 0, time: '', clusters: [found] }))).toContain(cell)
 })
 
-test("the count is an upper bound if the cluster's own admission policies were not read", async () => {
+test("the count is an upper bound if the cluster's own admission policies were not read", FULL_ONLY, async () => {
   const cluster = await startSynced()
   cluster.interfere = (request) => (request === 'GET /apis' ? refuse(403) : undefined)
   await cluster.refresh()
@@ -117,7 +119,7 @@ test("the count is an upper bound if the cluster's own admission policies were n
   expect(listStatusCells(found)).toContainEqual(expect.stringMatching(/^up to 1 of 2 at /))
 })
 
-test('a refresh writes the role only for another count, or together with a renewal', async () => {
+test('a refresh writes the role only for another count, or together with a renewal', FULL_ONLY, async () => {
   const cluster = await startSynced()
   const first = await cluster.readCount()
   world.clock.now += 60_000
@@ -132,7 +134,7 @@ test('a refresh writes the role only for another count, or together with a renew
   expect(cluster.listWrites()).toEqual([`PUT ${ROLE}`, `PUT ${ROLE}`])
 })
 
-test('a login that cannot read the webhooks keeps an equal count, and records another as an upper bound', async () => {
+test('a login that cannot read the webhooks keeps an equal count, and records another as an upper bound', FULL_ONLY, async () => {
   const cluster = await startSynced()
   async function refreshAndCount() {
     cluster.interfere = (request) => (request.includes('/admissionreg') ? refuse(403) : undefined)
@@ -168,7 +170,7 @@ describe('status shows no count', () => {
     )
   }
 
-  test.each<[string, (cluster: Cluster) => unknown, Files?]>([
+  testVariants<[string, (cluster: Cluster) => unknown, Files?]>([
     ['if the list has expired', () => passHours(24)],
     ['if the binding is gone', ({ objects }) => objects.delete(BINDING)],
     [
@@ -216,7 +218,7 @@ describe('status shows no count', () => {
         await it.refresh({ config: { registries: { allow: ['other.test'] } } })
       },
     ],
-  ])('%s', async (_, change, files) => {
+  ], (_, at) => [0, 7].includes(at))('%s', async (_, change, files) => {
     const cluster = await startSynced()
     expect(await cluster.readCount()).toMatchObject({ comeBack: 1 })
     await change(cluster)

@@ -6,6 +6,8 @@ import { hashOf } from '#test/fakes/review.ts'
 import { allowTimeout } from '#test/fakes/timers.ts'
 import type { KeyName } from '#test/fakes/world.ts'
 import { configWith, newKey } from '#test/functions/policy-bundle/setup.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { SYNC_SAYS } from '#test/sentences/sync.ts'
 import { policyDocument } from '#test/shared/policy/documents.ts'
 import {
@@ -74,7 +76,7 @@ test('only signed images with a digest are listed, from the previous hour on', a
   expect(cluster.listWrites().filter((each) => each.includes('webhook'))).toEqual([])
 })
 
-test('a second refresh in the same hour writes nothing', async () => {
+test('a second refresh in the same hour writes nothing', FULL_ONLY, async () => {
   const cluster = await startListed()
   await cluster.refresh()
   passHours(0.9)
@@ -93,7 +95,7 @@ describe('two hours after a refresh', () => {
   }
   const otherTokens = { cluster: { tokens: [TOKEN, 'b'.repeat(40)].map(hashOf) } }
 
-  test.each<Row>([
+  testVariants<Row>([
     ['a pass renews', () => undefined, RENEWED],
     ['a new workload is added', addWorkload, [...RENEWED, 'shop 02T13']],
     ['a deleted signature removes', () => deleteSignature('web'), ['db 02T13']],
@@ -213,7 +215,7 @@ describe('two hours after a refresh', () => {
       OLD,
       /belongs to cluster lab/,
     ],
-  ])('%s', async (_, change, entries, error, files) => {
+  ], (_, at) => [0, 2, 8, 10, 14, 18, 22, 26].includes(at))('%s', async (_, change, entries, error, files) => {
     const cluster = await startListed()
     await Promise.all([change(cluster)].flat())
     const { errors } = await cluster.refresh(files)
@@ -244,7 +246,7 @@ test("a controller that lacks a login's variable neither removes nor renews", as
   expect(cluster.listEntries()).toEqual(OLD)
 })
 
-test('a login that verifies nothing keeps failing, although uncovered Pods are listed', async () => {
+test('a login that verifies nothing keeps failing, although uncovered Pods are listed', FULL_ONLY, async () => {
   const cluster = await start({ web: await push('web'), other: 'other.example.com/other:1' })
   fail('web', 403)
   const { errors, warnings } = await cluster.refresh()
@@ -253,7 +255,7 @@ test('a login that verifies nothing keeps failing, although uncovered Pods are l
   expect(cluster.getRules()).toMatchObject([{ resourceNames: ['shop 0= 0= 0='] }])
 })
 
-test('an entry that runs out sets off no alarm, also while the functions are down', async () => {
+test('an entry that runs out sets off no alarm, also while the functions are down', FULL_ONLY, async () => {
   const cluster = await startListed()
   delete cluster.images.web
   passHours(20)
@@ -344,7 +346,7 @@ describe('refreshes at the same time', () => {
     expect([...new Set([...seen, ...cluster.listEntries()])]).toEqual(['db 02T13'])
   })
 
-  test('a slow one gets its revocation in, however often it is overtaken', async () => {
+  test('a slow one gets its revocation in, however often it is overtaken', FULL_ONLY, async () => {
     const cluster = await startListed()
     deleteSignature('web')
     interrupt(cluster, async () => cluster.editRole({}), Number.POSITIVE_INFINITY)
@@ -367,7 +369,7 @@ describe('refreshes at the same time', () => {
     expect(cluster.listEntries()).toEqual(RENEWED)
   })
 
-  test('one that has lost starts over with new verdicts', async () => {
+  test('one that has lost starts over with new verdicts', FULL_ONLY, async () => {
     const cluster = await startListed()
     interrupt(cluster, async () => [deleteSignature('web'), cluster.editRole({})])
     expect(await cluster.refresh()).toMatchObject({ errors: [] })
@@ -399,7 +401,7 @@ describe('the controller', () => {
     expect(cluster.requests.filter((each) => each === 'GET /api/v1/pods')).toHaveLength(1)
   })
 
-  test('reports the time that is left after a refresh that failed', async () => {
+  test('reports the time that is left after a refresh that failed', FULL_ONLY, async () => {
     const cluster = await startListed()
     cluster.isDown = true
     await cluster.refresh()
@@ -439,7 +441,7 @@ describe('the controller', () => {
     expect(cluster.listEntries()).toEqual(['db 02T11'])
   })
 
-  test('goes on refreshing while the webhooks are paused', async () => {
+  test('goes on refreshing while the webhooks are paused', FULL_ONLY, async () => {
     const cluster = await startListed(SYNCING)
     for (const object of cluster.objects.values())
       if (object.webhooks) Object(object.metadata).annotations['countersign.dev/paused'] = 'true'

@@ -9,6 +9,7 @@ import type { RefreshPorts } from '#shared/tools/fleet/verified-list/refresh.ts'
 import { describeEntries } from '#shared/tools/fleet/verified-list/result.ts'
 import type { EntryResult } from '#shared/tools/fleet/verified-list/verdicts.ts'
 import { TOKEN } from '#test/contract/deploy.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import {
   BINDING,
   type Files,
@@ -84,7 +85,7 @@ test('a sync that cannot write the webhooks still removes what the functions hav
   expect(cluster.getRules()).toEqual([])
 })
 
-test('a repair of the webhooks does not wait for the refresh', async () => {
+test('a repair of the webhooks does not wait for the refresh', FULL_ONLY, async () => {
   const cluster = await startSynced()
   await cluster.sync({ cluster: { webhooks: { forceIgnore: true } } })
   expect(cluster.listWrites().map((each) => each.split(' ')[0])).toEqual([
@@ -174,7 +175,7 @@ describe('functions with pinned keys', () => {
   })
 })
 
-test('the functions are called directly if the login may create no dry-run Pod', async () => {
+test('the functions are called directly if the login may create no dry-run Pod', FULL_ONLY, async () => {
   const cluster = await startSynced()
   cluster.interfere = (request) => (/^POST .*pods$/.test(request) ? refuse(403) : undefined)
   const { replacements } = await cluster.sync({}, { step: refreshCluster })
@@ -202,7 +203,7 @@ test.each([
   expect([replacements?.status, cluster.listEntries()]).toEqual(['failed', entries])
 })
 
-test('workloads past the size of the list are named', async () => {
+test('workloads past the size of the list are named', FULL_ONLY, async () => {
   const cluster = await startSynced()
   cluster.editRole({ rules: [] })
   const verify: RefreshPorts['verify'] = async ([list]) => {
@@ -224,7 +225,7 @@ test('workloads past the size of the list are named', async () => {
   expect(again.replacements?.leftOut).toEqual(replacements?.leftOut)
 })
 
-test('every revoked entry is named at once, since the next refresh no longer has it', async () => {
+test('every revoked entry is named at once, since the next refresh no longer has it', FULL_ONLY, async () => {
   const cluster = await startSynced()
   const refresh = async (verdict: EntryResult['verdict']) => {
     const verify: RefreshPorts['verify'] = async ([list]) => {

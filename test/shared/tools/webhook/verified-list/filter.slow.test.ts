@@ -15,6 +15,7 @@ import {
 } from '#shared/tools/webhook/verified-list/filter/patterns.ts'
 import { applying, labelling, rewriting } from '#test/fakes/pod-mutations.ts'
 import { Random } from '#test/generator/random.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { listSeeds } from '#test/runner/random.ts'
 import { covering, DIGEST, exempting, NOW, openFilter, toSpec } from './filter-setup.ts'
 import { ownedPod } from './requests.ts'
@@ -181,7 +182,7 @@ test('the most patterns fit the cost limit for the most images, and larger Pods 
   expect(await findSkipped([EMPTY], [toSpec(most!), toSpec(more!)])).toEqual([true, false])
 })
 
-test('many vendors push no exception out, and keep their exact patterns', async () => {
+test('many vendors push no exception out, and keep their exact patterns', FULL_ONLY, async () => {
   const vendors = Array.from({ length: 48 }, (_, at) =>
     covering([`vendor-${at}.example.com/mesh/tool:*`], {}, `q${at}`),
   )
@@ -241,7 +242,7 @@ test('the advice for an exception that names a digest exempts no other build', a
   expect(images.map((image) => getName([image]) === EMPTY)).toEqual([true, false, false])
 })
 
-test('the pattern of a glob matches every image that the glob matches in some spelling', () => {
+test('the pattern of a glob matches every image that the glob matches in some spelling', FULL_ONLY, () => {
   const HOSTS = ['', 'docker.io/', 'index.docker.io/library/', 'r.io/', 'r.io:443/', 'r.io:5000/']
   const PATHS = ['web', 'web-init', 'shop/web', 'shop/web/web', 'r.io/web', 'test', 'sha256']
   const ENDS = ['', ':latest', ':1', ':web', DIGEST, `:1${DIGEST}`]
@@ -269,7 +270,7 @@ test('the pattern of a glob matches every image that the glob matches in some sp
   expect(matched).toBeGreaterThan(1000)
 })
 
-test('the functions ask no signature of an image that an entry leaves out', async () => {
+test('the functions ask no signature of an image that an entry leaves out', FULL_ONLY, async () => {
   const HOSTS = [
     '',
     '',

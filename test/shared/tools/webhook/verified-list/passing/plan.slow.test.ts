@@ -9,6 +9,8 @@ import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.t
 import { isWithin } from '#shared/tools/webhook/verified-list/list-hash.ts'
 import { NOT_PASSING } from '#shared/tools/webhook/verified-list/passing/condition.ts'
 import { tracing } from '#test/fakes/pod-mutations.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { imagePolicy, type Settings, subjectOf } from '../setup.ts'
 import { exception, matching, named, rule } from './documents.ts'
 
@@ -41,7 +43,7 @@ const TEMPLATES = matching({ apiGroups: ['apps'], resources: ['deployments'] })
 
 describe('a policy that does not qualify is named, and the advice removes the obstacle:', () => {
   // biome-ignore format: one row per line
-  test.each<[string, Files, RegExp, Files]>([
+  testVariants<[string, Files, RegExp, Files]>([
     ['the time', [[rule(TIMED)]], /reads the time in spec.validations\[0\].expression.*: move that check to a policy with evaluation.admission.enabled: false/, [[WEB, rule(TIMED, AUDITED, 'later')]]],
     ['the time in an image policy', [[imagePolicy({ validations: [{ expression: TIMED }] })]], /reads time .*: move that check to a policy with evaluation.admission.enabled: false/, [[imagePolicy(), rule(TIMED, AUDITED, 'later')]]],
     ['the cluster', [[rule('variables.a', named('variables', "has(resource.Get('v1', 'configmaps', 'a', 'b').data)"))]], /reads the cluster in spec.variables\[0\].*: write the value into the policy/, [[rule('variables.a', named('variables', 'true'))]]],
@@ -65,7 +67,7 @@ describe('a policy that does not qualify is named, and the advice removes the ob
     ['the time of a deletion', [[rule(TIMED, DELETING)]], /reads the time .*deletion of Pods.*, or move that check/, [[rule(TIMED, { ...DELETING, ...AUDITED }), rule('true', DELETING, 'q')]]],
     ['the object of a deletion', [[rule(IS_WEB, ALWAYS)]], /reads a field of object.*deletion of Pods.*that read object, and no others.*request.operation == 'DELETE' \|\|$/, [[rule(`request.operation == 'DELETE' || ${IS_WEB}`, ALWAYS)]]],
     ['mutating Pods', [[tracing('m')]], /MutatingPolicy .*templates of Deployments.*all other Pods unchanged/, [[{ ...tracing('m'), spec: { ...tracing('m').spec, ...TEMPLATES } }]]],
-  ])('%s', async (_, before, text, after) => {
+  ], oneIn(4))('%s', async (_, before, text, after) => {
     const said = (await plan(...before)).obstacles.map(({ message, fix }) => `${message}: ${fix}`)
     expect(said).toEqual([expect.stringMatching(text)])
     expect(said.join()).not.toContain('failurePolicy')
@@ -98,7 +100,7 @@ test.each<[string, object[], string[], Settings?]>([
 test.each([
   [4, false],
   [7, true],
-])('%i long policies are too large for kubectl apply: %s', async (count, isNoted) => {
+])('%i long policies are too large for kubectl apply: %s', FULL_ONLY, async (count, isNoted) => {
   const documents = [...'abcdefg'.slice(0, count)].map((name, at) =>
     rule(long(40_000 + at), {}, name),
   )
