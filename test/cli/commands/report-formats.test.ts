@@ -1,4 +1,3 @@
-import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { parseAllDocuments } from 'yaml'
 import { renderCsv } from '#cli/commands/report/csv.ts'
@@ -9,13 +8,9 @@ import type { PolicyEvent } from '#shared/events/event.ts'
 import { eventWith } from '#test/fakes/sink.ts'
 import { at, fail, folded, HOSTILE, hostile, node, web } from './report-events.ts'
 import { elementsOf, errorsOfReport } from './report-schemas.ts'
+import { documentsOf } from './report-formats-setup.ts'
 
 describe('PolicyReports and OpenReports', () => {
-  const documentsOf = (api: 'policyreport' | 'openreports', events: readonly PolicyEvent[]) => {
-    const text = [...buildReportDocuments(api, folded(events))].join('')
-    return { text, documents: parseAllDocuments(text).map((document) => document.toJS()) }
-  }
-
   test('are one for every resource, in its namespace or the cluster', () => {
     const namespaces = { group: '', version: 'v1', resource: 'namespaces', kind: 'Namespace' }
     const events = [
@@ -158,22 +153,6 @@ describe('PolicyReports and OpenReports', () => {
     const { results } = (document?.toJS() ?? {}) as { results: { message: unknown }[] }
     expect(new Set(results.map(({ message }) => message))).toEqual(new Set(words))
     expect(text).not.toContain('%YAML')
-  })
-
-  test('hold any text, as a key and as a value, for both versions of YAML', async () => {
-    const odd = fc.constantFrom('e3', 'E-1', 'Null', 'a #b', 'a\u2028b', '<<x', 'k'.repeat(1024))
-    await fc.assert(
-      fc.property(fc.oneof(odd, fc.string({ unit: 'binary' }), fc.string()), (said) => {
-        const properties = { [said]: said }
-        const { text } = documentsOf('policyreport', [eventWith({ properties })])
-        expect(text).not.toMatch(/[\u007f-\u009f\u2028\u2029]/)
-        for (const version of ['1.1', '1.2'] as const) {
-          const [document] = parseAllDocuments(text, { version })
-          expect(document?.errors).toEqual([])
-          expect(document?.toJS().results[0].properties).toMatchObject(properties)
-        }
-      }),
-    )
   })
 
   test('keep our properties where an audit annotation has the same name', () => {

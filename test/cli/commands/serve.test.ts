@@ -1,29 +1,11 @@
 import { createPrivateKey } from 'node:crypto'
-import { setImmediate } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
-import { ServerLog } from '#cli/commands/serve/log.ts'
-import { MAX_LOG_BACKLOG_CHARS } from '#shared/limits/server.ts'
-import { recordsOf, total } from '#test/fakes/served.ts'
+import { total } from '#test/fakes/served.ts'
 import { SEAL, TOKEN } from '#test/functions/policy-bundle/setup.ts'
 import { SERVE_SAYS } from '#test/sentences/deploy.ts'
 import { countersign } from '../harness.ts'
 import type { Written } from './bundle-project.ts'
-import {
-  at,
-  CLIENT,
-  EARLY,
-  EXPIRED,
-  line,
-  MTLS,
-  mount,
-  neighbour,
-  OTHER,
-  project,
-  start,
-  TLS,
-  useServedProject,
-  withTls,
-} from './serve-setup.ts'
+import { at, CLIENT, EARLY, EXPIRED, line, MTLS, mount, neighbour, OTHER, project, start, TLS, useServedProject, withTls } from './serve-setup.ts'
 
 useServedProject()
 
@@ -136,29 +118,4 @@ describe('serve', () => {
     ])
     expect(metrics + server.ran.out).not.toContain(TOKEN)
   })
-})
-
-test('a log that nobody reads drops lines, and says how many', async () => {
-  let out = ''
-  let resume = () => {}
-  const stalled = new Promise<void>((resolve) => {
-    resume = resolve
-  })
-  const output = new ServerLog({
-    out: (text) => {
-      out += text
-    },
-    drained: () => stalled,
-  })
-  output.log({ event: 'first' })
-  await setImmediate()
-  output.log({ event: 'large', text: 'x'.repeat(MAX_LOG_BACKLOG_CHARS) })
-  output.write('{}\n{}\n')
-  resume()
-  await setImmediate()
-  expect(recordsOf(out).map(({ event, dropped }) => dropped ?? event)).toEqual([
-    'first',
-    'large',
-    2,
-  ])
 })

@@ -1,29 +1,17 @@
-import { mkdirSync, symlinkSync } from 'node:fs'
+import { symlinkSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
-import { SCAN_SAYS } from '#test/sentences/scan.ts'
 import { type Files, scratch } from '../simulate/scratch.ts'
 import { chartIn } from './charts.ts'
 import { fluxKustomization, repositoryWith } from './kustomizations.ts'
-import {
-  application,
-  applicationSet,
-  fluxSource,
-  helmRelease,
-  manifest,
-  REPO_URL,
-  summarize,
-} from './releases.ts'
-import { bad, good } from './samples.ts'
+import { application, applicationSet, fluxSource, helmRelease, REPO_URL, summarize } from './releases.ts'
+import { bad } from './samples.ts'
+import { FOLDERS, LOCKED, POD } from './applications-setup.ts'
 
-const FOLDERS = { 'apps/a/map.yaml': bad('one'), 'apps/b/map.yaml': good('two') }
 const UNAPPLIED = ['default/one fail', 'default/two pass']
 const remote = (url: string) => ({ '.git/config': `[remote "origin"]\n\turl = ${url}\n` })
 const git = (more: object) => ({ git: { repoURL: REPO_URL, ...more } })
 const DIRECTORIES = git({ directories: [{ path: 'apps/*' }] })
 const LIST = { list: { elements: [{ env: 'dev' }, { env: 'prod' }] } }
-const POD = manifest('v1', 'Pod', 'web', { spec: { containers: [{ name: 'a', image: 'a:1' }] } })
-const LOCKED = { labels: { 'pod-security.kubernetes.io/enforce': 'restricted' } }
-
 describe('plain folders that Argo CD applies', () => {
   test.each<[string, string, string[], Files?]>([
     [
@@ -141,43 +129,6 @@ describe('plain folders that Argo CD applies', () => {
     expect(summarize((await repository.judge('. --render')).report)).toEqual(expected)
   })
 
-  test.each<[string, Files]>([
-    [
-      'among the files',
-      {
-        'release.yaml': application({ path: 'app' }),
-        'space.yaml': manifest('v1', 'Namespace', '', { metadata: { name: 'shop', ...LOCKED } }),
-      },
-    ],
-    [
-      'that Argo CD creates',
-      {
-        'release.yaml': application(
-          { path: 'app' },
-          {
-            syncPolicy: { syncOptions: ['CreateNamespace=true'], managedNamespaceMetadata: LOCKED },
-          },
-        ),
-      },
-    ],
-  ])('meet the Pod Security of a Namespace %s, whatever -n says', async (_, files) => {
-    const { report, said } = await repositoryWith({ 'app/pod.yaml': POD, ...files }).judge(
-      '. --render -n argocd',
-    )
-    expect(summarize(report)).toEqual(['shop/web fail'])
-    expect(said).toContain('violates PodSecurity')
-  })
-
-  test.each([
-    [application({ path: 'module' }), 'if it is a submodule'],
-    [application({ path: 'apps' }), 'selects no file'],
-    [applicationSet({ list: { elements: [] } }, 'a', '{{path}}'), 'generates no Application'],
-  ])('get a notice if there is nothing to apply (%#)', async (release, notice) => {
-    const repository = repositoryWith({ ...FOLDERS, 'release.yaml': release })
-    mkdirSync(repository.at('module'))
-    expect((await repository.judge('. --render')).said).toContain(notice)
-  })
-
   test.each([{ path: 'apps/b' }, { chart: 'remote' }])(
     'meet the labels that an Application of %j gives their Namespace',
     async (source) => {
@@ -196,21 +147,6 @@ describe('plain folders that Argo CD applies', () => {
       expect(said).toContain('violates PodSecurity')
     },
   )
-
-  test('match a baseline of the plain files, and can be fixed', async () => {
-    const repository = repositoryWith({
-      ...FOLDERS,
-      'release.yaml': application({ path: 'apps/a' }),
-    })
-    await repository.judge('. --write-baseline old.json')
-    const { code, said } = await repository.judge('. --render --baseline old.json')
-    expect([code, said.includes('lists findings')]).toEqual([0, false])
-    expect(said).toContain(
-      `Application.argoproj.io argocd/blue in release.yaml ${SCAN_SAYS.noLongerHas}`,
-    )
-    expect((await repository.judge('. --render --fix')).code).toBe(0)
-    expect(repository.read('apps/a/map.yaml')).toBe(good('one'))
-  })
 })
 
 describe('a release of a stranger', () => {

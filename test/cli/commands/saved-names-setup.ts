@@ -1,0 +1,1 @@
+export const LINT = 'lint --config @/countersign.yaml'
