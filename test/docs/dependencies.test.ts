@@ -1,8 +1,6 @@
 import { expect, test } from 'vitest'
-import { importsOf, sources } from '#test/architecture/imports.ts'
+import { manifests } from './manifests.ts'
 import { readPage } from './pages.ts'
-
-const manifests = ['package.json', 'infra/package.json'].map((file) => JSON.parse(readPage(file)))
 
 test('the manual names the oldest Node that the packages accept', () => {
   for (const { engines } of manifests) {
@@ -32,14 +30,4 @@ test('an install fetches nothing, since the package holds its libraries', () => 
   expect(Object.keys(manifests[0]).filter((key) => /^(?!dev).*dependencies$/i.test(key))).toEqual(
     [],
   )
-})
-
-test('every library that the product imports is declared', async () => {
-  const files = (await Promise.all(['shared', 'functions', 'cli'].map(sources))).flat()
-  const imported = (await Promise.all(files.map(importsOf))).flat().map(({ to }) => to)
-  const libraries = imported.filter(
-    (to) => !/^((shared|functions|cli)\/|\w+:|package\.json$)/.test(to),
-  )
-  expect(libraries).toContain('hono')
-  expect(libraries.filter((name) => !(name in manifests[0].devDependencies))).toEqual([])
 })

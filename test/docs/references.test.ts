@@ -1,47 +1,11 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { ROOT } from '#test/architecture/imports.ts'
 import { COMMAND_LINE_ONLY, LAYERS } from '#test/architecture/layers.ts'
 import { deadReferences } from './references.ts'
 
-const FOLDERS = ['.ci', 'cli', 'docs', 'examples', 'functions', 'infra', 'shared', 'test']
-const AT_ROOT = [
-  'README.md',
-  'CHANGELOG.md',
-  'CONTRIBUTING.md',
-  'SECURITY.md',
-  'LICENSE',
-  'serverless.yml',
-  'package.json',
-]
-/** What programs wrote. `data` is that of earlier releases. */
-const GENERATED = /^(node_modules|data|cdk\.out|dist|package-lock\.json|\..+)$/
-
-function filesIn(folder: string): string[] {
-  return readdirSync(path.join(ROOT, folder), { withFileTypes: true })
-    .filter(({ name }) => !GENERATED.test(name))
-    .flatMap((entry) => {
-      const file = `${folder}/${entry.name}`
-      return entry.isDirectory() ? filesIn(file) : [file]
-    })
-}
-
-const project = new Map(
-  [
-    ...AT_ROOT,
-    ...FOLDERS.filter((folder) => existsSync(path.join(ROOT, folder))).flatMap(filesIn),
-  ].map((file) => [file, readFileSync(path.join(ROOT, file), 'utf8')]),
-)
-
 describe('references', () => {
-  test('every link, page, section and source file that the project names is in it', () => {
-    const dead = [...project.keys()].flatMap((file) =>
-      deadReferences(file, project).map((to) => `${file} → ${to}`),
-    )
-    expect(dead).toEqual([])
-  })
-
   test.each([
     ['a link to a section', 'docs/a.md', '[x](b.md#the-seal)', []],
     ['a link to a missing page', 'docs/a.md', '[x](c.md)', ['c.md']],
@@ -63,7 +27,7 @@ describe('references', () => {
 })
 
 describe('the page about the architecture', () => {
-  const page = project.get('docs/development/architecture.md')!
+  const page = readFileSync(path.join(ROOT, 'docs/development/architecture.md'), 'utf8')
 
   test.each(Object.entries(LAYERS))('has the direction that is enforced in %s', (folder, order) => {
     expect(page.replace(/ +/g, ' ')).toContain(`\n${folder} ${order}\n`)

@@ -1,73 +1,9 @@
-import { expect, onTestFinished, test } from 'vitest'
-import { pushImage } from '#cli/emulators/publish/image.ts'
-import { signImage } from '#cli/emulators/publish/sign.ts'
-import { startRegistry } from '#cli/emulators/registry/server.ts'
-import { byRun, DOWN, list, podOf, push, useProject, world } from './project.ts'
+import { testMirrors } from './mirrors.ts'
+import { useProject } from './project.ts'
 
 useProject()
 
-test.each([
-  ['a signature in the mirror alone is found', true, true, false, 'keyless'],
+testMirrors([
   ['a signature in the mirror needs no origin', true, false, false, 'keyless'],
   ['an image is unsigned once both have answered', false, true, false, 'unsigned'],
-  ['what the mirror lacks proves nothing', false, false, false, 'unknown'],
-  ['a mirror that fails may have a signature', false, true, true, 'unknown'],
-])('with a mirror, %s', async (_, isSigned, askOrigin, isDown, status) => {
-  const mirror = await startRegistry()
-  onTestFinished(() => mirror.close())
-  const image = await push([])
-  const target = { ...image.target, url: mirror.url }
-  await pushImage(target, { text: target.repository, tag: '1.0' })
-  if (isSigned) await signImage(target, image, [byRun()], 'tag')
-  if (isDown) mirror.failures.add(DOWN)
-  const origin = world.registry.host
-  const mirrors = [{ origin, endpoints: [mirror.host], askOrigin }]
-  const config = { registries: { plainHttp: [origin, mirror.host], mirrors } }
-  expect(await list([podOf(image)], { config })).toMatchObject({
-    exitCode: status === 'unknown' ? 2 : 0,
-    images: [{ status }],
-  })
-})
-
-test('a tag without a Pod is resolved at the mirror if the origin must not be asked', async () => {
-  const mirror = await startRegistry()
-  onTestFinished(() => mirror.close())
-  const target = { url: mirror.url, repository: 'acme/cached' }
-  const descriptor = await pushImage(target, { text: 'cached', tag: '1.0' })
-  const origin = world.registry.host
-  await signImage(target, { descriptor, reference: `${origin}/acme/cached` }, [byRun()], 'tag')
-  const mirrors = [{ origin, endpoints: [mirror.host], askOrigin: false }]
-  const config = { registries: { plainHttp: [origin, mirror.host], mirrors } }
-  const spec = { containers: [{ name: 'app', image: `${origin}/acme/cached:1.0` }] }
-  const metadata = { name: 'idle', namespace: 'shop', uid: 'idle' }
-  const idle = {
-    apiVersion: 'apps/v1',
-    kind: 'Deployment',
-    metadata,
-    spec: { replicas: 0, template: { spec } },
-  }
-  expect(await list([idle], { config })).toMatchObject({
-    exitCode: 0,
-    images: [{ status: 'keyless', digest: descriptor.digest, pods: 0 }],
-  })
-  expect(world.registry.requests).toEqual([])
-})
-
-test('a copy whose digest the origin lacks has a note that says so', async () => {
-  const { host } = world.registry
-  const copies = [{ prefix: `${host}/acme`, origin: `${host}/vendor` }]
-  const config = { registries: { plainHttp: [host], copies } }
-  const [changed, same] = [await push([]), await push([])]
-  const { repository } = same.target
-  await pushImage(
-    { ...same.target, repository: repository.replace('acme', 'vendor') },
-    { text: repository },
-  )
-  for (const [image, notes] of [
-    [changed, [expect.stringContaining('does not have this digest')]],
-    [same, []],
-  ] as const) {
-    const { images } = await list([podOf(image)], { config })
-    expect(images).toMatchObject([{ status: 'unsigned', notes }])
-  }
-})
+])

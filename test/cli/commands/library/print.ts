@@ -1,0 +1,3 @@
+import { scratch } from '../simulate/scratch.ts'
+
+export const print = (line: string) => scratch({}).run(`library ${line}`)
