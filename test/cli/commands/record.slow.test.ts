@@ -1,4 +1,3 @@
-import path from 'node:path'
 import { describe } from 'vitest'
 import { testRoutes } from './record-setup.ts'
 
