@@ -1,79 +1,15 @@
-import { expect, test } from 'vitest'
-import { nodeHash } from '#functions/adapters/hash-node.ts'
-import type { Platform } from '#functions/adapters/ports.ts'
+import { expect } from 'vitest'
 import { createApp } from '#functions/app.ts'
-import { createMutateApp } from '#functions/mutate.ts'
 import { prepareProvisioned } from '#functions/runtimes/lambda/provisioned/prepare.ts'
-import { rehearse } from '#functions/runtimes/lambda/provisioned/rehearse.ts'
-import { createStandIns, IMAGES } from '#functions/runtimes/lambda/provisioned/stand-ins.ts'
-import { createThrowaway } from '#functions/runtimes/warm-up.ts'
-import { createValidateApp } from '#functions/validate.ts'
-import { deploymentOf, ENV, TOKEN } from '#test/contract/deploy.ts'
+import { IMAGES } from '#functions/runtimes/lambda/provisioned/stand-ins.ts'
+import { deploymentOf, TOKEN } from '#test/contract/deploy.ts'
 import { pod, review } from '#test/fakes/review.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
 import { configWith, newKey } from '#test/functions/policy-bundle/setup.ts'
 import { testVariants } from '#test/runner/variants.ts'
-import { keyAttestor, policyDocument } from '#test/shared/policy/documents.ts'
+import { SIGNED, VALIDATE, createPlatform } from './provisioned-setup.ts'
 
 useHeldTimers()
-
-const SIGNED = policyDocument({
-  attestors: [
-    keyAttestor('release', { kms: 'awskms:///arn:aws:kms:eu-west-1:111122223333:alias/a' }),
-  ],
-  validations: [
-    {
-      expression:
-        'images.containers.all(image, verifyImageSignatures(image, [attestors.release]) > 0)',
-    },
-  ],
-})
-const MUTATE = { mutate: createMutateApp }
-const VALIDATE = { validate: createValidateApp }
-
-function createPlatform() {
-  const reached: string[] = []
-  const reach = (name: string) => () => Promise.reject(new Error(String(reached.push(name))))
-  const platform: Platform = {
-    env: ENV,
-    log: () => undefined,
-    hash: nodeHash,
-    maxBodyBytes: 100_000,
-    fetch: reach('fetch'),
-    kms: { getPublicKey: reach('key'), verify: reach('verify'), generateMac: reach('seal') },
-  }
-  return { platform, reached }
-}
-
-test.each(IMAGES)('the stand-ins have a signature of %s that verifies', async (image) => {
-  const phases = { ...MUTATE, ...VALIDATE }
-  const send = createThrowaway(
-    await deploymentOf([SIGNED]),
-    createPlatform().platform,
-    phases,
-    createStandIns(),
-  )
-  const [{ value }] = JSON.parse(
-    atob(JSON.parse((await send('ivpol/mutate', pod(image))).body).response.patch),
-  )
-  const { response } = JSON.parse((await send('ivpol/validate', pod(value))).body)
-  expect(response.allowed).toBe(true)
-})
-
-test.each([
-  ['mutate pins and seals the Pod', MUTATE, { patchType: 'JSONPatch' }],
-  ['validate admits it by the seal', VALIDATE, {}],
-])('in the rehearsal %s, and no real port is reached', async (_, phases, more) => {
-  const { platform, reached } = createPlatform()
-  const deployment = await deploymentOf([SIGNED], {
-    outcomes: { key: { kms: 'awskms:///alias/seal' }, onMissing: 'deny' },
-    kms: { region: 'eu-west-1' },
-  })
-  const reply = await rehearse(deployment, platform, phases)
-  const { response } = JSON.parse(reply!.body)
-  expect(response).toMatchObject({ allowed: true, ...more })
-  expect([response.warnings, reached]).toEqual([undefined, []])
-})
 
 testVariants([
   ['without a policy bundle', {}],

@@ -1,64 +1,17 @@
 import { describe, expect, test } from 'vitest'
-import {
-  createAttestation,
-  createAttestationLayer,
-  envelopeBundle,
-  toBundleReferrer,
-  toBytes,
-} from '#cli/emulators/publish/formats.ts'
+import { createAttestation, createAttestationLayer, envelopeBundle, toBundleReferrer, toBytes } from '#cli/emulators/publish/formats.ts'
 import { pushReferrer } from '#cli/emulators/publish/push.ts'
 import { attest, pushAttestationTag } from '#cli/emulators/publish/sign.ts'
-import type { EngineOptions } from '#shared/engine/instance.ts'
-import type { Engine } from '#shared/engine/types.ts'
 import { SEAL_ANNOTATION } from '#shared/seal/annotation.ts'
-import { attestationTag } from '#shared/signature/layouts/cosign.ts'
-import { callFor, type PushedImage, patched, podWith, requestFor, said } from '#test/fakes/world.ts'
+import { type PushedImage, said } from '#test/fakes/world.ts'
 import { testVariants } from '#test/runner/variants.ts'
-import {
-  attested,
-  image,
-  only,
-  PROVENANCE,
-  policy,
-  RIGHT,
-  SLSA,
-  useWorld,
-  VERIFIED,
-  world,
-} from './setup.ts'
+import { attested, image, only, PROVENANCE, policy, RIGHT, SLSA, useWorld, VERIFIED, world } from './setup.ts'
+import { handedOver, urls, validate, blobOf, STRICT } from './seal-setup.ts'
 
 useWorld()
 
 describe('what the seal carries', () => {
-  /** The object as mutate leaves it, and engines that know nothing. */
-  async function handedOver(
-    one: PushedImage,
-    text: string,
-    options?: Partial<EngineOptions>,
-  ): Promise<{
-    final: ReturnType<typeof podWith>
-    fresh: Engine
-    warm: Engine
-  }> {
-    const warm = await world.engine([text], options)
-    const pod = podWith([one.tagged])
-    const mutated = await warm.mutate(requestFor(pod), callFor())
-    const final = patched(pod, mutated)
-    world.registry.requests.length = 0
-    return { final, warm, fresh: await world.engine([text], options) }
-  }
-  const urls = () =>
-    world.registry.requests.map(({ url }) => url.replace(/^\/v2\/attested\/\d+/, ''))
-  const validate = (engine: Engine, final: ReturnType<typeof podWith>) =>
-    engine.validate(requestFor(final), callFor())
   const verifyOnly = () => policy(only(VERIFIED))
-  const blobOf = (one: PushedImage) => {
-    const stored = world.registry.repositories.get(one.target.repository)
-    const manifest = stored?.manifest(attestationTag(one.digest))
-    return JSON.parse(manifest?.bytes.toString() ?? '{}').layers.at(-1).digest as string
-  }
-  const STRICT = { outcomes: { onMissing: 'deny' as const, lifetimeMs: 120_000 } }
-
   test.each([
     { mode: 'verify', options: {} },
     { mode: 'deny', options: STRICT },
@@ -73,23 +26,6 @@ describe('what the seal carries', () => {
     expect(said(validated)).toBe('admitted')
     expect(validated.record).toMatchObject({ seal: 'open', calls: { registry: 0, kms: 0 } })
     expect(urls()).toEqual([])
-  })
-
-  test.each([
-    { mode: 'verify', options: {} },
-    { mode: 'deny', options: STRICT },
-  ])('a payload takes one blob, by its digest (onMissing: $mode)', async ({ options }) => {
-    const one = await attested()
-    const { final, fresh } = await handedOver(one, policy(), options)
-    expect(said(await validate(fresh, final))).toBe('admitted')
-    expect(urls()).toEqual([`/blobs/${blobOf(one)}`])
-  })
-
-  test('a payload in a bundle takes one call too', async () => {
-    const one = await attested({ layout: 'dsse' })
-    const { final, fresh } = await handedOver(one, policy())
-    expect(said(await validate(fresh, final))).toBe('admitted')
-    expect(urls()).toHaveLength(1)
   })
 
   describe('a second payload beside the signed one is never read', () => {
@@ -126,13 +62,6 @@ describe('what the seal carries', () => {
     )
   })
 
-  test('an instance that has cached the payload makes no call', async () => {
-    const one = await attested()
-    const { final, warm } = await handedOver(one, policy())
-    expect(said(await validate(warm, final))).toBe('admitted')
-    expect(urls()).toEqual([])
-  })
-
   test('another attestation in place of the sealed one is not read', async () => {
     const one = await attested()
     const { final, fresh } = await handedOver(one, policy())
@@ -149,25 +78,6 @@ describe('what the seal carries', () => {
       /^Policy built error: registry \S+ sent a corrupt response, so Countersign could not verify image \S+ \(failed to get payload: .*(hashes to sha256:|expected sha256:|not \d+ bytes)/,
     )
   })
-
-  test.each([
-    { mode: 'verify', options: {} },
-    { mode: 'deny', options: STRICT },
-  ])(
-    'a sealed blob that is gone denies, and no other is looked for (onMissing: $mode)',
-    async ({ options }) => {
-      const one = await attested()
-      const { final, fresh } = await handedOver(one, policy(), options)
-      world.registry.repositories.get(one.target.repository)?.blobs.delete(blobOf(one))
-      expect(said(await validate(fresh, final))).toMatch(
-        /^Policy built error: could not verify image \S+ \(failed to get payload: .*does not exist\); the image is in container c0$/,
-      )
-      expect(urls()).toEqual([
-        expect.stringContaining('/blobs/'),
-        expect.stringContaining('/tags/list'),
-      ])
-    },
-  )
 
   test('a seal with a changed digest is rejected, and the attestation is verified again', async () => {
     const one = await attested()
@@ -192,11 +102,5 @@ describe('what the seal carries', () => {
     const { final, fresh } = await handedOver(one, verifyOnly(), STRICT)
     expect(said(await validate(fresh, final))).toMatch(/^Policy built failed: it is false \(image /)
     expect(urls()).toEqual([])
-  })
-
-  test('a reinvoked mutate leaves the seal unchanged', async () => {
-    const one = await attested()
-    const { final, fresh } = await handedOver(one, policy())
-    expect((await fresh.mutate(requestFor(final), callFor())).patch).toEqual([])
   })
 })

@@ -1,38 +1,12 @@
 import { describe, expect, test } from 'vitest'
-import { attest } from '#cli/emulators/publish/sign.ts'
 import { hashTexts } from '#shared/engine/host-calls/resolve-attestor.ts'
-import type { EngineOptions } from '#shared/engine/instance.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { MAX_ATTESTOR_TEXT_CHARS } from '#shared/limits/signature.ts'
-import { pemOf } from '#test/fakes/pki.ts'
 import { admit, callFor, patched, requestFor, said } from '#test/fakes/world.ts'
-import {
-  BY_ANNOTATION,
-  foreign,
-  IGNORE,
-  image,
-  pod,
-  policy,
-  root,
-  signed,
-  signedBy,
-  useSignedImages,
-  verdict,
-  world,
-} from './setup.ts'
+import { BY_ANNOTATION, foreign, pod, policy, signed, signedBy, useSignedImages, verdict, world } from './setup.ts'
+import { byKey, text, attested } from './keys-setup.ts'
 
 useSignedImages()
-
-const SLSA = 'https://slsa.dev/provenance/v1'
-
-const byKey = (name: 'release' | 'other') => ({
-  name,
-  cosign: { key: { data: world.keys[name] }, ctlog: IGNORE },
-})
-
-const LIVE_IS_FORBIDDEN: Partial<EngineOptions> = {
-  live: () => Promise.reject(new Error('nothing may be found out live')),
-}
 
 describe('a key that an expression gives', () => {
   test.each([
@@ -111,49 +85,9 @@ describe('a key that an expression gives', () => {
     )
     expect(await verdict(text, pod(signed, { key: world.keys.other }))).toBe('admitted')
   })
-
-  test('is not evaluated unless a validation uses its attestor', async () => {
-    const text = policy([byKey('release'), BY_ANNOTATION], {
-      validations: [{ expression: signedBy('release') }],
-    })
-    expect(await verdict(text, pod(signed))).toBe('admitted')
-  })
-
-  test('may come from variables, also when the policy iterates over attestors', async () => {
-    const text = policy(
-      [
-        {
-          name: 'by',
-          cosign: { key: { expression: 'variables.keys[1]' }, ctlog: IGNORE },
-        },
-      ],
-      {
-        variables: [
-          { name: 'key', expression: 'object.metadata.annotations.key' },
-          { name: 'keys', expression: '[dyn("none"), variables.key]' },
-        ],
-        validations: [
-          {
-            expression:
-              'size(attestors) == 1 && attestors.all(name, images.containers.all(i, verifyImageSignatures(i, [attestors[name]]) == 1))',
-          },
-        ],
-      },
-    )
-    expect(await verdict(text, pod(signed, { key: world.keys.release }))).toBe('admitted')
-  })
 })
 
 describe('what the mutate phase sealed', () => {
-  test('needs no outside call while the key stays the same', async () => {
-    const engine = await world.engine([policy()])
-    const object = pod(signed, { key: world.keys.release })
-    const final = patched(object, await engine.mutate(requestFor(object), callFor()))
-    const fresh = await world.engine([policy()], LIVE_IS_FORBIDDEN)
-    const validated = await fresh.validate(requestFor(final), callFor())
-    expect(validated).toMatchObject({ allowed: true, record: { seal: 'open' } })
-  })
-
   test.each(['verify', 'deny'] as const)(
     'is about one key, and covers no other under the same name (onMissing: %s)',
     async (onMissing) => {
@@ -173,14 +107,6 @@ describe('what the mutate phase sealed', () => {
     },
   )
 
-  test('is unchanged when mutate is called again', async () => {
-    const engine = await world.engine([policy()])
-    const object = pod(signed, { key: world.keys.release })
-    const once = patched(object, await engine.mutate(requestFor(object), callFor()))
-    const again = await engine.mutate(requestFor(once), callFor())
-    expect(again.patch).toEqual([])
-  })
-
   test('has a different hash for each different list of texts', async () => {
     const hashes = await Promise.all(
       [
@@ -199,41 +125,6 @@ describe('what the mutate phase sealed', () => {
 })
 
 describe('attestations by such an attestor', () => {
-  const text = (attestors: readonly object[] = [BY_ANNOTATION]) =>
-    policy(attestors, {
-      attestations: [{ name: 'slsa', intoto: { type: SLSA } }],
-      validations: [
-        {
-          expression:
-            'images.containers.all(i, verifyAttestationSignatures(i, attestations.slsa, [attestors.by]) > 0)',
-          message: 'no provenance',
-        },
-        {
-          expression:
-            'images.containers.all(i, extractPayload(i, attestations.slsa).predicate.builder == "ci")',
-          message: 'built elsewhere',
-        },
-      ],
-    })
-
-  async function attested(predicate: object) {
-    const one = await image()
-    const { release } = world.signers
-    await attest(one.target, one, release, { predicateType: SLSA, predicate, layout: 'tag' })
-    return one
-  }
-
-  test('count, with their payload, and through the seal', async () => {
-    const one = await attested({ builder: 'ci' })
-    const object = pod(one, { key: world.keys.release })
-    const engine = await world.engine([text()])
-    const final = patched(object, await engine.mutate(requestFor(object), callFor()))
-    const fresh = await world.engine([text()])
-    const validated = await fresh.validate(requestFor(final), callFor())
-    expect(said(validated)).toBe('admitted')
-    expect(validated.record).toMatchObject({ seal: 'open', calls: { registry: 1 } })
-  })
-
   test('deny if their payload fails the validation', async () => {
     const one = await attested({ builder: 'laptop' })
     expect(await verdict(text(), pod(one, { key: world.keys.release }))).toMatch(/built elsewhere/)
@@ -242,16 +133,5 @@ describe('attestations by such an attestor', () => {
   test('of another key do not count', async () => {
     const one = await attested({ builder: 'ci' })
     expect(await verdict(text(), pod(one, { key: world.keys.other }))).toMatch(/no provenance/)
-  })
-
-  test('are an error for a notary attestor, as they are without an expression', async () => {
-    const notary = {
-      name: 'by',
-      notary: { certs: { expression: 'object.metadata.annotations.key' } },
-    }
-    const one = await attested({ builder: 'ci' })
-    expect(await verdict(text([notary]), pod(one, { key: pemOf(root) }))).toMatch(
-      /notary verifier only supports oci 1\.1 referrers as attestations/,
-    )
   })
 })

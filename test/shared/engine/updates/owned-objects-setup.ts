@@ -1,0 +1,1 @@
+export const BY_CONTROLLERS = "request.userInfo.username.startsWith('system:serviceaccount:kube-system:')"
