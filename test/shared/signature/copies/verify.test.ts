@@ -1,23 +1,12 @@
 import { expect, test } from 'vitest'
 import { signImage } from '#cli/emulators/publish/sign.ts'
 import { admit, type KeyName, type PushedImage, podWith, said } from '#test/fakes/world.ts'
-import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
-import {
-  BUILT,
-  image,
-  only,
-  policy,
-  useWorld,
-  VERIFIED,
-  world,
-} from '../../engine/attestations/setup.ts'
+import { only, policy, useWorld, world } from '../../engine/attestations/setup.ts'
 import { origin, pushCopy, startEngine, useOrigin } from './setup.ts'
+import { ADMITTED, COUNT, DENIED, UNKNOWN } from './verify-fixtures.ts'
 
 useWorld()
 useOrigin()
-
-const COUNT = 'verifyImageSignatures(images.containers[0], [attestors.release])'
-const [ADMITTED, DENIED, UNKNOWN] = ['admitted', 'it is false', ADMISSION_SAYS.couldNotVerify]
 
 const signBy = (key: KeyName) => (one: PushedImage) =>
   signImage(one.target, one, [world.signers[key]], 'tag')
@@ -41,27 +30,5 @@ test.each<[string, (original: PushedImage) => unknown, string, string]>([
     const spec = { validationConfigurations: { required: false } }
     expect(await decide(only(`${COUNT} > 0`))).toContain(signed)
     expect(await decide({ ...only(`${COUNT} == 0`), spec })).toContain(blocked)
-  },
-)
-
-test.each([
-  ['a signature', 'lacks', `${COUNT} > 0`],
-  ['a signature', 'has', `${COUNT} > 0`],
-  ['an attestation', 'lacks', VERIFIED],
-  ['an attestation', 'has', VERIFIED],
-  ['a payload', 'lacks', `${VERIFIED} && ${BUILT}`],
-])(
-  'each denial for %s says so if the origin %s the digest, without another request',
-  async (_, origins, expression) => {
-    const copy = origins === 'has' ? (await pushCopy()).copy : await image()
-    const engine = await startEngine(policy(only(expression)))
-    origin.requests.length = 0
-    for (const _ of ['the first Pod', 'a Pod that the cache answers']) {
-      const message = said((await admit(engine, podWith([copy.pinned]))).validated)
-      expect(message).toContain(DENIED)
-      expect(message.includes('does not have this digest')).toBe(origins === 'lacks')
-    }
-    const asked = origin.requests.filter(({ url }) => url.endsWith(`/manifests/${copy.digest}`))
-    expect(asked).toHaveLength(1)
   },
 )

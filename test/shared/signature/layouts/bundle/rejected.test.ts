@@ -1,50 +1,15 @@
 import { describe, expect, test } from 'vitest'
 import { localSigner } from '#cli/emulators/publish/evidence.ts'
-import {
-  dsseBundle,
-  envelopeBundle,
-  messageBundle,
-  oci11Referrer,
-  signStatement,
-  tagLayer,
-} from '#cli/emulators/publish/formats.ts'
-import {
-  OCI_INDEX,
-  OCI_MANIFEST,
-  pushBlob,
-  pushManifest,
-  pushReferrer,
-} from '#cli/emulators/publish/push.ts'
+import { dsseBundle, envelopeBundle, messageBundle, signStatement } from '#cli/emulators/publish/formats.ts'
 import { signImage } from '#cli/emulators/publish/sign.ts'
-import { BUNDLE_V03 } from '#shared/signature/layouts/bundle.ts'
 import { derOf, detailsOf, keyPair } from '../../setup.ts'
-import {
-  attestor,
-  type Bundle,
-  bytesOf,
-  fallback,
-  hexOf,
-  type Image,
-  message,
-  OTHER_HEX,
-  ours,
-  push,
-  stage,
-  statement,
-  useRegistries,
-} from './setup.ts'
+import { attestor, type Bundle, bytesOf, fallback, hexOf, type Image, message, OTHER_HEX, ours, push, stage, statement, useRegistries } from './setup.ts'
+import { dsse, list, NOT_OURS, onlyAttested } from './rejected-fixtures.ts'
 
 useRegistries()
 
 const theirs = localSigner(keyPair('P-256', 'theirs').privateKey)
-const NOT_OURS = 'signature does not match this ECDSA P-256 key'
-const OTHER = `sha256:${'b'.repeat(64)}`
-
-const dsse = async (image: Image, change: (bundle: Bundle) => object) =>
-  change((await dsseBundle(image, ours)) as Bundle)
-
 describe('a Sigstore bundle does not count when', () => {
-  const base64 = 'DSSE payload is not strict base64'
   test.each<{
     name: string
     bundle: (image: Image) => Promise<object>
@@ -66,33 +31,6 @@ describe('a Sigstore bundle does not count when', () => {
       detail: (image) => `statement is for sha256 "${OTHER_HEX}", expected ${hexOf(image)}`,
     },
     {
-      name: 'its statement has no subject',
-      bundle: statement({ subject: [] }),
-      detail: (image) => `statement is for sha256 nothing, expected ${hexOf(image)}`,
-    },
-    {
-      name: 'its statement has an object for its subjects',
-      bundle: (image) => statement({ subject: { digest: { sha256: hexOf(image) } } })(image),
-      detail: (image) => `statement is for sha256 nothing, expected ${hexOf(image)}`,
-    },
-    {
-      name: 'its subject spells the digest in upper case',
-      bundle: (image) =>
-        statement({ subject: [{ digest: { sha256: hexOf(image).toUpperCase() } }] })(image),
-      detail: (image) =>
-        `statement is for sha256 "${hexOf(image).toUpperCase()}", expected ${hexOf(image)}`,
-    },
-    {
-      name: 'its subject has the digest under another algorithm',
-      bundle: (image) => statement({ subject: [{ digest: { sha512: hexOf(image) } }] })(image),
-      detail: (image) => `statement is for sha256 nothing, expected ${hexOf(image)}`,
-    },
-    {
-      name: 'its payload is not JSON',
-      bundle: () => envelopeBundle(Buffer.from('signed'), ours),
-      detail: expect.any(String) as unknown as string,
-    },
-    {
       name: 'its payload type was changed after signing',
       bundle: async (image) => {
         const bundle = (await envelopeBundle(
@@ -108,17 +46,6 @@ describe('a Sigstore bundle does not count when', () => {
       detail: NOT_OURS,
     },
     {
-      name: 'its signature is over the payload and not over its pre-authentication encoding',
-      bundle: (image) =>
-        dsse(image, (bundle) => bundle).then(async (bundle) => {
-          const { dsseEnvelope } = bundle as Bundle
-          const sig = await ours.sign(Buffer.from(dsseEnvelope.payload, 'base64'))
-          const signatures = [{ sig: Buffer.from(sig).toString('base64') }]
-          return { ...bundle, dsseEnvelope: { ...dsseEnvelope, signatures } }
-        }),
-      detail: NOT_OURS,
-    },
-    {
       name: 'its payload was changed after signing',
       bundle: (image) =>
         dsse(image, (bundle) => {
@@ -129,58 +56,6 @@ describe('a Sigstore bundle does not count when', () => {
           return { ...bundle, dsseEnvelope: { ...bundle.dsseEnvelope, payload } }
         }),
       detail: NOT_OURS,
-    },
-    {
-      name: 'its envelope has no signature',
-      bundle: (image) =>
-        dsse(image, (bundle) => ({
-          ...bundle,
-          dsseEnvelope: { ...bundle.dsseEnvelope, signatures: [] },
-        })),
-      detail: 'DSSE envelope has 0 signatures, expected one',
-    },
-    ...[
-      {
-        name: 'has junk in it',
-        change: (payload: string) => `${payload.slice(0, 8)}*${payload.slice(8)}`,
-      },
-      { name: 'is unpadded', change: (payload: string) => `${payload.replaceAll('=', '')}AA` },
-      { name: 'is base64url', change: (payload: string) => `-${payload.slice(1)}` },
-    ].map(({ name, change }) => ({
-      name: `the base64 of its payload ${name}`,
-      bundle: (image: Image) =>
-        dsse(image, (bundle) => {
-          const payload = change(bundle.dsseEnvelope.payload)
-          return { ...bundle, dsseEnvelope: { ...bundle.dsseEnvelope, payload } }
-        }),
-      detail: base64,
-    })),
-    {
-      name: 'its payload is larger than any real one',
-      bundle: (image) =>
-        dsse(image, (bundle) => ({
-          ...bundle,
-          dsseEnvelope: { ...bundle.dsseEnvelope, payload: 'A'.repeat(1_500_000) },
-        })),
-      detail: 'DSSE payload is larger than 1048576 bytes',
-    },
-    {
-      name: 'its payload is missing',
-      bundle: (image) =>
-        dsse(image, (bundle) => ({
-          ...bundle,
-          dsseEnvelope: { ...bundle.dsseEnvelope, payload: null },
-        })),
-      detail: 'DSSE payload is missing',
-    },
-    {
-      name: 'the base64 of its signature is not strict',
-      bundle: (image) =>
-        dsse(image, (bundle) => {
-          const signatures = [{ sig: `${bundle.dsseEnvelope.signatures[0]?.sig} ` }]
-          return { ...bundle, dsseEnvelope: { ...bundle.dsseEnvelope, signatures } }
-        }),
-      detail: 'DSSE signature is not base64 of at most 2048 bytes',
     },
     {
       name: 'its message digest is of another manifest',
@@ -212,11 +87,6 @@ describe('a Sigstore bundle does not count when', () => {
       detail: 'bundle holds both of dsseEnvelope and messageSignature, expected one',
     },
     {
-      name: 'it holds neither an envelope nor a message signature',
-      bundle: (image) => dsse(image, (bundle) => ({ ...bundle, dsseEnvelope: null })),
-      detail: 'bundle holds neither of dsseEnvelope and messageSignature, expected one',
-    },
-    {
       name: 'its hint names the key that made it',
       bundle: (image) => dsseBundle(image, { ...theirs, hint: ours.hint }),
       detail: NOT_OURS,
@@ -233,11 +103,6 @@ describe('a Sigstore bundle does not count when', () => {
       }),
       detail: NOT_OURS,
     },
-    {
-      name: 'it is not an object',
-      bundle: async () => [],
-      detail: 'bundle media type is nothing, expected versions 0.1 to 0.3',
-    },
   ])('$name', async ({ bundle, detail }) => {
     const image = await stage.image()
     const pushed = await push(stage, image, await bundle(image))
@@ -253,15 +118,6 @@ describe('a Sigstore bundle does not count when', () => {
     ])
   })
 
-  test('its bytes are not JSON', async () => {
-    const image = await stage.image()
-    const layers = [
-      { mediaType: BUNDLE_V03, bytes: bytesOf(await dsseBundle(image, ours)).subarray(0, 200) },
-    ]
-    await push(stage, image, {}, { layers })
-    expect((await stage.verify(image, attestor)).status).toBe('rejected')
-  })
-
   test('the registry gives other bytes for its manifest or for its content', async () => {
     for (const on of ['manifests', 'blobs']) {
       const image = await stage.image()
@@ -275,14 +131,6 @@ describe('a Sigstore bundle does not count when', () => {
     }
   })
 
-  const onlyAttested = (type: string) => ({
-    status: 'rejected',
-    reason: expect.stringContaining(
-      `: it has only attestations, of type ${type}, and an attestation is not an image signature`,
-    ),
-    candidates: [],
-  })
-
   test.each([
     { predicateType: 'https://slsa.dev/provenance/v1', named: '"https://slsa.dev/provenance/v1"' },
     { predicateType: undefined, named: 'nothing' },
@@ -290,19 +138,6 @@ describe('a Sigstore bundle does not count when', () => {
     const image = await stage.image()
     await push(stage, image, await statement({ predicateType })(image))
     expect(await stage.verify(image, attestor)).toMatchObject(onlyAttested(named))
-  })
-
-  test('the annotation of its manifest says it is something else', async () => {
-    const image = await stage.image()
-    const predicateType = 'https://cyclonedx.org/bom'
-    await push(stage, image, await dsseBundle(image, ours), {
-      annotations: { 'dev.sigstore.bundle.predicateType': predicateType },
-    })
-    stage.registry.requests.length = 0
-    const verification = await stage.verify(image, attestor)
-    expect(verification.status).toBe('rejected')
-    expect(verification).toMatchObject(onlyAttested(`"${predicateType}"`))
-    expect(stage.registry.requests.filter(({ url }) => url.includes('/blobs/'))).toEqual([])
   })
 
   test('the listing names a referrer of another image', async () => {
@@ -317,45 +152,4 @@ describe('a Sigstore bundle does not count when', () => {
       `referrer has subject "${other.descriptor.digest}", expected ${image.descriptor.digest}`,
     ])
   })
-
-  test('the listing names a signature of another image, as cosign writes them by OCI 1.1', async () => {
-    const image = await fallback.image()
-    const other = await fallback.image()
-    const referrer = oci11Referrer([await tagLayer(image, ours)])
-    await list(image, [await pushReferrer(fallback.target, other.descriptor, referrer)])
-    expect(detailsOf(await fallback.verify(image, attestor))).toEqual([
-      `referrer has subject "${other.descriptor.digest}", expected ${image.descriptor.digest}`,
-    ])
-  })
-
-  test('the listing names something that has no subject', async () => {
-    const image = await fallback.image()
-    const bytes = bytesOf(await dsseBundle(image, ours))
-    const manifest = {
-      schemaVersion: 2,
-      mediaType: OCI_MANIFEST,
-      artifactType: BUNDLE_V03,
-      config: await pushBlob(fallback.target, Buffer.from('{}')),
-      layers: [await pushBlob(fallback.target, bytes, BUNDLE_V03)],
-    }
-    await list(image, [await pushManifest(fallback.target, manifest)])
-    expect(detailsOf(await fallback.verify(image, attestor))).toEqual([
-      `referrer has subject nothing, expected ${image.descriptor.digest}`,
-    ])
-  })
-
-  test('the listing names a manifest that is gone', async () => {
-    const image = await fallback.image()
-    await list(image, [{ mediaType: OCI_MANIFEST, digest: OTHER, size: 100 }])
-    const verification = await fallback.verify(image, attestor)
-    expect(verification.status).toBe('rejected')
-    expect(detailsOf(verification)).toEqual(['the referrer is listed but does not exist'])
-  })
-
-  /** Writes the fallback index of an image. */
-  async function list(image: Image, manifests: readonly object[]): Promise<void> {
-    const tag = image.descriptor.digest.replace(':', '-')
-    const index = { schemaVersion: 2, mediaType: OCI_INDEX, manifests }
-    await pushManifest(fallback.target, index, { tag })
-  }
 })

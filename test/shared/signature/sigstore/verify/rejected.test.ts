@@ -1,16 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import * as der from '#cli/crypto/der.ts'
 import { fromBase64, sha256, toBase64, toHex, utf8 } from '#shared/bytes.ts'
-import {
-  ARTIFACT,
-  generatePair,
-  ISSUER,
-  type Json,
-  SIGNED_AT,
-  SigstoreWorld,
-  SUBJECT,
-} from '#test/fakes/sigstore.ts'
-import { notSupported, UNWITNESSED } from '../setup.ts'
+import { ARTIFACT, generatePair, ISSUER, type Json, SIGNED_AT, SigstoreWorld, SUBJECT } from '#test/fakes/sigstore.ts'
+import { UNWITNESSED } from '../setup.ts'
 import { DAY, DSSE, entryOf, judge, P256, type Setup, spkiOf, V1, world } from './setup.ts'
 
 const ARTIFACT_SHA256 = toHex(await sha256(ARTIFACT))
@@ -508,24 +500,6 @@ describe('a bundle is rejected', () => {
   test.each(rows)('with $name', async ({ name: _, reason, ...setup }) => {
     expect(await judge(setup)).toMatchObject({ status: 'rejected', reason })
   })
-})
-
-test('deeply nested ASN.1 ends at the limit of a certificate', async () => {
-  let nested: Uint8Array = new Uint8Array()
-  while (nested.length < 30_000) nested = der.octets(nested)
-  const extra = [der.sequence(der.oid('1.2.3.4'), der.octets(nested))]
-  const verdict = await judge({
-    bundle: { rekor: 'v2', timestamps: [], leaf: { extra } },
-    change: (bundle) => {
-      bundle.verificationMaterial.timestampVerificationData.rfc3161Timestamps = Array.from(
-        { length: 32 },
-        (_, i) => ({
-          signedTimestamp: toBase64(der.sequence(nested, der.integer(Uint8Array.of(i)))),
-        }),
-      )
-    },
-  })
-  expect(verdict).toMatchObject(notSupported('a certificate has more than 16384 bytes'))
 })
 
 function bodyOfAnother(kind: string): Json {

@@ -1,25 +1,10 @@
 import { expect, test } from 'vitest'
-import { parse } from 'yaml'
 import { REPORT_FORMATS } from '#shared/tools/scan/reports/formats.ts'
-import { BROKEN, check, NO_PRIVILEGE, PRIVILEGED, pod, rendered, sample } from './samples.ts'
-
-const WEB = pod('web', PRIVILEGED)
-const object = (kind: string, rest: string) =>
-  `apiVersion: v1\nkind: ${kind}\nmetadata: {name: a}\n${rest}\n`
-const container = (lines: string) => pod('a', lines.replaceAll(/^/gm, '      '))
-const each = (condition: string) => `object.spec.containers.all(c, ${condition})`
-const NO_LITERAL = each('c.env.all(e, !has(e.value))')
+import { BROKEN, check, NO_PRIVILEGE, pod, rendered, sample } from './samples.ts'
+import { container, each, NO_LITERAL, object } from './excerpt-fixtures.ts'
 
 test.each([
-  ['CRLF and a byte order mark', `\ufeff${WEB.replaceAll('\n', '\r\n')}`, 'privileged: true'],
-  ['CR alone', WEB.replaceAll('\n', '\r'), 'privileged: true'],
   ['flow style', container('securityContext: {privileged: true}'), 'privileged: true'],
-  ['JSON with tabs', JSON.stringify(parse(WEB), null, '\t'), '"privileged": true'],
-  [
-    'one long line',
-    `\ufeff${JSON.stringify(parse(pod('a', `      args: [${'😀'.repeat(999)}]\n${PRIVILEGED}`)))}`,
-    '"privileged":true',
-  ],
 ])('the carets stand under the field in %s', async (_, text, marked) => {
   const lines = (await rendered('text', await sample(text, [NO_PRIVILEGE]))).split('\n')
   const at = lines.findIndex((line) => line.endsWith('^'))
@@ -28,52 +13,9 @@ test.each([
 })
 
 test.each([
-  ['wide characters', '/日本', 17],
-  ['a very long value', 'a'.repeat(5000), 99],
-])('the carets are as wide as %s on a terminal', async (_, value, width) => {
-  const scan = await sample(container(`workingDir: ${value}`), [
-    check('p', each("c.workingDir == '/'"), 'no'),
-  ])
-  expect((await rendered('text', scan)).match(/\^+/)?.[0]).toHaveLength(width)
-})
-
-test('without its file a finding has no excerpt', async () => {
-  const text = await rendered('text', await sample(WEB, [NO_PRIVILEGE]), { files: [] })
-  expect(text).toContain('app.yaml:9:9: Pod shop/web\n   fail ')
-})
-
-test.each([
   ["a Secret's value", object('Secret', 'stringData:\n  name: hunter2'), '!has(object.data.name)'],
-  ["a Secret's invalid value", object('Secret', 'data:\n  a: hunter2!'), 'true'],
-  ['a Secret in flow style', object('Secret', 'data: {a: hunter22}'), 'has(object.data.b)'],
-  ['a Secret on one line', JSON.stringify(parse(object('Secret', 'data: {a: hunter22}'))), 'false'],
   ["a ConfigMap's value", object('ConfigMap', 'data:\n  db: hunter2'), '!has(object.data.db)'],
-  [
-    'a block scalar',
-    object('ConfigMap', 'data:\n  a: |\n    hunter2:\n  b: |\n    hunter2'),
-    '!has(object.data.b)',
-  ],
   ['an env value', container('env:\n- name: A\n  value: hunter2'), NO_LITERAL],
-  [
-    'an env value above the field',
-    container('env:\n- value: hunter2\n  name: A'),
-    each("c.env.all(e, e.name != 'A')"),
-  ],
-  [
-    'an env value that starts its item',
-    container('env:\n- value: hunter2\n  name: A'),
-    each('c.env.all(e, has(e.valueFrom))'),
-  ],
-  [
-    'an env value beside the field',
-    container('env: [{name: A, value: hunter2}]'),
-    each("c.env.all(e, e.name != 'A')"),
-  ],
-  [
-    'an anchored value',
-    container('workingDir: &a hunter2\nenv:\n- {name: A, value: *a}'),
-    NO_LITERAL,
-  ],
   [
     'an argument',
     container('args:\n- hunter2:x\n- "hunter2: x"'),
@@ -101,7 +43,6 @@ test.each([
 
 test.each([
   ['no-credentials', 'workingDir: <hidden>'],
-  ['no-folders', 'workingDir: hunter2'],
 ])('the policy %s shows "%s"', async (name, shown) => {
   const scan = await sample(container('workingDir: hunter2'), [
     check(name, each('!has(c.workingDir)'), 'no'),
