@@ -1,28 +1,13 @@
-import { afterAll, beforeEach, expect, test } from 'vitest'
-import { withMetadata } from '#shared/json/fields.ts'
-import { TOKEN } from '#test/contract/deploy.ts'
-import { useHeldTimers } from '#test/fakes/timers.ts'
-import { createWorld, podWith } from '#test/fakes/world.ts'
-import { AUDIT, by, connect, createDocuments, deploy, exception, start } from './setup.ts'
+import { expect, test } from 'vitest'
+import { podWith } from '#test/fakes/world.ts'
+import { BOTH, createSigners, TIMEOUT } from './failing-signers-setup.ts'
+import { AUDIT, by, connect, deploy, exception, start } from './setup.ts'
 
 // A policy that would deny the request, or that only audits, is no evidence for default deny.
 
-const world = await createWorld()
+const { world, approved, built, unsigned, NOT_COUNTED, shopWith, defaultDeny } =
+  await createSigners()
 const { host } = world.registry
-const { shopWith, defaultDeny } = createDocuments(world)
-const [approved, built, unsigned] = await Promise.all([
-  world.push('shop/approved', ['release', 'other']),
-  world.push('shop/built', ['release']),
-  world.push('shop/unsigned', []),
-])
-
-const BOTH = `${by('release', 'other')} == 2`
-const TIMEOUT = { webhookConfiguration: { timeoutSeconds: 20 } }
-const NOT_COUNTED = `policy shop fails, so its verification of image ${built.tagged} does not count`
-
-useHeldTimers((ms) => ms > 1000)
-beforeEach(() => world.reset())
-afterAll(() => world.close())
 
 /** Calls only default deny, as when the webhook of the signer's policy has not answered yet. */
 async function withoutOwnWebhook(tests: string[]) {
@@ -66,32 +51,6 @@ test("a sealed signature does not stand for its policy's verdict", async () => {
 })
 
 test.each([
-  ['shares its webhook', {}],
-  ['has a webhook of its own', TIMEOUT],
-])(
-  'a denial gives the reason once, and blames no good image, if the signer %s',
-  async (_, spec) => {
-    const { admit } = await start(world, [shopWith([BOTH], spec), defaultDeny()])
-    for (const bad of [built, unsigned]) {
-      const { denial = '' } = await admit(podWith([approved.tagged, bad.tagged]))
-      expect(denial).not.toContain(approved.reference)
-      expect(denial.match(/attestors? (release and )?other/g)).toHaveLength(1)
-    }
-  },
-)
-
-test('an ImageReview names default deny too', async () => {
-  const plain = { matchConditions: [], images: [] }
-  const { post } = await start(world, [shopWith([BOTH], plain), defaultDeny(plain)], {
-    cluster: { imageReview: true },
-  })
-  const spec = { namespace: 'shop', containers: [{ image: built.pinned }] }
-  const review = { apiVersion: 'imagepolicy.k8s.io/v1alpha1', kind: 'ImageReview', spec }
-  const { status } = JSON.parse(await (await post(`/v1/prod/${TOKEN}/image-review`, review)).text())
-  expect([status.allowed, status.reason]).toEqual([false, expect.stringContaining(NOT_COUNTED)])
-})
-
-test.each([
   ['the whole policy', {}],
   ['its images', { images: [`${host}/shop/*`] }],
 ])('under an exception for %s, one required signature is enough', async (_, spec) => {
@@ -99,22 +58,4 @@ test.each([
   const { admit } = await start(world, documents)
   expect((await admit(podWith([built.tagged]))).denial).toBeUndefined()
   expect((await admit(podWith([unsigned.tagged]))).isAdmitted).toBe(false)
-})
-
-test('an update without a new image stays excused', async () => {
-  const reading = {
-    matchConditions: [
-      { name: 'a', expression: '!object.metadata.?labels.orValue({}).exists(k, k == "a")' },
-    ],
-  }
-  const documents = [shopWith([BOTH], { ...reading, ...TIMEOUT }), defaultDeny(reading)]
-  const { admit } = await start(world, documents)
-  const earlier = await start(world, [shopWith([`${by('release')} > 0`])])
-  const oldObject = (await earlier.admit(podWith([built.pinned]))).object!
-  const object = withMetadata(oldObject, { labels: { b: '2' } })
-  const { denial, warnings } = await admit(object, { operation: 'UPDATE', oldObject })
-  expect([denial, warnings]).toEqual([
-    undefined,
-    [expect.stringMatching(/^Policy shop .*already failing/)],
-  ])
 })

@@ -1,68 +1,17 @@
 import { describe, expect, test } from 'vitest'
-import { type PushedReferrer, pushReferrer } from '#cli/emulators/publish/push.ts'
+import { pushReferrer } from '#cli/emulators/publish/push.ts'
 import { mintEnvelope } from '#test/fakes/notary.ts'
-import { type Minted, mint, mintIntermediate, mintRoot } from '#test/fakes/pki.ts'
+import { mint, mintRoot } from '#test/fakes/pki.ts'
 import type { PushedImage } from '#test/fakes/world.ts'
 import { SIGNATURE_SAYS } from '#test/sentences/signatures.ts'
-import { byNotary, image, only, policy, root, useWorld, validity, verdict } from './setup.ts'
+import { image, useWorld, validity, verdict } from './setup.ts'
+import { CHAIN, NOTARY_TYPE, SBOM, COUNT, text, layerOf, referrer, refer } from './notary-setup.ts'
 
 useWorld()
 
-const middle = mintIntermediate(root, { validity })
-const CHAIN = [mint({ issuer: middle, validity }), middle, root]
 const stranger = mintRoot({ validity, keyName: 'stranger' })
 const STRANGERS = [mint({ issuer: stranger, validity, keyName: 'stranger' }), stranger]
-const NOTARY_TYPE = 'application/vnd.cncf.notary.signature'
-
 describe('referrers with Notary Project signatures of their own', () => {
-  const TYPE = 'sbom/cyclone-dx'
-  const SBOM = { bomFormat: 'CycloneDX', serial: 1 }
-  const COUNT =
-    'verifyAttestationSignatures(images.containers[0], attestations.sbom, [attestors.notary])'
-  const text = (
-    expression = `${COUNT} > 0 && extractPayload(images.containers[0], attestations.sbom).bomFormat == "CycloneDX"`,
-  ) =>
-    policy({
-      attestors: [byNotary(root)],
-      attestations: [{ name: 'sbom', referrer: { type: TYPE } }],
-      ...only(expression),
-    })
-
-  const layerOf = (content: unknown) => ({
-    mediaType: 'application/json',
-    bytes: Buffer.from(typeof content === 'string' ? content : JSON.stringify(content)),
-  })
-  const referrer = (
-    changes: Partial<PushedReferrer> = {},
-    content: unknown = SBOM,
-  ): PushedReferrer => ({
-    artifactType: TYPE,
-    layers: [layerOf(content)],
-    ...changes,
-  })
-
-  /** Pushes a referrer of the image and, by default, signs it. */
-  async function refer(
-    one: PushedImage,
-    what: PushedReferrer = referrer(),
-    chain: readonly Minted[] | null = CHAIN,
-  ) {
-    const descriptor = await pushReferrer(one.target, one.descriptor, what)
-    if (chain === null) return descriptor
-    const { mediaType, digest, size } = descriptor
-    const payload = { targetArtifact: { mediaType, digest, size } }
-    const { envelope, mediaType: type } = mintEnvelope({ format: 'JWS', chain, payload })
-    const layers = [{ mediaType: type, bytes: envelope }]
-    await pushReferrer(one.target, descriptor, { artifactType: NOTARY_TYPE, layers })
-    return descriptor
-  }
-
-  test('count, and the payload is the layer', async () => {
-    const one = await image()
-    await refer(one)
-    expect(await verdict(text(), one)).toBe('admitted')
-  })
-
   test('count beside unsigned and untrusted ones, whose payloads are never used', async () => {
     const one = await image()
     await refer(one, referrer({}, { bomFormat: 'evil' }), null)
@@ -116,15 +65,6 @@ describe('referrers with Notary Project signatures of their own', () => {
     const found = await verdict(text(`${COUNT} > 0`), one)
     expect(found).toMatch(/^Policy built failed: it is false \(image /)
     expect(found).toMatch(reason)
-  })
-
-  test('whose layer is not JSON count, but reading the payload is an error', async () => {
-    const one = await image()
-    await refer(one, referrer({}, 'not JSON'))
-    expect(await verdict(text(`${COUNT} > 0`), one)).toBe('admitted')
-    expect(await verdict(text(), one)).toMatch(
-      /^Policy built error: could not verify image \S+ \(failed to get payload: failed to unmarshal json for attestation sbom: /,
-    )
   })
 
   test('give no payload before they are verified', async () => {

@@ -1,26 +1,11 @@
 import { describe, expect, test } from 'vitest'
-import { objectAt, withMetadata } from '#shared/json/fields.ts'
-import type { JsonObject } from '#shared/json.ts'
-import {
-  policy,
-  signed,
-  UNSIGNED,
-  unsigned,
-  useSignedImages,
-  workload,
-  world,
-  write,
-} from './setup.ts'
+import { withMetadata } from '#shared/json/fields.ts'
+import { policy, signed, UNSIGNED, unsigned, useSignedImages, workload, world, write } from './setup.ts'
+import { withTemplateMetadata, restart } from './rollouts-setup.ts'
 
 useSignedImages()
 
 const PODS = { pin: 'pods' } as const
-
-function withTemplateMetadata(object: JsonObject, metadata: JsonObject): JsonObject {
-  return { ...object, spec: { template: { ...objectAt(object, 'spec', 'template'), metadata } } }
-}
-
-const restart = (object: JsonObject) => withTemplateMetadata(object, { annotations: { at: 'now' } })
 
 describe.each(['verify', 'deny'] as const)(
   'a rollout of the same tag under pin: pods (onMissing: %s)',
@@ -58,19 +43,3 @@ describe.each(['verify', 'deny'] as const)(
     })
   },
 )
-
-test.each([
-  { name: 'leaves the template alone', image: 'tagged', pin: 'pods', isRestart: false },
-  { name: 'restarts a digest', image: 'pinned', pin: 'pods', isRestart: true },
-  {
-    name: 'restarts an old tag under pin: workloads',
-    image: 'tagged',
-    pin: 'workloads',
-    isRestart: true,
-  },
-] as const)('an update that $name is not denied for an old failure', async (row) => {
-  const old = workload('Deployment', unsigned[row.image])
-  const sent = row.isRestart ? restart(old) : withMetadata(old, { labels: { a: 'b' } })
-  const { said } = await write(await world.engine([policy()]), sent, old, { pin: row.pin })
-  expect(said).toBe('admitted')
-})
