@@ -1,3 +1,5 @@
 import { readPage } from './pages.ts'
 
-export const manifests = ['package.json', 'infra/package.json'].map((file) => JSON.parse(readPage(file)))
+export const manifests = ['package.json', 'infra/package.json'].map((file) =>
+  JSON.parse(readPage(file)),
+)

@@ -6,6 +6,4 @@ test('the secrets of the manual are found in its prose, its commands and their o
   expect(SECRETS).toEqual(expect.arrayContaining(some))
 })
 
-testIgnored([
-  ['--local-key', undefined],
-])
+testIgnored([['--local-key', undefined]])

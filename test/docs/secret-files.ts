@@ -42,21 +42,24 @@ function findInPage(markdown: string): string[] {
 export const SECRETS = [...new Set(PAGES.map(readPage).flatMap(findInPage))]
 
 export function testIgnored(rows: [options: string, before: string | undefined][]): void {
-test.each(rows)('after init %s beside the .gitignore %s, Git ignores every secret', async (options, before) => {
-  const folder = await mkdtemp(path.join(tmpdir(), 'countersign-'))
-  onTestFinished(() => rm(folder, { recursive: true }))
-  if (before !== undefined) await writeFile(path.join(folder, '.gitignore'), before)
-  expect((await countersign(['init', folder, ...options.split(' ')])).code).toBe(0)
-  const [own, others]: [string[], string[]] = [[], []]
-  for (const name of await readdir(folder, { recursive: true }))
-    (((await stat(path.join(folder, name))).mode & 0o777) === 0o600 ? own : others).push(name)
-  // The user's own ignore file must not help.
-  const env = { PATH: process.env.PATH, HOME: folder, GIT_CONFIG_NOSYSTEM: '1' }
-  const git = (...args: string[]) =>
-    execFileSync('git', args, { cwd: folder, env, encoding: 'utf8', stdio: 'pipe' })
-  git('init')
-  const secrets = [...SECRETS, ...own, 'tokens/.gitignore']
-  const ignored = git('check-ignore', ...new Set([...secrets, ...others]))
-  expect(ignored.trim().split('\n')).toEqual([...new Set(secrets)])
-})
+  test.each(rows)(
+    'after init %s beside the .gitignore %s, Git ignores every secret',
+    async (options, before) => {
+      const folder = await mkdtemp(path.join(tmpdir(), 'countersign-'))
+      onTestFinished(() => rm(folder, { recursive: true }))
+      if (before !== undefined) await writeFile(path.join(folder, '.gitignore'), before)
+      expect((await countersign(['init', folder, ...options.split(' ')])).code).toBe(0)
+      const [own, others]: [string[], string[]] = [[], []]
+      for (const name of await readdir(folder, { recursive: true }))
+        (((await stat(path.join(folder, name))).mode & 0o777) === 0o600 ? own : others).push(name)
+      // The user's own ignore file must not help.
+      const env = { PATH: process.env.PATH, HOME: folder, GIT_CONFIG_NOSYSTEM: '1' }
+      const git = (...args: string[]) =>
+        execFileSync('git', args, { cwd: folder, env, encoding: 'utf8', stdio: 'pipe' })
+      git('init')
+      const secrets = [...SECRETS, ...own, 'tokens/.gitignore']
+      const ignored = git('check-ignore', ...new Set([...secrets, ...others]))
+      expect(ignored.trim().split('\n')).toEqual([...new Set(secrets)])
+    },
+  )
 }

@@ -60,44 +60,47 @@ describe('a blocked image is an error, which is not remembered,', () => {
     const message = 'OCI manifest found, but accept header does not support OCI manifests'
     return Response.json({ errors: [{ code: 'MANIFEST_UNKNOWN', message }] }, { status: 404 })
   }
-  testVariants<[string, Mark, Fault, Partial<Habits>?]>([
-    ...keysOf(FAULTS).map((answer): [string, Mark, Fault] => [
-      `after ${answer} for its signature tag`,
-      'tag',
-      { on: SIGNATURE_TAG, answer },
-    ]),
-    ...MARKS.slice(1).map((mark): [string, Mark, Fault] => [
-      `after a page for its ${mark}`,
-      mark,
-      { on: /referrers|\.att$/, answer: 'a page with 404' },
-    ]),
+  testVariants<[string, Mark, Fault, Partial<Habits>?]>(
     [
-      'after a page for the fallback tag',
-      'dsse',
-      { on: /sha256-\w+$/, answer: 'a page with 404' },
-      { referrers: '404' },
-    ],
-    ...(['a page with 404', 'a page with 503'] as const).map(
-      (answer): [string, Mark, Fault, Partial<Habits>] => [
-        `after an empty list of referrers, and ${answer} for the fallback tag`,
+      ...keysOf(FAULTS).map((answer): [string, Mark, Fault] => [
+        `after ${answer} for its signature tag`,
+        'tag',
+        { on: SIGNATURE_TAG, answer },
+      ]),
+      ...MARKS.slice(1).map((mark): [string, Mark, Fault] => [
+        `after a page for its ${mark}`,
+        mark,
+        { on: /referrers|\.att$/, answer: 'a page with 404' },
+      ]),
+      [
+        'after a page for the fallback tag',
         'dsse',
-        { on: /sha256-\w+$/, answer },
-        { referrers: "a cache's own empty list" },
+        { on: /sha256-\w+$/, answer: 'a page with 404' },
+        { referrers: '404' },
       ],
-    ),
-    [
-      'after a redirect to a page',
-      'dsse',
-      { on: /referrers/, answer: 'a redirect to a login page' },
+      ...(['a page with 404', 'a page with 503'] as const).map(
+        (answer): [string, Mark, Fault, Partial<Habits>] => [
+          `after an empty list of referrers, and ${answer} for the fallback tag`,
+          'dsse',
+          { on: /sha256-\w+$/, answer },
+          { referrers: "a cache's own empty list" },
+        ],
+      ),
+      [
+        'after a redirect to a page',
+        'dsse',
+        { on: /referrers/, answer: 'a redirect to a login page' },
+      ],
+      ['if a proxy drops Accept', 'tag', { on: SIGNATURE_TAG, answer: notAccepted }],
+      ['if its payload is lost', 'tag', { on: /blobs/, answer: lacking('BLOB_UNKNOWN') }],
+      [
+        'if a listed referrer is lost',
+        'dsse',
+        { on: /manifests\/sha256:/, answer: lacking('MANIFEST_UNKNOWN') },
+      ],
     ],
-    ['if a proxy drops Accept', 'tag', { on: SIGNATURE_TAG, answer: notAccepted }],
-    ['if its payload is lost', 'tag', { on: /blobs/, answer: lacking('BLOB_UNKNOWN') }],
-    [
-      'if a listed referrer is lost',
-      'dsse',
-      { on: /manifests\/sha256:/, answer: lacking('MANIFEST_UNKNOWN') },
-    ],
-  ], oneIn(3))('%s', async (_, mark, fault, habits = {}) => {
+    oneIn(3),
+  )('%s', async (_, mark, fault, habits = {}) => {
     const list = mark === 'notary' ? undefined : LIST
     const { admit, fix } = await serveBlockList({ mark, list, habits, faults: [fault] })
     expect(await admit(images[mark].pinned)).toEqual(ERROR)
@@ -139,14 +142,17 @@ describe('a signature is found', () => {
     expect(await admit(images.dsse.tagged)).toBe('blocked')
   })
 
-  testVariants<[Mark, Scene['login'] & string, Habits['login'], string | undefined]>([
-    ['tag', 'nobody', 'none', undefined],
-    ['tag', 'nobody', 'none', LIST],
-    ['dsse', 'nobody', 'none', LIST],
-    ['tag', 'config', 'bearer', LIST],
-    ['dsse', 'a pull secret', 'bearer', undefined],
-    ['dsse', 'a pull secret', 'basic', LIST],
-  ], oneIn(3))('as %s by %s (%s, %s) without a request for evidence', async (mark, login, scheme, list) => {
+  testVariants<[Mark, Scene['login'] & string, Habits['login'], string | undefined]>(
+    [
+      ['tag', 'nobody', 'none', undefined],
+      ['tag', 'nobody', 'none', LIST],
+      ['dsse', 'nobody', 'none', LIST],
+      ['tag', 'config', 'bearer', LIST],
+      ['dsse', 'a pull secret', 'bearer', undefined],
+      ['dsse', 'a pull secret', 'basic', LIST],
+    ],
+    oneIn(3),
+  )('as %s by %s (%s, %s) without a request for evidence', async (mark, login, scheme, list) => {
     const habits = { login: scheme }
     const { admit, frontEnd } = await serveBlockList({ mark, login, list, habits })
     expect(await admit(images[mark].tagged)).toBe('blocked')

@@ -7,7 +7,14 @@ import { useHeldTimers } from '#test/fakes/timers.ts'
 import { createWorld, type World } from '#test/fakes/world.ts'
 import { mark, mutating } from '#test/shared/engine/mutating/setup.ts'
 import { matching } from '#test/shared/engine/validating/setup.ts'
-import { createRelease, inEnv, pair, type ReleaseOptions, signedBy, startCluster } from './stale-webhooks-setup.ts'
+import {
+  createRelease,
+  inEnv,
+  pair,
+  type ReleaseOptions,
+  signedBy,
+  startCluster,
+} from './stale-webhooks-setup.ts'
 
 export let world: World
 export let signed: Awaited<ReturnType<World['push']>>
@@ -38,7 +45,12 @@ export async function trail(functions: string, webhooks: string, options?: Relea
   return result.status?.message || fieldAt(result.object, 'metadata', 'labels', 'trail')
 }
 
-export async function post(documents: object[], route: string, changes = {}, options?: ReleaseOptions) {
+export async function post(
+  documents: object[],
+  route: string,
+  changes = {},
+  options?: ReleaseOptions,
+) {
   const { app, lines } = await createRelease(world, documents, options)
   const init = {
     method: 'POST',

@@ -7,8 +7,8 @@ import { deploymentOf } from '#test/contract/deploy.ts'
 import { testVariants } from '#test/runner/variants.ts'
 import { label, mark, mutating } from '#test/shared/engine/mutating/setup.ts'
 import { listed, load, policyDocument } from '#test/shared/policy/documents.ts'
+import { post, SETTINGS, trail, useImages } from './mutating-setup.ts'
 import { configWith, ISSUED, NOW, newKey } from './policy-bundle/setup.ts'
-import { SETTINGS, trail, post, useImages } from './mutating-setup.ts'
 
 useImages()
 

@@ -2,8 +2,8 @@ import { describe, expect, test } from 'vitest'
 import { objectsAt } from '#shared/json/fields.ts'
 import { testVariants } from '#test/runner/variants.ts'
 import { FAILING, inContainers, mark, mutating } from '#test/shared/engine/mutating/setup.ts'
+import { post, SETTINGS, signed, trail, useImages, world } from './mutating-setup.ts'
 import { createRelease, pair, signedBy, startCluster } from './stale-webhooks-setup.ts'
-import { world, signed, SETTINGS, trail, post, useImages } from './mutating-setup.ts'
 
 useImages()
 

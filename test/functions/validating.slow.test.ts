@@ -9,7 +9,7 @@ import { deploymentOf } from '#test/contract/deploy.ts'
 import { listed, load, policyDocument, validatingDocument } from '#test/shared/policy/documents.ts'
 import { configWith, ISSUED, NOW, newKey } from './policy-bundle/setup.ts'
 import { createRelease, PODS, signedBy } from './stale-webhooks-setup.ts'
-import { world, signed, ONE, post, documents, useImages } from './validating-setup.ts'
+import { documents, ONE, post, signed, useImages, world } from './validating-setup.ts'
 
 useImages()
 

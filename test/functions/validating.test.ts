@@ -4,7 +4,7 @@ import { getClusterPolicies } from '#shared/deployment/deployment.ts'
 import { formatUrlHashes } from '#shared/policy/url-hashes.ts'
 import { validatingDocument } from '#test/shared/policy/documents.ts'
 import { createRelease } from './stale-webhooks-setup.ts'
-import { world, signed, unsigned, ONE, post, documents, useImages } from './validating-setup.ts'
+import { documents, ONE, post, signed, unsigned, useImages, world } from './validating-setup.ts'
 
 useImages()
 

@@ -12,7 +12,17 @@ import { useHeldTimers } from '#test/fakes/timers.ts'
 import { startVault } from '#test/fakes/vault/server.ts'
 import { vaultSigner } from '#test/fakes/vault/signer.ts'
 import { never } from '#test/shared/signature/setup.ts'
-import { cloud, folder, judge, pin, PSS, stage, TARGET, useCloudKeys, writeProject } from './cloud-keys-setup.ts'
+import {
+  cloud,
+  folder,
+  judge,
+  PSS,
+  pin,
+  stage,
+  TARGET,
+  useCloudKeys,
+  writeProject,
+} from './cloud-keys-setup.ts'
 
 useHeldTimers()
 

@@ -10,7 +10,18 @@ import { MAX_KEY_VERSIONS } from '#shared/limits/kms.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
 import { NOW, never } from '#test/shared/signature/setup.ts'
-import { cloud, judge, KEY, pin, platform, PSS, read, TARGET, useCloudKeys, writeProject } from './cloud-keys-setup.ts'
+import {
+  cloud,
+  judge,
+  KEY,
+  PSS,
+  pin,
+  platform,
+  read,
+  TARGET,
+  useCloudKeys,
+  writeProject,
+} from './cloud-keys-setup.ts'
 
 useHeldTimers()
 

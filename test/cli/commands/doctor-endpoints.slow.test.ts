@@ -1,8 +1,8 @@
 import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { CONFIG, deploy, doctor, folder, useDoctorProject } from './doctor-setup.ts'
 import { doctorAt, only } from './doctor-endpoints-setup.ts'
+import { CONFIG, deploy, doctor, folder, useDoctorProject } from './doctor-setup.ts'
 
 useDoctorProject()
 

@@ -2,8 +2,8 @@ import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
-import { CONFIG, deploy, doctor, folder, POLICY, useDoctorProject } from './doctor-setup.ts'
 import { doctorAt, only } from './doctor-endpoints-setup.ts'
+import { CONFIG, deploy, doctor, folder, POLICY, useDoctorProject } from './doctor-setup.ts'
 
 useDoctorProject()
 

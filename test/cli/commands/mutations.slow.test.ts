@@ -2,10 +2,18 @@ import { describe, expect, test } from 'vitest'
 import { STAND_IN } from '#cli/config/policy-settings.ts'
 import { simulate } from '#cli/module/countersign.ts'
 import { applying } from '#test/fakes/pod-mutations.ts'
-import { BROKEN_PATCH, mutatingPolicy, PREPEND_CACHE, TAG_WIDGETS, WIDGET, WIDGET_CRD, webPod } from '#test/shared/tools/scan/mutations.ts'
+import {
+  BROKEN_PATCH,
+  mutatingPolicy,
+  PREPEND_CACHE,
+  TAG_WIDGETS,
+  WIDGET,
+  WIDGET_CRD,
+  webPod,
+} from '#test/shared/tools/scan/mutations.ts'
 import { binding, policy, validatingPolicy, yamlOf } from '#test/shared/tools/scan/scanned.ts'
-import { scratch } from './simulate/scratch.ts'
 import { ADD } from './mutations-setup.ts'
+import { scratch } from './simulate/scratch.ts'
 
 const REPEATS = mutatingPolicy('add', PREPEND_CACHE)
 const NEEDS = validatingPolicy('needs', 'object.metadata.?labels.team.hasValue()')

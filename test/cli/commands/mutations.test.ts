@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { rewriting } from '#test/fakes/pod-mutations.ts'
 import { mutatingPolicy, webPod } from '#test/shared/tools/scan/mutations.ts'
-import { scratch } from './simulate/scratch.ts'
 import { ADD } from './mutations-setup.ts'
+import { scratch } from './simulate/scratch.ts'
 
 test('lint warns that the namespace of a MutatingPolicy is ignored', async () => {
   const { run } = scratch({

@@ -1,6 +1,15 @@
 import { describe, expect, test } from 'vitest'
 import { SIGNER_ANNOTATION } from '#shared/policy/default-deny.ts'
-import { define, IMAGE, POD, readPolicy, runIn, SCANNER, WAYS, WITH_REGISTRY } from './no-config-setup.ts'
+import {
+  define,
+  IMAGE,
+  POD,
+  readPolicy,
+  runIn,
+  SCANNER,
+  WAYS,
+  WITH_REGISTRY,
+} from './no-config-setup.ts'
 
 const forbidding = (glob = '*') =>
   define('ImageValidatingPolicy', 'forbidden', {

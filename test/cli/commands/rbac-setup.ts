@@ -14,10 +14,10 @@ let folder: string
 
 /** Each test file calls this once. */
 export function useFolder(): void {
-beforeAll(async () => {
-folder = await mkdtemp(path.join(tmpdir(), 'countersign-rbac-'))
-})
-afterAll(() => rm(folder, { recursive: true }))
+  beforeAll(async () => {
+    folder = await mkdtemp(path.join(tmpdir(), 'countersign-rbac-'))
+  })
+  afterAll(() => rm(folder, { recursive: true }))
 }
 
 /** `spec` is that of a ValidatingPolicy, or a whole policy. */
@@ -68,63 +68,60 @@ export async function rbac(
 }
 
 export function testRefusals(rows: [object, string, string][]): void {
-test.each(rows)('refuses %j with "%s"', async (cluster, flags, message) => {
+  test.each(rows)('refuses %j with "%s"', async (cluster, flags, message) => {
     expect(await rbac(cluster, flags)).toMatchObject({
       code: 2,
       out: '',
       err: expect.stringContaining(message),
     })
-})
+  })
 }
 
-export const withTasks = (tasks: object) => ({ replacements: {}, controller: { server, eks, ...tasks } })
+export const withTasks = (tasks: object) => ({
+  replacements: {},
+  controller: { server, eks, ...tasks },
+})
 
-  /** Each right but `list`, as `ROLE VERBS RESOURCES NAMES`. */
+/** Each right but `list`, as `ROLE VERBS RESOURCES NAMES`. */
 export async function listRights(cluster: object, flags = '') {
-    const { roles } = await rbac(cluster, flags)
-    return roles.flatMap(({ metadata: { namespace, name }, rules }) =>
-      rules
-        .filter(({ verbs }: { verbs: string[] }) => verbs.join() !== 'list')
-        .map(
-          ({
-            apiGroups,
-            resources,
-            verbs,
-            resourceNames = '*',
-          }: Record<string, string[] | string>) =>
-            `${namespace ?? name} ${verbs} ${resources}.${apiGroups} ${resourceNames}`,
-        ),
-    )
-  }
+  const { roles } = await rbac(cluster, flags)
+  return roles.flatMap(({ metadata: { namespace, name }, rules }) =>
+    rules
+      .filter(({ verbs }: { verbs: string[] }) => verbs.join() !== 'list')
+      .map(
+        ({ apiGroups, resources, verbs, resourceNames = '*' }: Record<string, string[] | string>) =>
+          `${namespace ?? name} ${verbs} ${resources}.${apiGroups} ${resourceNames}`,
+      ),
+  )
+}
 
 const variables = [
-    { name: 'ns', expression: "'shop'" },
-    { name: 'policies', expression: "resource.ToGVR('networking.k8s.io/v1', 'NetworkPolicy')" },
-  ]
+  { name: 'ns', expression: "'shop'" },
+  { name: 'policies', expression: "resource.ToGVR('networking.k8s.io/v1', 'NetworkPolicy')" },
+]
 
-  /** Each right as `NAMESPACE VERB RESOURCE.GROUP NAME`. */
+/** Each right as `NAMESPACE VERB RESOURCE.GROUP NAME`. */
 export async function listApiRights(call: string, namespace?: string) {
-    const spec = { variables, validations: [{ expression: `dyn(${call}) != null` }] }
-    const { code, err, roles } = await rbac({}, '--for api', spec, namespace)
-    expect(code, err).toBe(0)
-    const rights = roles.flatMap(({ metadata, rules }) =>
-      rules.map(
-        ({ apiGroups, resources, verbs, resourceNames = '*' }: Record<string, string[] | string>) =>
-          `${metadata.namespace ?? '*'} ${verbs} ${resources}.${apiGroups} ${resourceNames}`,
-      ),
-    )
-    return { rights, err }
-  }
-
-export function testGrants(rows: [string, string][]): void {
-test.each(rows)('grants %s only %s', async (call, right) => {
-expect(await listApiRights(call)).toEqual({ rights: [right], err: '' })
-})
+  const spec = { variables, validations: [{ expression: `dyn(${call}) != null` }] }
+  const { code, err, roles } = await rbac({}, '--for api', spec, namespace)
+  expect(code, err).toBe(0)
+  const rights = roles.flatMap(({ metadata, rules }) =>
+    rules.map(
+      ({ apiGroups, resources, verbs, resourceNames = '*' }: Record<string, string[] | string>) =>
+        `${metadata.namespace ?? '*'} ${verbs} ${resources}.${apiGroups} ${resourceNames}`,
+    ),
+  )
+  return { rights, err }
 }
 
+export function testGrants(rows: [string, string][]): void {
+  test.each(rows)('grants %s only %s', async (call, right) => {
+    expect(await listApiRights(call)).toEqual({ rights: [right], err: '' })
+  })
+}
 
 export function testNoGrants(rows: [string, string][]): void {
-test.each(rows)('grants nothing for %s, and says why', async (call, why) => {
-expect(await listApiRights(call)).toEqual({ rights: [], err: expect.stringContaining(why) })
-})
+  test.each(rows)('grants nothing for %s, and says why', async (call, why) => {
+    expect(await listApiRights(call)).toEqual({ rights: [], err: expect.stringContaining(why) })
+  })
 }

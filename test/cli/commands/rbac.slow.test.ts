@@ -1,6 +1,17 @@
 import { describe, expect, test } from 'vitest'
 import { applying } from '#test/fakes/pod-mutations.ts'
-import { eks, listRights, LOGIN, rbac, server, testGrants, testNoGrants, testRefusals, useFolder, withTasks } from './rbac-setup.ts'
+import {
+  eks,
+  LOGIN,
+  listRights,
+  rbac,
+  server,
+  testGrants,
+  testNoGrants,
+  testRefusals,
+  useFolder,
+  withTasks,
+} from './rbac-setup.ts'
 
 useFolder()
 
@@ -62,7 +73,7 @@ describe('rbac', () => {
     expect(unlabelled.map(({ kind }) => kind)).toEqual(['ServiceAccount'])
   })
 
-testRefusals([
+  testRefusals([
     [{}, '', 'name the tasks with --for'],
     [{}, '--for api audit', 'must stand alone'],
     [{}, '--for pull-secrets events', 'must stand alone'],
@@ -92,7 +103,7 @@ testRefusals([
       'refuses writes',
     ],
     [{ platform: 'aks-automatic' }, '--for sync --test-namespace flux-system', 'refuses writes'],
-])
+  ])
 })
 
 describe('rbac with replacements', () => {
@@ -159,7 +170,7 @@ describe('rbac with replacements', () => {
 })
 
 describe('rbac --for api', () => {
-testGrants([
+  testGrants([
     ['namespaceObject', '* get namespaces. *'],
     ["resource.get('v1', 'configmaps', variables.ns, request.name)", 'shop get configmaps. *'],
     [
@@ -171,9 +182,9 @@ testGrants([
     ["resource.Get(resource.ToGVR('v1', 'Service'), 'shop', 'web')", 'shop get services. web'],
     ["resource.Get('v1', 'secrets', 'shop', request.name)", 'shop get secrets. *'],
     ["resource.Get('v1', 'secrets', request.namespace, 'key')", '* get secrets. key'],
-])
+  ])
 
-testNoGrants([
+  testNoGrants([
     ['1', 'no policy reads from the cluster'],
     ["resource.List('v1', request.resource.resource, 'shop')", 'does not name the resource'],
     ["resource.List('*/v1', 'secrets', '')", 'does not name the resource'],
@@ -182,7 +193,7 @@ testNoGrants([
       "resource.Get('v1', 'secrets', 'countersign-system', 'countersign-controller-token')",
       'would reveal the tokens',
     ],
-])
+  ])
 })
 
 describe('rbac with a MutatingPolicy', () => {

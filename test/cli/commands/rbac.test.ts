@@ -1,5 +1,17 @@
 import { describe, expect, test } from 'vitest'
-import { eks, listApiRights, listRights, LOGIN, rbac, server, testGrants, testNoGrants, testRefusals, useFolder, withTasks } from './rbac-setup.ts'
+import {
+  eks,
+  LOGIN,
+  listApiRights,
+  listRights,
+  rbac,
+  server,
+  testGrants,
+  testNoGrants,
+  testRefusals,
+  useFolder,
+  withTasks,
+} from './rbac-setup.ts'
 
 useFolder()
 
@@ -32,7 +44,7 @@ describe('rbac', () => {
   })
 
   const pullSecrets = { ...LOGIN, namespaces: ['countersign-system'] }
-testRefusals([
+  testRefusals([
     [{}, '--for events sync', 'must stand alone'],
     [
       { replacements: {} },
@@ -44,7 +56,7 @@ testRefusals([
       '--for pull-secrets',
       'tokens of the other logins',
     ],
-])
+  ])
 })
 
 describe('rbac with replacements', () => {
@@ -73,17 +85,17 @@ describe('rbac with replacements', () => {
 })
 
 describe('rbac --for api', () => {
-testGrants([
+  testGrants([
     ["resource.Get('v1', 'configmaps', 'shop', 'allowed')", 'shop get configmaps. allowed'],
-])
+  ])
 
   test('grants a namespaced policy its own namespace', async () => {
-const { rights } = await listApiRights("resource.Get('v1', 'configmaps', 'allowed')", 'lab')
+    const { rights } = await listApiRights("resource.Get('v1', 'configmaps', 'allowed')", 'lab')
     expect(rights).toEqual(['lab get configmaps. allowed'])
   })
 
-testNoGrants([
+  testNoGrants([
     ["resource.List('v1', '*', 'shop')", 'does not name the resource'],
     ["resource.List('v1', 'secrets', '')", 'would reveal the tokens'],
-])
+  ])
 })

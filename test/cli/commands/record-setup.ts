@@ -14,7 +14,7 @@ import { app, client, never, reference, start, target } from '#test/shared/regis
 type Route = { name: string; hops: (path: string) => string[]; type?: string }
 
 export function testRoutes(rows: Route[]): void {
-test.each(rows)('from a registry that $name', async ({ hops, type }) => {
+  test.each(rows)('from a registry that $name', async ({ hops, type }) => {
     const folder = await mkdtemp(path.join(tmpdir(), 'countersign-record-'))
     onTestFinished(() => rm(folder, { recursive: true }))
     const registry = await start()
@@ -44,5 +44,5 @@ test.each(rows)('from a registry that $name', async ({ hops, type }) => {
     expect(await ask(createRecordingFetch(folder, network))).toEqual([one, two, three, 'hello'])
     expect(await readdir(folder)).toEqual([registry.host.replace(':', '_')])
     expect(await ask(createLayoutFetch(folder, NO_FETCH))).toEqual([one, two, three, 'hello'])
-})
+  })
 }

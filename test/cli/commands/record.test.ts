@@ -2,7 +2,5 @@ import { describe } from 'vitest'
 import { testRoutes } from './record-setup.ts'
 
 describe('what is recorded replays offline', () => {
-testRoutes([
-  { name: 'answers itself', hops: () => [] },
-])
+  testRoutes([{ name: 'answers itself', hops: () => [] }])
 })

@@ -7,8 +7,8 @@ import { renderSarif } from '#cli/commands/report/sarif.ts'
 import type { PolicyEvent } from '#shared/events/event.ts'
 import { eventWith } from '#test/fakes/sink.ts'
 import { at, fail, folded, HOSTILE, hostile, node, web } from './report-events.ts'
-import { elementsOf, errorsOfReport } from './report-schemas.ts'
 import { documentsOf } from './report-formats-setup.ts'
+import { elementsOf, errorsOfReport } from './report-schemas.ts'
 
 describe('PolicyReports and OpenReports', () => {
   test('are one for every resource, in its namespace or the cluster', () => {

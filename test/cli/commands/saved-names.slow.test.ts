@@ -3,8 +3,17 @@ import { symlink } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
 import { COMMAND_GROUPS } from '#cli/commands.ts'
 import { recorder } from '../harness.ts'
-import { CONFIG, ONLY_ABSENT_KEYS, POD, POLICY, PROJECT, SECOND, saved, TEST } from './saved-project.ts'
 import { LINT } from './saved-names-setup.ts'
+import {
+  CONFIG,
+  ONLY_ABSENT_KEYS,
+  POD,
+  POLICY,
+  PROJECT,
+  SECOND,
+  saved,
+  TEST,
+} from './saved-project.ts'
 
 /** These print every warning about the policies, and take long to succeed. */
 const WARNING_ALL = ['build', 'bundle', 'dev', 'serve --behind-proxy', 'controller --once']

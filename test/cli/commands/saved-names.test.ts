@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { POLICY, PROJECT, SECOND, saved } from './saved-project.ts'
 import { LINT } from './saved-names-setup.ts'
+import { POLICY, PROJECT, SECOND, saved } from './saved-project.ts'
 
 describe('a file in the policy folder that is not read', () => {
   test.each([

@@ -5,7 +5,22 @@ import { SEAL, TOKEN } from '#test/functions/policy-bundle/setup.ts'
 import { SERVE_SAYS } from '#test/sentences/deploy.ts'
 import { countersign } from '../harness.ts'
 import type { Written } from './bundle-project.ts'
-import { at, CLIENT, EARLY, EXPIRED, line, MTLS, mount, neighbour, OTHER, project, start, TLS, useServedProject, withTls } from './serve-setup.ts'
+import {
+  at,
+  CLIENT,
+  EARLY,
+  EXPIRED,
+  line,
+  MTLS,
+  mount,
+  neighbour,
+  OTHER,
+  project,
+  start,
+  TLS,
+  useServedProject,
+  withTls,
+} from './serve-setup.ts'
 
 useServedProject()
 

@@ -4,8 +4,8 @@ import { ROOT } from '#test/docs/pages.ts'
 import { setDateAroundPackagedRoot } from '#test/fakes/packaged-root.ts'
 import { keyAttestor, policyDocument } from '#test/shared/policy/documents.ts'
 import { scratch } from './simulate/scratch.ts'
-import { CONFIG, config, useWebhooksProject } from './webhooks-setup.ts'
 import { status } from './status-setup.ts'
+import { CONFIG, config, useWebhooksProject } from './webhooks-setup.ts'
 
 useWebhooksProject()
 

@@ -4,8 +4,8 @@ import { formatProblem, type Problem } from '#shared/tools/fleet/inspect/problem
 import { project, rule } from '#test/cli/common/policy-folder/folders.ts'
 import { policyDocument } from '#test/shared/policy/documents.ts'
 import { mutatingPolicy, setTeam } from '#test/shared/tools/scan/mutations.ts'
-import { CONFIG, config, useWebhooksProject } from './webhooks-setup.ts'
 import { status } from './status-setup.ts'
+import { CONFIG, config, useWebhooksProject } from './webhooks-setup.ts'
 
 useWebhooksProject()
 

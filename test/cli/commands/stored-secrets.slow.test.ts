@@ -3,9 +3,13 @@ import { expect, onTestFinished, test } from 'vitest'
 import { createProjectClients } from '#cli/common/local/project-clients.ts'
 import { startRegistry } from '#cli/emulators/registry/server.ts'
 import { createWorld } from '#test/fakes/world.ts'
-import { createStoredProject, STORED, sealingSecret } from '#test/functions/adapters/secrets/setup.ts'
+import {
+  createStoredProject,
+  STORED,
+  sealingSecret,
+} from '#test/functions/adapters/secrets/setup.ts'
 import { CONFIG, folder } from './doctor-setup.ts'
-import { at, aws, run, testDoctor, TWO_CLUSTERS, useStoredSecrets } from './stored-secrets-setup.ts'
+import { at, aws, run, TWO_CLUSTERS, testDoctor, useStoredSecrets } from './stored-secrets-setup.ts'
 
 useStoredSecrets()
 

@@ -36,21 +36,25 @@ export let out: string
 
 /** Each test file calls this once. It gives each test a project of its own. */
 export function useProject(): void {
-beforeEach(async () => {
-  folder = await mkdtemp(path.join(tmpdir(), 'countersign-'))
-  out = path.join(folder, 'out')
-  await mkdir(path.join(folder, 'policies'))
-  await writeFile(path.join(folder, 'countersign.yaml'), CONFIG)
-  const document = policyDocument({
-    name: 'signed',
-    spec: { validations: [{ expression: 'images.containers.all(i, i != "")' }] },
+  beforeEach(async () => {
+    folder = await mkdtemp(path.join(tmpdir(), 'countersign-'))
+    out = path.join(folder, 'out')
+    await mkdir(path.join(folder, 'policies'))
+    await writeFile(path.join(folder, 'countersign.yaml'), CONFIG)
+    const document = policyDocument({
+      name: 'signed',
+      spec: { validations: [{ expression: 'images.containers.all(i, i != "")' }] },
+    })
+    await writeFile(path.join(folder, 'policies/signed.json'), JSON.stringify(document))
   })
-  await writeFile(path.join(folder, 'policies/signed.json'), JSON.stringify(document))
-})
-afterEach(() => rm(folder, { recursive: true }))
+  afterEach(() => rm(folder, { recursive: true }))
 }
 
-export const webhooks = (cluster: string, args: readonly string[], changes: Partial<Io> = withToken) =>
+export const webhooks = (
+  cluster: string,
+  args: readonly string[],
+  changes: Partial<Io> = withToken,
+) =>
   countersign(
     ['webhooks', '--config', path.join(folder, 'countersign.yaml'), '--cluster', cluster, ...args],
     changes,

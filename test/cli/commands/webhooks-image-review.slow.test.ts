@@ -7,7 +7,20 @@ import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { startNodeServer } from '#functions/runtimes/node.ts'
 import { policyDocument } from '#test/shared/tools/webhook/policies.ts'
 import { appOf } from '../harness.ts'
-import { AT, CONFIG, EACH, filesBelow, folder, out, plugin, read, textOf, TOKEN, useProject, webhooks } from './webhooks-image-review-setup.ts'
+import {
+  AT,
+  CONFIG,
+  EACH,
+  filesBelow,
+  folder,
+  out,
+  plugin,
+  read,
+  TOKEN,
+  textOf,
+  useProject,
+  webhooks,
+} from './webhooks-image-review-setup.ts'
 
 useProject()
 

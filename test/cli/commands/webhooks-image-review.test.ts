@@ -2,7 +2,16 @@ import { stat } from 'node:fs/promises'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { imagePolicyWebhookErrors } from '#shared/tools/webhook/image-policy-webhook.ts'
-import { AT, filesBelow, out, plugin, read, TOKEN, useProject, webhooks } from './webhooks-image-review-setup.ts'
+import {
+  AT,
+  filesBelow,
+  out,
+  plugin,
+  read,
+  TOKEN,
+  useProject,
+  webhooks,
+} from './webhooks-image-review-setup.ts'
 
 useProject()
 

@@ -24,11 +24,14 @@ export const readObjects = (text: string) => parseAllDocuments(text).map((each) 
 type Policy = Parameters<typeof policyDocument>[0]
 
 export function testEscapes(rows: [string, Policy, string, string][]): void {
-test.each(rows)('leaves only the token to substitute, also in %s', async (_, policy, config, kind) => {
-  const { code, out, err } = await generate(policyDocument(policy), config)
-  expect(code, err).toBe(0)
-  expect(out.replaceAll('${COUNTERSIGN_TOKEN}', '')).not.toMatch(/\$[${\w]/)
-  const objects = readObjects(out).filter((each) => each.kind === kind)
-  expect(JSON.stringify(objects)).toContain(JSON.stringify(ESCAPED).slice(1, -1))
-})
+  test.each(rows)(
+    'leaves only the token to substitute, also in %s',
+    async (_, policy, config, kind) => {
+      const { code, out, err } = await generate(policyDocument(policy), config)
+      expect(code, err).toBe(0)
+      expect(out.replaceAll('${COUNTERSIGN_TOKEN}', '')).not.toMatch(/\$[${\w]/)
+      const objects = readObjects(out).filter((each) => each.kind === kind)
+      expect(JSON.stringify(objects)).toContain(JSON.stringify(ESCAPED).slice(1, -1))
+    },
+  )
 }

@@ -7,7 +7,14 @@ import { findGaps } from '#shared/tools/webhook/gaps.ts'
 import { readReach } from '#shared/tools/webhook/reach.ts'
 import { POD_RULE, policyDocument } from '#test/shared/tools/webhook/policies.ts'
 import { CONFIG, POLICY, saved } from './saved-project.ts'
-import { ESCAPED, generate, MATCHING, readObjects, testEscapes, WRITTEN } from './webhooks-variables-setup.ts'
+import {
+  ESCAPED,
+  generate,
+  MATCHING,
+  readObjects,
+  testEscapes,
+  WRITTEN,
+} from './webhooks-variables-setup.ts'
 
 testEscapes([
   [

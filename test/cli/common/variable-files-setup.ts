@@ -26,20 +26,20 @@ const SHELLS = ['/bin/sh', '/bin/bash']
 export const toUtf16 = (text: string) => Buffer.from(text, 'utf16le')
 
 export function testReading(rows: [string, string, Variables][]): void {
-test.each(rows)('%s: the file is read as real shells read it', async (_, text, variables) => {
-  expect(await read(text)).toEqual(variables)
-  for (const shell of SHELLS) expect(await readInShell(shell, text), shell).toEqual(variables)
-})
+  test.each(rows)('%s: the file is read as real shells read it', async (_, text, variables) => {
+    expect(await read(text)).toEqual(variables)
+    for (const shell of SHELLS) expect(await readInShell(shell, text), shell).toEqual(variables)
+  })
 }
 
 export const REFUSAL = /^(?!.*s3c).*secrets\.env: line 4 /s
 export const refuse = (line: string | Uint8Array) =>
-    read(Buffer.concat([Buffer.from("B='b\nb'\n\n"), Buffer.from(line)]))
+  read(Buffer.concat([Buffer.from("B='b\nb'\n\n"), Buffer.from(line)]))
 
 /** The second column is what a dotenv parser makes of the line. */
 export function testAmbiguous(rows: [string, string][]): void {
-test.each(rows)('%j, which bash does not read as %j', async (line, parsed) => {
+  test.each(rows)('%j, which bash does not read as %j', async (line, parsed) => {
     await expect(refuse(`${line}\n`)).rejects.toThrow(REFUSAL)
     expect((await readInShell('/bin/bash', `${line}\n`)).A).not.toBe(parsed)
-})
+  })
 }

@@ -1,7 +1,14 @@
 import { describe, expect, test } from 'vitest'
 import { editVariableFile } from '#cli/common/variable-files.ts'
 import { saved } from '../commands/saved-project.ts'
-import { read, REFUSAL, refuse, testAmbiguous, testReading, toUtf16 } from './variable-files-setup.ts'
+import {
+  REFUSAL,
+  read,
+  refuse,
+  testAmbiguous,
+  testReading,
+  toUtf16,
+} from './variable-files-setup.ts'
 
 testReading([
   ['a token that `clusters add` saved', 'A=eyJh.eyJ-p_c.c2ln\n', { A: 'eyJh.eyJ-p_c.c2ln' }],
@@ -19,7 +26,7 @@ testReading([
 ])
 
 describe('a line is refused by its number, and is not shown', () => {
-testAmbiguous([
+  testAmbiguous([
     ['A=s3c#ret', 's3c'],
     ["A='s3c'#ret", 's3c'],
     ['A="s3c\\"ret"', 's3c\\'],
@@ -44,7 +51,7 @@ testAmbiguous([
     ["A='s3cret", "'s3cret"],
     ['A=s3c\rret', 's3cret'],
     ["A='s3c\rret'", 's3cret'],
-])
+  ])
 
   test.each([
     ['the rest of a value that was wrapped', 's3cret\n'],

@@ -5,9 +5,7 @@ import { verifyDigest } from '#cli/crypto/digest.ts'
 import { digestOf, MESSAGE, pairOf, testCurves } from './digest-setup.ts'
 
 describe('ECDSA over a digest', () => {
-testCurves([
-    ['P-256', 'sha256'],
-])
+  testCurves([['P-256', 'sha256']])
 
   const { privateKey, publicKey } = pairOf('P-256')
   const good = sign('sha256', MESSAGE, privateKey)

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { POD, webhook } from '#cli/pages/playground/examples/parts.ts'
 import type { PlaygroundState } from '#cli/pages/playground/state.ts'
-import { evaluate, imagePolicy, shown, SIGNED } from './evaluate-setup.ts'
+import { evaluate, imagePolicy, SIGNED, shown } from './evaluate-setup.ts'
 
 test.each<[string, PlaygroundState, object]>([
   ['an old object makes an UPDATE', { old: POD }, { operation: 'UPDATE' }],

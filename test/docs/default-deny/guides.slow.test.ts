@@ -81,24 +81,28 @@ test('an exception for every namespace loads only once the config lists it', asy
   expect(await (await deploy(project)).listAdmitted(images, 'lab')).toEqual([...SIGNED, 'stranger'])
 })
 
-test('the printed exception admits its image, also while the registry is down', FULL_ONLY, async () => {
-  const heading = 'Print the exception for an image without a signer'
-  const project = createProject()
-  project.write('redis.yaml', toDeployment(stranger.tagged))
-  project.set('redis.yaml', 'metadata.name', 'redis')
-  const { text } = await follow(project, 'exceptions.md', heading)
-  project.write('policies/redis.yaml', text.replace(/^countersign audit: .*\n/gm, ''))
-  expect(await (await deploy(project)).listAdmitted(images)).toEqual([...SIGNED, 'stranger'])
-  stopRegistry()
-  expect(await (await deploy(project)).send(toPod(stranger.tagged))).toBe('admitted')
+test(
+  'the printed exception admits its image, also while the registry is down',
+  FULL_ONLY,
+  async () => {
+    const heading = 'Print the exception for an image without a signer'
+    const project = createProject()
+    project.write('redis.yaml', toDeployment(stranger.tagged))
+    project.set('redis.yaml', 'metadata.name', 'redis')
+    const { text } = await follow(project, 'exceptions.md', heading)
+    project.write('policies/redis.yaml', text.replace(/^countersign audit: .*\n/gm, ''))
+    expect(await (await deploy(project)).listAdmitted(images)).toEqual([...SIGNED, 'stranger'])
+    stopRegistry()
+    expect(await (await deploy(project)).send(toPod(stranger.tagged))).toBe('admitted')
 
-  world.reset()
-  project.write('legacy.yaml', toPod(urgent.tagged))
-  const refused = await project.run(
-    `audit -f legacy.yaml --print-exceptions --expires ${inDays(9)}`,
-  )
-  expect([refused.code, refused.text]).toEqual([1, expect.stringContaining('no exception for')])
-})
+    world.reset()
+    project.write('legacy.yaml', toPod(urgent.tagged))
+    const refused = await project.run(
+      `audit -f legacy.yaml --print-exceptions --expires ${inDays(9)}`,
+    )
+    expect([refused.code, refused.text]).toEqual([1, expect.stringContaining('no exception for')])
+  },
+)
 
 test.each([
   ["a vendor's", 'audit', 'policies/vendor.yaml'],
@@ -175,17 +179,21 @@ test('default deny for one namespace leaves the signers checked in all', FULL_ON
   expect(await listAdmitted(images, 'lab')).toEqual([...SIGNED, 'stranger'])
 })
 
-test('a rotation of the signing key stops no signed image, and then ends the old key', FULL_ONLY, async () => {
-  const all = { ...images, renewed: await world.push('shop/renewed', ['other']) }
-  const [diff] = readBlocks('rotating.md', 'Trust both keys', 'diff')
-  const project = createProject()
-  const old = project.read(SIGNER).replace(/(name: |attestors\.)project\b/g, '$1old')
-  // The policy has a comment between these two lines, which the page leaves out.
-  const both = applyDiff(old.replace(/(?<= {2}variables:\n) *#.*\n/, ''), diff)
-  project.write(SIGNER, withKey(both, 'awskms:///alias/image-signing-2', world.keys.other))
-  expect(await (await deploy(project)).listAdmitted(all)).toEqual([...SIGNED, 'renewed'])
+test(
+  'a rotation of the signing key stops no signed image, and then ends the old key',
+  FULL_ONLY,
+  async () => {
+    const all = { ...images, renewed: await world.push('shop/renewed', ['other']) }
+    const [diff] = readBlocks('rotating.md', 'Trust both keys', 'diff')
+    const project = createProject()
+    const old = project.read(SIGNER).replace(/(name: |attestors\.)project\b/g, '$1old')
+    // The policy has a comment between these two lines, which the page leaves out.
+    const both = applyDiff(old.replace(/(?<= {2}variables:\n) *#.*\n/, ''), diff)
+    project.write(SIGNER, withKey(both, 'awskms:///alias/image-signing-2', world.keys.other))
+    expect(await (await deploy(project)).listAdmitted(all)).toEqual([...SIGNED, 'renewed'])
 
-  project.write(SIGNER, project.read(SIGNER).replace('attestors.old, ', ''))
-  project.edit(SIGNER, (policy) => policy.deleteIn(['spec', 'attestors', 0]))
-  expect(await (await deploy(project)).listAdmitted(all)).toEqual(['vendor', 'renewed'])
-})
+    project.write(SIGNER, project.read(SIGNER).replace('attestors.old, ', ''))
+    project.edit(SIGNER, (policy) => policy.deleteIn(['spec', 'attestors', 0]))
+    expect(await (await deploy(project)).listAdmitted(all)).toEqual(['vendor', 'renewed'])
+  },
+)

@@ -29,39 +29,42 @@ describe('"A policy denies too much"', () => {
   const section = readSection(PAGE, 'A policy denies too much')
   const glob = /as `images`, such as `registry.example.com(.*?)`/.exec(section)?.[1]
 
-  testVariants<[string, (project: Project) => void, inShop: string[], elsewhere: string[]]>([
-    ['no step admits the signed images', () => undefined, SIGNED, SIGNED],
+  testVariants<[string, (project: Project) => void, inShop: string[], elsewhere: string[]]>(
     [
-      'an exception admits the denied image in its namespace',
-      (project) => letIn(project, urgent.tagged),
-      [...SIGNED, 'urgent'],
-      SIGNED,
+      ['no step admits the signed images', () => undefined, SIGNED, SIGNED],
+      [
+        'an exception admits the denied image in its namespace',
+        (project) => letIn(project, urgent.tagged),
+        [...SIGNED, 'urgent'],
+        SIGNED,
+      ],
+      [
+        "an exception for the policy's glob admits nothing outside it",
+        (project) => letIn(project, `${world.registry.host}${glob}`),
+        [...SIGNED, 'urgent', 'unsigned'],
+        SIGNED,
+      ],
+      [
+        "Audit in both policies admits all but what another signer's policy denies",
+        (project) => toAudit(project, SIGNER, DEFAULT_DENY),
+        [...SIGNED, 'urgent', 'unsigned', 'stranger'],
+        [...SIGNED, 'urgent', 'unsigned', 'stranger'],
+      ],
+      [
+        'Audit in default-deny alone admits only what no other policy matches',
+        (project) => toAudit(project, DEFAULT_DENY),
+        [...SIGNED, 'stranger'],
+        [...SIGNED, 'stranger'],
+      ],
+      [
+        "Audit in a signer's policy alone stops its signed images, as the page warns",
+        (project) => toAudit(project, SIGNER),
+        ['vendor'],
+        ['vendor'],
+      ],
     ],
-    [
-      "an exception for the policy's glob admits nothing outside it",
-      (project) => letIn(project, `${world.registry.host}${glob}`),
-      [...SIGNED, 'urgent', 'unsigned'],
-      SIGNED,
-    ],
-    [
-      "Audit in both policies admits all but what another signer's policy denies",
-      (project) => toAudit(project, SIGNER, DEFAULT_DENY),
-      [...SIGNED, 'urgent', 'unsigned', 'stranger'],
-      [...SIGNED, 'urgent', 'unsigned', 'stranger'],
-    ],
-    [
-      'Audit in default-deny alone admits only what no other policy matches',
-      (project) => toAudit(project, DEFAULT_DENY),
-      [...SIGNED, 'stranger'],
-      [...SIGNED, 'stranger'],
-    ],
-    [
-      "Audit in a signer's policy alone stops its signed images, as the page warns",
-      (project) => toAudit(project, SIGNER),
-      ['vendor'],
-      ['vendor'],
-    ],
-  ], (_, at) => [1, 3].includes(at))('%s', async (_, step, inShop, elsewhere) => {
+    (_, at) => [1, 3].includes(at),
+  )('%s', async (_, step, inShop, elsewhere) => {
     const project = createProject()
     step(project)
     const { listAdmitted } = await deploy(project)
@@ -71,20 +74,28 @@ describe('"A policy denies too much"', () => {
     ])
   })
 
-  test('Audit in both policies admits their images while the registry is down too', FULL_ONLY, async () => {
-    const project = createProject()
-    toAudit(project, SIGNER, DEFAULT_DENY)
-    stopRegistry()
-    const { listAdmitted } = await deploy(project)
-    expect(await listAdmitted(images)).toEqual(['signed', 'urgent', 'unsigned', 'stranger'])
-  })
+  test(
+    'Audit in both policies admits their images while the registry is down too',
+    FULL_ONLY,
+    async () => {
+      const project = createProject()
+      toAudit(project, SIGNER, DEFAULT_DENY)
+      stopRegistry()
+      const { listAdmitted } = await deploy(project)
+      expect(await listAdmitted(images)).toEqual(['signed', 'urgent', 'unsigned', 'stranger'])
+    },
+  )
 
-  test('on its date, the exception for a glob ends and stops no signed image', FULL_ONLY, async () => {
-    const project = createProject()
-    letIn(project, `${world.registry.host}${glob}`)
-    const { listAdmitted } = await deploy(project, { now: Date.parse(inDays(3)) })
-    expect(await listAdmitted(images)).toEqual(SIGNED)
-  })
+  test(
+    'on its date, the exception for a glob ends and stops no signed image',
+    FULL_ONLY,
+    async () => {
+      const project = createProject()
+      letIn(project, `${world.registry.host}${glob}`)
+      const { listAdmitted } = await deploy(project, { now: Date.parse(inDays(3)) })
+      expect(await listAdmitted(images)).toEqual(SIGNED)
+    },
+  )
 
   test('going back to earlier policies brings back the signed images, and no other', async () => {
     const project = createProject()
@@ -117,18 +128,25 @@ describe('"A registry is down"', () => {
     expect(await listAdmitted({ written }, 'lab')).toEqual([])
   })
 
-  test('an exception for a tag does not admit a Pod that has a digest, as the page says', FULL_ONLY, async () => {
-    const project = createProject()
-    letIn(project, signed.tagged)
-    stopRegistry()
-    expect(await (await deploy(project)).send(toPod(signed.pinned))).toMatch(/^503 /)
-  })
+  test(
+    'an exception for a tag does not admit a Pod that has a digest, as the page says',
+    FULL_ONLY,
+    async () => {
+      const project = createProject()
+      letIn(project, signed.tagged)
+      stopRegistry()
+      expect(await (await deploy(project)).send(toPod(signed.pinned))).toMatch(/^503 /)
+    },
+  )
 })
 
-describeVariants<[string, () => unknown, string[]]>([
-  ['up', () => undefined, SIGNED],
-  ['down', stopRegistry, []],
-], (_, at) => at === 1)('while the registry is %s', (_, setRegistry, verified) => {
+describeVariants<[string, () => unknown, string[]]>(
+  [
+    ['up', () => undefined, SIGNED],
+    ['down', stopRegistry, []],
+  ],
+  (_, at) => at === 1,
+)('while the registry is %s', (_, setRegistry, verified) => {
   test('the break-glass label admits any image, and only in its namespace', async () => {
     const [, command = ''] = readBlocks(PAGE, 'Let workloads in now', 'sh')
     const [, key = '', value = ''] = /namespace shop (\S+)=(\S+)/.exec(command) ?? []

@@ -35,7 +35,8 @@ export async function textOf(answer: FetchResponse | Promise<FetchResponse>): Pr
   )
 }
 
-export const hello: RequestListener = (_, response) => response.setHeader('content-length', 5).end('hello')
+export const hello: RequestListener = (_, response) =>
+  response.setHeader('content-length', 5).end('hello')
 export const packed =
   (encoding: string, body: Buffer): RequestListener =>
   (_, response) =>

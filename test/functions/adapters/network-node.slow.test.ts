@@ -13,7 +13,16 @@ import { discard, readResponseBody } from '#shared/http/body.ts'
 import { IDLE_CONNECTION_MS } from '#shared/limits/registry.ts'
 import type { FetchInit } from '#shared/ports.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
-import { serve, textOf, hello, packed, errorOf, byteByByte, describeRefusal, TOO_MANY } from './network-node-setup.ts'
+import {
+  byteByByte,
+  describeRefusal,
+  errorOf,
+  hello,
+  packed,
+  serve,
+  TOO_MANY,
+  textOf,
+} from './network-node-setup.ts'
 
 describe('the fetch of Node', () => {
   test.each<[string, FetchInit, object]>([

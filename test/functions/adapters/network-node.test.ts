@@ -10,7 +10,17 @@ import { describeNetworkCode } from '#shared/http/errors.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { closedPort } from '#test/cluster/parts/ports.ts'
 import { describeVariants } from '#test/runner/variants.ts'
-import { MAX_BYTES, serve, textOf, hello, packed, errorOf, byteByByte, describeRefusal, TOO_MANY } from './network-node-setup.ts'
+import {
+  byteByByte,
+  describeRefusal,
+  errorOf,
+  hello,
+  MAX_BYTES,
+  packed,
+  serve,
+  TOO_MANY,
+  textOf,
+} from './network-node-setup.ts'
 
 const raw =
   (text: string): RequestListener =>

@@ -55,7 +55,11 @@ export async function createInventory() {
       async fetch(address, init) {
         if (endsAt && address.includes(endsAt)) deadline.abort()
         if (address.startsWith(world.registry.url)) return fetch(address, init)
-        const items = address.includes(OF_FINISHED) ? finished : address.includes('/pods') ? pods : []
+        const items = address.includes(OF_FINISHED)
+          ? finished
+          : address.includes('/pods')
+            ? pods
+            : []
         const status = forbidden && address.includes(forbidden) ? 403 : 200
         return Response.json({ items }, { status })
       },

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import type { FetchPort } from '#shared/ports.ts'
+import { server, storeIsDown, UNAVAILABLE } from './refresher-instances-setup.ts'
 import { denied, instance, KEY, OTHER_KEY, useStore } from './refresher-setup.ts'
 import { bundleOf } from './setup.ts'
-import { UNAVAILABLE, server, storeIsDown } from './refresher-instances-setup.ts'
 
 useStore()
 

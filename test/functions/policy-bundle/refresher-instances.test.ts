@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { allowTimeout, SHORTEST_DEADLINE_MS } from '#test/fakes/timers.ts'
+import { server, storeIsDown, UNAVAILABLE } from './refresher-instances-setup.ts'
 import { denied, instance, KEY, OTHER_KEY, useStore, withResolve } from './refresher-setup.ts'
 import { bundleOf, NOW } from './setup.ts'
-import { UNAVAILABLE, server, storeIsDown } from './refresher-instances-setup.ts'
 
 useStore()
 

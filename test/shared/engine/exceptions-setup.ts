@@ -7,7 +7,10 @@ export let excused: PushedImage
 export let unsigned: PushedImage
 
 /** A PolicyException for the policy `signed`, its spec given in JSON. */
-export function exceptionText(spec: object = {}, { name = 'let', namespace = 'shop' } = {}): string {
+export function exceptionText(
+  spec: object = {},
+  { name = 'let', namespace = 'shop' } = {},
+): string {
   const policyRefs = [{ kind: 'ImageValidatingPolicy', name: 'signed' }]
   return JSON.stringify({
     apiVersion: 'policies.kyverno.io/v1',

@@ -1,12 +1,30 @@
 import { describe, expect, test } from 'vitest'
 import { withoutSummaries } from '#test/fakes/denial.ts'
-import { admit, callFor, patched, podWith, policyText, requestFor, START } from '#test/fakes/world.ts'
+import {
+  admit,
+  callFor,
+  patched,
+  podWith,
+  policyText,
+  requestFor,
+  START,
+} from '#test/fakes/world.ts'
 import { testVariants } from '#test/runner/variants.ts'
 import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
 import { validatingDocument } from '#test/shared/policy/documents.ts'
+import {
+  condition,
+  exceptionText,
+  excused,
+  pinsOf,
+  signed,
+  texts,
+  unsigned,
+  useImages,
+  world,
+} from './exceptions-setup.ts'
 import { FAILING, mutating } from './mutating/setup.ts'
 import { checks } from './validating/setup.ts'
-import { world, signed, excused, unsigned, exceptionText, pinsOf, condition, texts, useImages } from './exceptions-setup.ts'
 
 useImages()
 

@@ -3,9 +3,28 @@ import { pushImage } from '#cli/emulators/publish/image.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { OUTCOMES_ANNOTATION } from '#shared/seal/annotation.ts'
 import { withoutSummaries } from '#test/fakes/denial.ts'
-import { admit, callFor, type PushedImage, patched, podWith, policyText, requestFor, START } from '#test/fakes/world.ts'
+import {
+  admit,
+  callFor,
+  type PushedImage,
+  patched,
+  podWith,
+  policyText,
+  requestFor,
+  START,
+} from '#test/fakes/world.ts'
 import { describeVariants } from '#test/runner/variants.ts'
-import { world, signed, excused, unsigned, exceptionText, pinsOf, condition, texts, useImages } from './exceptions-setup.ts'
+import {
+  condition,
+  exceptionText,
+  excused,
+  pinsOf,
+  signed,
+  texts,
+  unsigned,
+  useImages,
+  world,
+} from './exceptions-setup.ts'
 
 useImages()
 

@@ -70,5 +70,29 @@ export async function startMutatedAudits() {
     labelling('broken', 'a', "object.metadata.labels.absent.matches('a+')", spec)
   const onServices = applying('services', 'Object{}', {}, { resources: ['services'] })
 
-  return { signed, unsigned, audit, cronJob, idle, running, operated, sidecar, injected, verify, team, JOBS, teamOfJobs, fix, spoil, spoilSidecar, spoilReplicas, addSidecar, verifyOnly, moveOut, addTeam, broken, onServices }
+  return {
+    signed,
+    unsigned,
+    audit,
+    cronJob,
+    idle,
+    running,
+    operated,
+    sidecar,
+    injected,
+    verify,
+    team,
+    JOBS,
+    teamOfJobs,
+    fix,
+    spoil,
+    spoilSidecar,
+    spoilReplicas,
+    addSidecar,
+    verifyOnly,
+    moveOut,
+    addTeam,
+    broken,
+    onServices,
+  }
 }

@@ -3,10 +3,34 @@ import { labelling, rewriting } from '#test/fakes/pod-mutations.ts'
 import { runningPod } from '#test/fakes/running.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
 import { ownedPod, storedRun } from '#test/fakes/workloads.ts'
-import { runs, type Setup } from './setup.ts'
 import { startMutatedAudits } from './mutating-setup.ts'
+import { runs, type Setup } from './setup.ts'
 
-const { signed, unsigned, audit, cronJob, idle, running, operated, sidecar, injected, verify, team, JOBS, teamOfJobs, fix, spoil, spoilSidecar, spoilReplicas, addSidecar, verifyOnly, moveOut, addTeam, broken, onServices } = await startMutatedAudits()
+const {
+  signed,
+  unsigned,
+  audit,
+  cronJob,
+  idle,
+  running,
+  operated,
+  sidecar,
+  injected,
+  verify,
+  team,
+  JOBS,
+  teamOfJobs,
+  fix,
+  spoil,
+  spoilSidecar,
+  spoilReplicas,
+  addSidecar,
+  verifyOnly,
+  moveOut,
+  addTeam,
+  broken,
+  onServices,
+} = await startMutatedAudits()
 
 test.each<[string, object[], Setup, (string | number)[]]>([
   ['the next Pod is verified under its new name', idle(unsigned), { policies: [verify, fix] }, [0]],

@@ -1,9 +1,23 @@
 import { expect, test } from 'vitest'
 import { labelling } from '#test/fakes/pod-mutations.ts'
-import type { Setup } from './setup.ts'
 import { startMutatedAudits } from './mutating-setup.ts'
+import type { Setup } from './setup.ts'
 
-const { signed, unsigned, audit, idle, running, injected, verify, fix, spoil, spoilSidecar, verifyOnly, moveOut, broken } = await startMutatedAudits()
+const {
+  signed,
+  unsigned,
+  audit,
+  idle,
+  running,
+  injected,
+  verify,
+  fix,
+  spoil,
+  spoilSidecar,
+  verifyOnly,
+  moveOut,
+  broken,
+} = await startMutatedAudits()
 
 test.each<[string, object[], Setup, (string | number)[]]>([
   [

@@ -4,7 +4,13 @@ import path from 'node:path'
 import { afterAll, beforeAll, expect } from 'vitest'
 import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
 import { countersign } from '#test/cli/harness.ts'
-import { type PodOptions, runningPod, storedMetadata, storedNamespace, writeAuditProject } from '#test/fakes/running.ts'
+import {
+  type PodOptions,
+  runningPod,
+  storedMetadata,
+  storedNamespace,
+  writeAuditProject,
+} from '#test/fakes/running.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
 
 export let folder: string
@@ -38,14 +44,21 @@ export const stored = (
   ...more,
 })
 
-export const service = (name: string, options?: PodOptions) => stored('v1', 'Service', name, options)
+export const service = (name: string, options?: PodOptions) =>
+  stored('v1', 'Service', name, options)
 
-export const role = stored('rbac.authorization.k8s.io/v1', 'ClusterRole', 'admin', { namespace: '' })
+export const role = stored('rbac.authorization.k8s.io/v1', 'ClusterRole', 'admin', {
+  namespace: '',
+})
 
 export const pod = (name: string, options?: PodOptions) =>
   runningPod(name, [['app:latest', `app@sha256:${'1'.repeat(64)}`]], options)
 
-export async function run(policies: readonly object[], objects: readonly object[], ...args: string[]) {
+export async function run(
+  policies: readonly object[],
+  objects: readonly object[],
+  ...args: string[]
+) {
   const dump = path.join(folder, 'dump.json')
   const items = [storedNamespace('shop'), ...objects]
   await writeFile(dump, JSON.stringify({ apiVersion: 'v1', kind: 'List', items }))

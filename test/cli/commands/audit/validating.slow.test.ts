@@ -1,7 +1,19 @@
 import { describe, expect, test } from 'vitest'
 import { parseAllDocuments } from 'yaml'
 import { requireTeam } from '#test/fakes/validating.ts'
-import { audit, pod, role, ROLES, run, service, services, stored, summarize, TEAM, useAuditFolder } from './validating-setup.ts'
+import {
+  audit,
+  pod,
+  ROLES,
+  role,
+  run,
+  service,
+  services,
+  stored,
+  summarize,
+  TEAM,
+  useAuditFolder,
+} from './validating-setup.ts'
 
 useAuditFolder()
 

@@ -9,7 +9,22 @@ import { countersign } from '#test/cli/harness.ts'
 import { status } from '#test/fakes/report-api.ts'
 import { storedMetadata, storedNamespace, writePolicies } from '#test/fakes/running.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
-import { audit, folder, pod, role, ROLES, run, service, services, stored, summarize, TEAM, toTexts, useAuditFolder, writeProject } from './validating-setup.ts'
+import {
+  audit,
+  folder,
+  pod,
+  ROLES,
+  role,
+  run,
+  service,
+  services,
+  stored,
+  summarize,
+  TEAM,
+  toTexts,
+  useAuditFolder,
+  writeProject,
+} from './validating-setup.ts'
 
 useAuditFolder()
 

@@ -186,12 +186,16 @@ test.each([
   expect(CLUSTERS_SAYS.next.exec(said)?.[1], said).toBe(next)
 })
 
-test('the step after clusters add is a commit if Flux applies the webhooks', FULL_ONLY, async () => {
-  const given = { entry: { ...LISTED, kubernetes: '1.36' }, objects: [FROM_FLUX] }
-  expect(await run('add prod --with replacements --yes', given)).toMatch(
-    /^Next: generate .*--cluster prod`.*commit them for Flux's Kustomization a\.$/m,
-  )
-})
+test(
+  'the step after clusters add is a commit if Flux applies the webhooks',
+  FULL_ONLY,
+  async () => {
+    const given = { entry: { ...LISTED, kubernetes: '1.36' }, objects: [FROM_FLUX] }
+    expect(await run('add prod --with replacements --yes', given)).toMatch(
+      /^Next: generate .*--cluster prod`.*commit them for Flux's Kustomization a\.$/m,
+    )
+  },
+)
 
 const MAPPED = { replacements: { tags: true } }
 const MAP = createMap({ name: 'prod' })

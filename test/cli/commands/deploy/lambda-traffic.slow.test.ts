@@ -67,13 +67,17 @@ describe('the move of the aliases', () => {
     expect(await project.deploy()).toMatchObject({ code: 2, serving: 'new old', said })
   })
 
-  test('does not move mutate back to a version that cannot say what it accepts', FULL_ONLY, async () => {
-    const { project, failCalls, lambda } = await openDeployed('terraform')
-    lambda.versions[0] = { id: 'old', invoke: async () => ({ statusCode: 400 }) }
-    failCalls(VALIDATE, FAULTS.missingRight)
-    const said = says('might accept a key, token or exception that you have removed')
-    expect(await project.deploy()).toMatchObject({ code: 2, serving: 'new old', said })
-  })
+  test(
+    'does not move mutate back to a version that cannot say what it accepts',
+    FULL_ONLY,
+    async () => {
+      const { project, failCalls, lambda } = await openDeployed('terraform')
+      lambda.versions[0] = { id: 'old', invoke: async () => ({ statusCode: 400 }) }
+      failCalls(VALIDATE, FAULTS.missingRight)
+      const said = says('might accept a key, token or exception that you have removed')
+      expect(await project.deploy()).toMatchObject({ code: 2, serving: 'new old', said })
+    },
+  )
 
   testVariants(
     [
@@ -95,14 +99,18 @@ describe('the move of the aliases', () => {
     expect(await project.deploy()).toMatchObject(expected)
   })
 
-  test('waits for provisioned instances before it removes the previous rights', FULL_ONLY, async () => {
-    const { project, account, lambda, listServing } = await openDeployed('terraform', {}, OLD_KEY)
-    lambda.warmUpReadings = 3
-    const seen: string[] = []
-    account.beforeTool = ({ command }) => command === 'tofu apply' && seen.push(listServing())
-    expect(await project.deploy()).toMatchObject({ code: 0, serving: 'new new' })
-    expect(seen).toEqual(['old old', 'new new'])
-  })
+  test(
+    'waits for provisioned instances before it removes the previous rights',
+    FULL_ONLY,
+    async () => {
+      const { project, account, lambda, listServing } = await openDeployed('terraform', {}, OLD_KEY)
+      lambda.warmUpReadings = 3
+      const seen: string[] = []
+      account.beforeTool = ({ command }) => command === 'tofu apply' && seen.push(listServing())
+      expect(await project.deploy()).toMatchObject({ code: 0, serving: 'new new' })
+      expect(seen).toEqual(['old old', 'new new'])
+    },
+  )
 
   testVariants(
     [

@@ -261,16 +261,20 @@ describe('osls', () => {
     ])
   })
 
-  test('packages one time in both runs, and gets --force only under deployCheck: warn', FULL_ONLY, async () => {
-    const { project, account } = await openDeployed('aws')
-    await project.deploy()
-    const runs = () => account.toolCalls.filter(({ command }) => command === 'osls deploy')
-    const [first, second] = runs().map(({ env }) => env.COUNTERSIGN_PACKAGED_AT)
-    expect([first, second]).toEqual([says(/^20/), first])
-    await project.edit('next', { config: WARN })
-    await project.deploy(['--force'])
-    expect(runs().slice(2)).toMatchObject([{ args: ['--force'] }])
-  })
+  test(
+    'packages one time in both runs, and gets --force only under deployCheck: warn',
+    FULL_ONLY,
+    async () => {
+      const { project, account } = await openDeployed('aws')
+      await project.deploy()
+      const runs = () => account.toolCalls.filter(({ command }) => command === 'osls deploy')
+      const [first, second] = runs().map(({ env }) => env.COUNTERSIGN_PACKAGED_AT)
+      expect([first, second]).toEqual([says(/^20/), first])
+      await project.edit('next', { config: WARN })
+      await project.deploy(['--force'])
+      expect(runs().slice(2)).toMatchObject([{ args: ['--force'] }])
+    },
+  )
 
   testVariants(
     [
@@ -293,9 +297,13 @@ describe('osls', () => {
     },
   )
 
-  test('has functions without an alias checked after they have the traffic', FULL_ONLY, async () => {
-    const { project, account } = await openDeployed('aws', { key: 'other' })
-    account.tools.settings.hasAliases = false
-    expect(await project.deploy()).toMatchObject({ code: 1, said: says(/Serving now.*\$LATEST/) })
-  })
+  test(
+    'has functions without an alias checked after they have the traffic',
+    FULL_ONLY,
+    async () => {
+      const { project, account } = await openDeployed('aws', { key: 'other' })
+      account.tools.settings.hasAliases = false
+      expect(await project.deploy()).toMatchObject({ code: 1, said: says(/Serving now.*\$LATEST/) })
+    },
+  )
 })

@@ -33,21 +33,22 @@ export async function connect(script: string) {
   return { ask, readCalls: () => readFile(`${folder}/calls`, 'utf8') }
 }
 
-export function testFailures(rows: [string, string, typeof VersionDown | typeof CommandError, string][]): void {
-test.each(rows)('fails if it %s', async (_, script, type, message) => {
+export function testFailures(
+  rows: [string, string, typeof VersionDown | typeof CommandError, string][],
+): void {
+  test.each(rows)('fails if it %s', async (_, script, type, message) => {
     const { ask } = await connect(script)
     const thrown = await toNewCalls(ask)
       .describe()
       .catch((error) => error)
     expect(thrown).toBeInstanceOf(type)
     expect(thrown.message).toContain(message)
-})
+  })
 }
 
-
 export function testPasses(rows: [string, object][]): void {
-test.each(rows)('passes with %s', async (_, answer) => {
+  test.each(rows)('passes with %s', async (_, answer) => {
     const { ask } = await connect(answering(answer))
     expect(await toNewCalls(ask).describe()).toMatchObject([{ trusted: [] }])
-})
+  })
 }

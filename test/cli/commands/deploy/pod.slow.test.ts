@@ -5,7 +5,7 @@ import { CommandError } from '#cli/common/errors.ts'
 import { answering, connect, EARLIER, PINNED, testFailures, testPasses } from './pod-setup.ts'
 
 describe('the image of a new version', () => {
-testFailures([
+  testFailures([
     ['is of an earlier release', EARLIER, VersionDown, 'has an earlier release of Countersign'],
     [
       'is of another version',
@@ -15,11 +15,9 @@ testFailures([
     ],
     ['meets a kubectl that crashes', 'echo panic >&2; exit 2', CommandError, 'failed: panic'],
     ['cannot be asked', 'echo forbidden >&2; exit 1', CommandError, 'in Pod web failed: forbidden'],
-])
+  ])
 
-testPasses([
-    ['the pinned version and no build', { ...PINNED, code: '' }],
-])
+  testPasses([['the pinned version and no build', { ...PINNED, code: '' }]])
 })
 
 test('a serving Pod of an earlier release cannot say what it accepts', async () => {

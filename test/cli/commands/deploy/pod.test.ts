@@ -4,7 +4,7 @@ import { HELM_SAYS } from '#test/sentences/deploy.ts'
 import { answering, PINNED, testFailures, testPasses } from './pod-setup.ts'
 
 describe('the image of a new version', () => {
-testFailures([
+  testFailures([
     [
       'is another build of the same version',
       answering({ ...PINNED, code: 'a' }),
@@ -17,9 +17,7 @@ testFailures([
       VersionDown,
       `${HELM_SAYS.serverFails} SEAL is not set`,
     ],
-])
+  ])
 
-testPasses([
-    ['the pinned code', PINNED],
-])
+  testPasses([['the pinned code', PINNED]])
 })

@@ -2,8 +2,27 @@ import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { checkCoverage } from '#cli/commands/doctor/coverage.ts'
-import { CONFIG, constraint, type Edit, edit, envs, folder, useDoctorProject, webhooks } from '../doctor-setup.ts'
-import { ALL, condition, diagnose, lenient, less, PINNING, SAME, setting, widgets } from './coverage-setup.ts'
+import {
+  CONFIG,
+  constraint,
+  type Edit,
+  edit,
+  envs,
+  folder,
+  useDoctorProject,
+  webhooks,
+} from '../doctor-setup.ts'
+import {
+  ALL,
+  condition,
+  diagnose,
+  lenient,
+  less,
+  PINNING,
+  SAME,
+  setting,
+  widgets,
+} from './coverage-setup.ts'
 
 useDoctorProject()
 

@@ -2,10 +2,10 @@ import { mkdirSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { SCAN_SAYS } from '#test/sentences/scan.ts'
 import type { Files } from '../simulate/scratch.ts'
+import { FOLDERS, LOCKED, POD } from './applications-setup.ts'
 import { repositoryWith } from './kustomizations.ts'
 import { application, applicationSet, manifest, summarize } from './releases.ts'
 import { good } from './samples.ts'
-import { FOLDERS, LOCKED, POD } from './applications-setup.ts'
 
 describe('plain folders that Argo CD applies', () => {
   test.each<[string, Files]>([

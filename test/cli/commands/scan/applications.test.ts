@@ -1,11 +1,18 @@
 import { symlinkSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { type Files, scratch } from '../simulate/scratch.ts'
+import { FOLDERS, LOCKED, POD } from './applications-setup.ts'
 import { chartIn } from './charts.ts'
 import { fluxKustomization, repositoryWith } from './kustomizations.ts'
-import { application, applicationSet, fluxSource, helmRelease, REPO_URL, summarize } from './releases.ts'
+import {
+  application,
+  applicationSet,
+  fluxSource,
+  helmRelease,
+  REPO_URL,
+  summarize,
+} from './releases.ts'
 import { bad } from './samples.ts'
-import { FOLDERS, LOCKED, POD } from './applications-setup.ts'
 
 const UNAPPLIED = ['default/one fail', 'default/two pass']
 const remote = (url: string) => ({ '.git/config': `[remote "origin"]\n\turl = ${url}\n` })

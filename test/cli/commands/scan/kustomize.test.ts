@@ -1,26 +1,31 @@
 import { chmodSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { repositoryWith } from './kustomizations.ts'
-import { LOADERS, testFailures, testFields, testLinks, testPaths, testResources } from './kustomize-guard.ts'
+import {
+  LOADERS,
+  testFailures,
+  testFields,
+  testLinks,
+  testPaths,
+  testResources,
+} from './kustomize-guard.ts'
 import { PATCHED, UNKNOWN } from './kustomize-setup.ts'
 
 describe('the guard', () => {
-testPaths(LOADERS.slice(0, 1))
+  testPaths(LOADERS.slice(0, 1))
 
-testResources([
+  testResources([
     ['https://a.invalid/a.yaml', 'is remote'],
     ['/a.yaml', 'is an absolute path'],
     ['../.git/config', 'is in .git'],
-])
+  ])
 
-testFields([
+  testFields([
     ['an unknown field', 'imports: [a]', 'unknown field "imports"'],
     ['a plugin', 'generators: ["{ apiVersion: a/v1, kind: ksops }"]', 'plugins are not run'],
-])
+  ])
 
-testLinks([
-    ['a file', 'resources: [link]', 'a.txt'],
-])
+  testLinks([['a file', 'resources: [link]', 'a.txt']])
 })
 
 describe('the tool', () => {
@@ -35,7 +40,7 @@ describe('the tool', () => {
     expect(said).toContain('neither kustomize nor kubectl')
   })
 
-testFailures([
+  testFailures([
     ['looks for a token', 'echo "token=$TOKEN." >&2; exit 1', 'kustomize failed: token=.'],
-])
+  ])
 })

@@ -1,8 +1,14 @@
 import { Readable } from 'node:stream'
 import { describe, expect, test } from 'vitest'
-import { boundPolicy, manifest, POD, webhooks, yamlOf } from '#test/shared/tools/apiserver/input/manifests.ts'
-import { type Files, scratch } from './scratch.ts'
+import {
+  boundPolicy,
+  manifest,
+  POD,
+  webhooks,
+  yamlOf,
+} from '#test/shared/tools/apiserver/input/manifests.ts'
 import { HOOKS, utf16 } from './inputs-setup.ts'
+import { type Files, scratch } from './scratch.ts'
 
 describe('inputs', () => {
   test.each([

@@ -1,8 +1,8 @@
 import { linkSync, symlinkSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { boundPolicy, POD, yamlOf } from '#test/shared/tools/apiserver/input/manifests.ts'
-import { scratch } from './scratch.ts'
 import { HOOKS, utf16 } from './inputs-setup.ts'
+import { scratch } from './scratch.ts'
 
 describe('inputs', () => {
   test.each([

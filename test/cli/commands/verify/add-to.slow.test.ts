@@ -206,14 +206,18 @@ test("a vendor does not get into the company's policy, and is trusted once its i
   expect(await admits(image, await push(UNLOGGED, 'own/web'))).toEqual([true, false])
 })
 
-test("a new key gets all images of a vendor's policy if the line names them", FULL_ONLY, async () => {
-  const { run, file, admits } = await print(await push(UNLOGGED), [...KEY, ...images('acme/*')])
-  await follow((await run(await push(BY_RSA), [...NEW_KEY, '--add-to', file])).err)
-  expect(await admits(await push(BY_RSA, 'acme/db'), await push(UNLOGGED, 'acme/db'))).toEqual([
-    true,
-    true,
-  ])
-})
+test(
+  "a new key gets all images of a vendor's policy if the line names them",
+  FULL_ONLY,
+  async () => {
+    const { run, file, admits } = await print(await push(UNLOGGED), [...KEY, ...images('acme/*')])
+    await follow((await run(await push(BY_RSA), [...NEW_KEY, '--add-to', file])).err)
+    expect(await admits(await push(BY_RSA, 'acme/db'), await push(UNLOGGED, 'acme/db'))).toEqual([
+      true,
+      true,
+    ])
+  },
+)
 
 testVariants<[string, string[], string[], Signing]>([
   ['its key', KEY, KEY, UNLOGGED],

@@ -43,22 +43,26 @@ const toFlags = (issuer: string, pattern: string) => [
 const readIdentity = (policy: string) =>
   parse(policy).spec.attestors[0].cosign.keyless.identities[0]
 
-test('no pattern that is accepted or advised matches a stranger, and each matches the signer', FULL_ONLY, () => {
-  const counts = { accepted: 0, completed: 0, narrowed: 0 }
-  for (const seed of listSeeds(600)) {
-    const { issuer, identity, pattern, strangers } = drawPattern(seed)
-    const signed = { issuer, identity, hasRepository: false, hasOwnRoots: false }
-    const advice = findFlaw(pattern, signed) ? advisePattern(pattern, signed) : undefined
-    const final = advice?.pattern ?? pattern
-    const regex = compileRegex(final)
-    expect(
-      [findFlaw(final, signed), [identity, ...strangers].filter((each) => regex.test(each))],
-      `seed ${seed}: ${pattern} gives ${final}`,
-    ).toEqual([undefined, [identity]])
-    counts[advice ? (advice.dropped.length > 0 ? 'narrowed' : 'completed') : 'accepted']++
-  }
-  expect(Math.min(...Object.values(counts))).toBeGreaterThan(20)
-})
+test(
+  'no pattern that is accepted or advised matches a stranger, and each matches the signer',
+  FULL_ONLY,
+  () => {
+    const counts = { accepted: 0, completed: 0, narrowed: 0 }
+    for (const seed of listSeeds(600)) {
+      const { issuer, identity, pattern, strangers } = drawPattern(seed)
+      const signed = { issuer, identity, hasRepository: false, hasOwnRoots: false }
+      const advice = findFlaw(pattern, signed) ? advisePattern(pattern, signed) : undefined
+      const final = advice?.pattern ?? pattern
+      const regex = compileRegex(final)
+      expect(
+        [findFlaw(final, signed), [identity, ...strangers].filter((each) => regex.test(each))],
+        `seed ${seed}: ${pattern} gives ${final}`,
+      ).toEqual([undefined, [identity]])
+      counts[advice ? (advice.dropped.length > 0 ? 'narrowed' : 'completed') : 'accepted']++
+    }
+    expect(Math.min(...Object.values(counts))).toBeGreaterThan(20)
+  },
+)
 
 testVariants(listSeeds(12), oneIn(12))(
   'the drawn line %i, or the one that is advised for it, gives a policy without strangers',
@@ -128,12 +132,16 @@ test('a line that names its own CA may leave the account open', async () => {
   expect(readIdentity(out), err).toEqual({ issuerRegExp: '^$', subjectRegExp: '^release@.+$' })
 })
 
-test('for a certificate with two names, the advised line has the one that the pattern matches', FULL_ONLY, async () => {
-  const { run } = await createProject()
-  const image = await pushAs(UNKNOWN, 'a@labs.example', ADDRESS)
-  const { err } = await run(image, [...toFlags(UNKNOWN, '^builds@'), '--print-policy'])
-  expect(readIdentity((await follow(err)).out).subjectRegExp).toBe(ONLY_ADDRESS)
-})
+test(
+  'for a certificate with two names, the advised line has the one that the pattern matches',
+  FULL_ONLY,
+  async () => {
+    const { run } = await createProject()
+    const image = await pushAs(UNKNOWN, 'a@labs.example', ADDRESS)
+    const { err } = await run(image, [...toFlags(UNKNOWN, '^builds@'), '--print-policy'])
+    expect(readIdentity((await follow(err)).out).subjectRegExp).toBe(ONLY_ADDRESS)
+  },
+)
 
 testVariants([
   [String.raw`^https://id\.test(/.+)?$`, true],
@@ -167,20 +175,24 @@ test('--add-to gives no more images to an open pattern that is in the policy, an
   })
 })
 
-test('the line for other releases has --add-to if the shell writes the policy into the project', FULL_ONLY, async () => {
-  const { run, file } = await createProject()
-  await writeFile(file, '')
-  const flags = [
-    '--certificate-identity',
-    RELEASE,
-    '--certificate-oidc-issuer',
-    ACTIONS,
-    ...TRUSTED,
-  ]
-  const image = await pushSigned(registry, byRun())
-  const { out, err } = await run(image, [...flags, '--print-policy'], {
-    isOutputTo: (each) => each === file,
-  })
-  await writeFile(file, out)
-  expect((await follow(err)).err).toContain('now also trusts')
-})
+test(
+  'the line for other releases has --add-to if the shell writes the policy into the project',
+  FULL_ONLY,
+  async () => {
+    const { run, file } = await createProject()
+    await writeFile(file, '')
+    const flags = [
+      '--certificate-identity',
+      RELEASE,
+      '--certificate-oidc-issuer',
+      ACTIONS,
+      ...TRUSTED,
+    ]
+    const image = await pushSigned(registry, byRun())
+    const { out, err } = await run(image, [...flags, '--print-policy'], {
+      isOutputTo: (each) => each === file,
+    })
+    await writeFile(file, out)
+    expect((await follow(err)).err).toContain('now also trusts')
+  },
+)

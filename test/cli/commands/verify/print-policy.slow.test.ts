@@ -118,16 +118,20 @@ test.each<[string, Signing, object]>([
   expect(err.includes('requires no transparency log')).toBe(signing === UNLOGGED)
 })
 
-test('--images sets the globs, and one that misses the image is pointed out', FULL_ONLY, async () => {
-  const globs = ['mirror.example.com/acme/*', 'quay.io/acme/shop:*']
-  const { policy, err } = await print(await pushSigned(registry, LOGGED), [
-    '--images',
-    ...globs,
-    ...KEY,
-  ])
-  expect(policy.spec.matchImageReferences).toEqual(globs.map((glob) => ({ glob })))
-  expect(err).toContain('no glob of --images matches')
-})
+test(
+  '--images sets the globs, and one that misses the image is pointed out',
+  FULL_ONLY,
+  async () => {
+    const globs = ['mirror.example.com/acme/*', 'quay.io/acme/shop:*']
+    const { policy, err } = await print(await pushSigned(registry, LOGGED), [
+      '--images',
+      ...globs,
+      ...KEY,
+    ])
+    expect(policy.spec.matchImageReferences).toEqual(globs.map((glob) => ({ glob })))
+    expect(err).toContain('no glob of --images matches')
+  },
+)
 
 const RELEASE = ['--certificate-identity', `${WORKFLOWS}/release.yml@refs/tags/v1.0.0`]
 const OWNER = [PATTERN, String.raw`^https://github\.com/acme/.*$`]
@@ -164,12 +168,16 @@ test('a file that exists is not replaced', async () => {
   expect([code, err]).toEqual([2, expect.stringContaining('root.json exists')])
 })
 
-test('an empty file in the policy folder, as the shell makes for the output, does no harm', FULL_ONLY, async () => {
-  const { config } = await writeProject([...DENYING, ''])
-  const flags = [...KEY, '--config', config, '--print-policy']
-  const { code, out, err } = await verify(await pushSigned(registry, LOGGED), flags)
-  expect([code, parse(out)?.kind], err).toEqual([0, 'ImageValidatingPolicy'])
-})
+test(
+  'an empty file in the policy folder, as the shell makes for the output, does no harm',
+  FULL_ONLY,
+  async () => {
+    const { config } = await writeProject([...DENYING, ''])
+    const flags = [...KEY, '--config', config, '--print-policy']
+    const { code, out, err } = await verify(await pushSigned(registry, LOGGED), flags)
+    expect([code, parse(out)?.kind], err).toEqual([0, 'ImageValidatingPolicy'])
+  },
+)
 
 test('text from a certificate or the command line stays in its comment or its string', async () => {
   const text = `a'"*{b,c}\n---\nkind: Other\r\u0085\u2028  validationActions: [Warn]\n::error::\n`

@@ -186,22 +186,26 @@ test.each<[string, SigningRun, SigningRun[]]>([
   },
 )
 
-test('a line that leaves both the address and the issuer open needs only one more try', FULL_ONLY, async () => {
-  const { run, printing, admits } = await createProject()
-  const flags = [
-    PATTERN,
-    String.raw`@acme\.example`,
-    '--certificate-oidc-issuer-regexp=.*',
-    ...TRUSTED,
-  ]
-  await follow((await run(await push(byAddress('a@acme.example')), [...flags, ...printing])).err)
-  const others = [
-    byAddress('b@acme.example'),
-    byAddress('a@acme.example.evil.test'),
-    byAddress('a@acme.example', `${GOOGLE}.test`),
-  ]
-  expect(await admits(...(await Promise.all(others.map(push))))).toEqual([true, false, false])
-})
+test(
+  'a line that leaves both the address and the issuer open needs only one more try',
+  FULL_ONLY,
+  async () => {
+    const { run, printing, admits } = await createProject()
+    const flags = [
+      PATTERN,
+      String.raw`@acme\.example`,
+      '--certificate-oidc-issuer-regexp=.*',
+      ...TRUSTED,
+    ]
+    await follow((await run(await push(byAddress('a@acme.example')), [...flags, ...printing])).err)
+    const others = [
+      byAddress('b@acme.example'),
+      byAddress('a@acme.example.evil.test'),
+      byAddress('a@acme.example', `${GOOGLE}.test`),
+    ]
+    expect(await admits(...(await Promise.all(others.map(push))))).toEqual([true, false, false])
+  },
+)
 
 test('the advised line escapes the dots of a domain', async () => {
   const { run, printing, admits } = await createProject()

@@ -4,7 +4,7 @@ import { byKey, chain, identity, root, testRows, useImages } from './signers-set
 useImages()
 
 describe('verify without a policy', () => {
-testRows([
+  testRows([
     {
       name: 'an identity whose signature is under the tag',
       repository: 'keyless',
@@ -60,5 +60,5 @@ testRows([
       args: ['--certificate', '$/leaf.pem', ...chain],
       last: 'certificate',
     },
-])
+  ])
 })

@@ -5,7 +5,7 @@ import { byKey, chain, identity, root, testRows, useImages } from './signers-set
 useImages()
 
 describe('verify without a policy', () => {
-testRows([
+  testRows([
     {
       name: 'another identity',
       repository: 'keyless',
@@ -43,5 +43,5 @@ testRows([
       code: 1,
       last: 'certificate',
     },
-])
+  ])
 })

@@ -32,17 +32,16 @@ export const omitted = (file: string, by = '') =>
 export const withSpec = (more: object) => ({ ...EXCEPTION, spec: { ...EXCEPTION.spec, ...more } })
 
 export function testNotHidden(rows: [string, Files[string], RegExp][]): void {
-test.each(rows)('a test does not hide %s', async (_, content, error) => {
-  expect((await load({ ...A, ...TESTS, 'tests/pod.yaml': content })).join('\n')).toMatch(error)
-})
+  test.each(rows)('a test does not hide %s', async (_, content, error) => {
+    expect((await load({ ...A, ...TESTS, 'tests/pod.yaml': content })).join('\n')).toMatch(error)
+  })
 }
 
-
 export function testDifferent(rows: [string, Files, RegExp[]][]): void {
-test.each(rows)('a folder with %s is refused, whatever is ignored', async (_, files, errors) => {
+  test.each(rows)('a folder with %s is refused, whatever is ignored', async (_, files, errors) => {
     // The advice on rendering is part of the one error.
     const expected = [expect.stringMatching(errors.map(({ source }) => source).join('.*'))]
     expect(await load(files)).toEqual(expected)
     expect(await load(files, IGNORING)).toEqual(expected)
-})
+  })
 }

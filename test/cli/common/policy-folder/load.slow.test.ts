@@ -2,8 +2,33 @@ import { describe, expect, test } from 'vitest'
 import { loadDeployment } from '#cli/common/deployment.ts'
 import type { Files } from '#test/cli/commands/simulate/scratch.ts'
 import { TAG_WIDGETS, WIDGET_CRD } from '#test/shared/tools/scan/mutations.ts'
-import { AUDITING, chainsawTest, EXCEPTION, IGNORING, kustomization, kyvernoTest, LISTED, leaveProjects, POD, project, rule, TEST_EXCEPTION, TESTS, withVariable } from './folders.ts'
-import { A, load, NAMESPACE, OF_TEST, omitted, RENDER, testDifferent, testNotHidden, withSpec } from './load-setup.ts'
+import {
+  AUDITING,
+  chainsawTest,
+  EXCEPTION,
+  IGNORING,
+  kustomization,
+  kyvernoTest,
+  LISTED,
+  leaveProjects,
+  POD,
+  project,
+  rule,
+  TEST_EXCEPTION,
+  TESTS,
+  withVariable,
+} from './folders.ts'
+import {
+  A,
+  load,
+  NAMESPACE,
+  OF_TEST,
+  omitted,
+  RENDER,
+  testDifferent,
+  testNotHidden,
+  withSpec,
+} from './load-setup.ts'
 
 const READY = { ...rule('a'), spec: undefined, status: { conditionStatus: { ready: true } } }
 const apply = (file: string) => ({ apply: { file } })

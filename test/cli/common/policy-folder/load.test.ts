@@ -2,8 +2,27 @@ import { expect, test } from 'vitest'
 import { loadDeployment } from '#cli/common/deployment.ts'
 import { CONFIG } from '#test/cli/commands/saved-project.ts'
 import { TAG_WIDGETS, WIDGET_CRD } from '#test/shared/tools/scan/mutations.ts'
-import { AUDITING, IGNORING, kustomization, LISTED, project, rule, TEST_EXCEPTION } from './folders.ts'
-import { A, LEGACY, load, NAMESPACE, OF_TEST, omitted, RENDER, testDifferent, testNotHidden, withSpec } from './load-setup.ts'
+import {
+  AUDITING,
+  IGNORING,
+  kustomization,
+  LISTED,
+  project,
+  rule,
+  TEST_EXCEPTION,
+} from './folders.ts'
+import {
+  A,
+  LEGACY,
+  load,
+  NAMESPACE,
+  OF_TEST,
+  omitted,
+  RENDER,
+  testDifferent,
+  testNotHidden,
+  withSpec,
+} from './load-setup.ts'
 
 testNotHidden([
   ['a policy of another engine', [LEGACY], /ClusterPolicy of kyverno.io\/v1: only/],

@@ -5,7 +5,10 @@ import { project, rule } from './folders.ts'
 
 export const variable = (name: string) => `\${${name}}`
 export const matching = (glob: string) => policyDocument({ matchImageReferences: [{ glob }] })
-export const annotated = (annotations: object) => ({ ...rule('a'), metadata: { name: 'a', annotations } })
+export const annotated = (annotations: object) => ({
+  ...rule('a'),
+  metadata: { name: 'a', annotations },
+})
 
 interface Finding {
   severity: string
@@ -24,10 +27,13 @@ export async function lint(files: Files): Promise<Finding[]> {
 export const GLOB = 'spec.matchImageReferences[0].glob'
 
 export function testErrors(rows: [string, object[], string, string][]): void {
-test.each(rows)('%s is an error, and the only finding of its field', async (_, documents, path, says) => {
-  const found = await lint({ 'a.yaml': documents })
-  expect(found.filter((each) => each.path === path)).toMatchObject([
-    { severity: 'error', message: expect.stringContaining(says) },
-  ])
-})
+  test.each(rows)(
+    '%s is an error, and the only finding of its field',
+    async (_, documents, path, says) => {
+      const found = await lint({ 'a.yaml': documents })
+      expect(found.filter((each) => each.path === path)).toMatchObject([
+        { severity: 'error', message: expect.stringContaining(says) },
+      ])
+    },
+  )
 }

@@ -3,7 +3,7 @@ import { createVaultRenewal } from '#functions/vault-renewal.ts'
 import type { Config } from '#shared/deployment/config.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
 import { VAULT_SAYS } from '#test/sentences/logins.ts'
-import { SERVER, createWorld } from './vault-login-setup.ts'
+import { createWorld, SERVER } from './vault-login-setup.ts'
 
 useHeldTimers()
 

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { createLazyVault } from '#functions/adapters/ports.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
 import { VAULT_SAYS } from '#test/sentences/logins.ts'
-import { SERVER, createWorld } from './vault-login-setup.ts'
+import { createWorld, SERVER } from './vault-login-setup.ts'
 
 useHeldTimers()
 

@@ -6,7 +6,13 @@ import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
 import { ask } from '#test/fakes/ask.ts'
 import { type SecretService, startSecrets } from '#test/fakes/secrets.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
-import { createStoredProject, type Send, STORED, type StoredProject, sealingSecret } from './setup.ts'
+import {
+  createStoredProject,
+  type Send,
+  STORED,
+  type StoredProject,
+  sealingSecret,
+} from './setup.ts'
 
 export const REFRESH_MS = 300_000
 export let aws: SecretService

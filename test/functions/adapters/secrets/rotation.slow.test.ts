@@ -14,8 +14,17 @@ import { sampleRequest } from '#test/fakes/review.ts'
 import { eventWith } from '#test/fakes/sink.ts'
 import { describeVariants, testVariants } from '#test/runner/variants.ts'
 import { AZURE, AZURE_ENTRY, ENV, pull, startInternet } from '../registry-credentials/setup.ts'
+import {
+  admitBetween,
+  aws,
+  clock,
+  createPlatform,
+  logged,
+  REFRESH_MS,
+  startInstance,
+  useSecrets,
+} from './rotation-setup.ts'
 import { createStoredProject, sealingSecret } from './setup.ts'
-import { REFRESH_MS, aws, clock, logged, createPlatform, startInstance, admitBetween, useSecrets } from './rotation-setup.ts'
 
 useSecrets()
 

@@ -2,8 +2,17 @@ import { describe, expect, test } from 'vitest'
 import { TOKEN } from '#test/contract/deploy.ts'
 import { pod, review } from '#test/fakes/review.ts'
 import { testVariants } from '#test/runner/variants.ts'
+import {
+  admitBetween,
+  aws,
+  between,
+  clock,
+  logged,
+  REFRESH_MS,
+  startInstance,
+  useSecrets,
+} from './rotation-setup.ts'
 import { createStoredProject, sealingSecret } from './setup.ts'
-import { REFRESH_MS, aws, clock, logged, startInstance, between, admitBetween, useSecrets } from './rotation-setup.ts'
 
 useSecrets()
 

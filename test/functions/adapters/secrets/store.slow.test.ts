@@ -325,11 +325,17 @@ describe('while AWS throttles', () => {
     expect(await start().read('C')).toBe('s3cr3t-c')
   })
 
-  test("a new instance whose turn never comes names Parameter Store's switch", FULL_ONLY, async () => {
-    holdTimers((ms) => ms >= 1000 && aws.reads.length <= SECRET_TRIES)
-    aws.failure = failure
-    expect(await start().read('C')).toMatch(/^SECRET_UNAVAILABLE: .*Throttling.*higher throughput/)
-  })
+  test(
+    "a new instance whose turn never comes names Parameter Store's switch",
+    FULL_ONLY,
+    async () => {
+      holdTimers((ms) => ms >= 1000 && aws.reads.length <= SECRET_TRIES)
+      aws.failure = failure
+      expect(await start().read('C')).toMatch(
+        /^SECRET_UNAVAILABLE: .*Throttling.*higher throughput/,
+      )
+    },
+  )
 
   test('an instance that has a value leaves the quota to the others', async () => {
     const { read, clock } = start()

@@ -6,7 +6,7 @@ import { createThrowaway } from '#functions/runtimes/warm-up.ts'
 import { deploymentOf } from '#test/contract/deploy.ts'
 import { pod } from '#test/fakes/review.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
-import { SIGNED, VALIDATE, createPlatform } from './provisioned-setup.ts'
+import { createPlatform, SIGNED, VALIDATE } from './provisioned-setup.ts'
 
 useHeldTimers()
 

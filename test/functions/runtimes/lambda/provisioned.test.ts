@@ -7,7 +7,7 @@ import { pod, review } from '#test/fakes/review.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
 import { configWith, newKey } from '#test/functions/policy-bundle/setup.ts'
 import { testVariants } from '#test/runner/variants.ts'
-import { SIGNED, VALIDATE, createPlatform } from './provisioned-setup.ts'
+import { createPlatform, SIGNED, VALIDATE } from './provisioned-setup.ts'
 
 useHeldTimers()
 

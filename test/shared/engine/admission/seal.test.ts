@@ -2,7 +2,15 @@ import { describe, expect, test } from 'vitest'
 import type { JsonObject } from '#shared/json.ts'
 import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '#shared/seal/annotation.ts'
 import { withoutSummaries } from '#test/fakes/denial.ts'
-import { admit, callFor, patched, podWith, policyText, requestFor, START } from '#test/fakes/world.ts'
+import {
+  admit,
+  callFor,
+  patched,
+  podWith,
+  policyText,
+  requestFor,
+  START,
+} from '#test/fakes/world.ts'
 import { annotationsOf, bundled, signed, unsigned, useSignedImages, world } from './setup.ts'
 
 useSignedImages()

@@ -4,9 +4,29 @@ import type { EngineOptions } from '#shared/engine/instance.ts'
 import type { Engine } from '#shared/engine/types.ts'
 import { admit, callFor, patched, podWith, requestFor, said } from '#test/fakes/world.ts'
 import { testVariants } from '#test/runner/variants.ts'
-import { attested, BUILT, image, PROVENANCE, policy, useWorld, VULN, world } from '../attestations/setup.ts'
+import {
+  attested,
+  BUILT,
+  image,
+  PROVENANCE,
+  policy,
+  useWorld,
+  VULN,
+  world,
+} from '../attestations/setup.ts'
 import { defaultDeny, GOOD, perPlatform, pushIndex } from '../platforms/setup.ts'
-import { LATER_MS, ALL, SIGNATURES, withFour, asPrinted, forAll, sign, signed, warmUp, admitAfterSecond } from './several-attestors-setup.ts'
+import {
+  ALL,
+  admitAfterSecond,
+  asPrinted,
+  forAll,
+  LATER_MS,
+  SIGNATURES,
+  sign,
+  signed,
+  warmUp,
+  withFour,
+} from './several-attestors-setup.ts'
 
 useWorld()
 

@@ -1,7 +1,15 @@
 import { describe, expect, test } from 'vitest'
 import { admit, podWith, said } from '#test/fakes/world.ts'
 import { image, useWorld } from '../attestations/setup.ts'
-import { SIGNATURES, withFour, asPrinted, forAll, signed, warmUp, admitAfterSecond } from './several-attestors-setup.ts'
+import {
+  admitAfterSecond,
+  asPrinted,
+  forAll,
+  SIGNATURES,
+  signed,
+  warmUp,
+  withFour,
+} from './several-attestors-setup.ts'
 
 useWorld()
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { admit, callFor, podWith, policyText, requestFor } from '#test/fakes/world.ts'
+import { D, expression, glob } from './image-names-setup.ts'
 import { knowing, useWorld, world } from './setup.ts'
-import { D, glob, expression } from './image-names-setup.ts'
 
 useWorld()
 

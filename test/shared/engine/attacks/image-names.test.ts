@@ -6,8 +6,8 @@ import { createKmsKeys } from '#shared/signature/keys/kms.ts'
 import { createVerifier } from '#shared/signature/verify.ts'
 import { withoutSummaries } from '#test/fakes/denial.ts'
 import { admit, callFor, NO_KMS, podWith, policyText, requestFor } from '#test/fakes/world.ts'
+import { D, expression, glob } from './image-names-setup.ts'
 import { knowing, useWorld, world } from './setup.ts'
-import { D, glob, expression } from './image-names-setup.ts'
 
 useWorld()
 

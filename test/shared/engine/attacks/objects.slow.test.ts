@@ -74,59 +74,74 @@ describe('an object of any shape', () => {
     })
   }
 
-  test('is admitted only if every container runs the signed image, and every patch applies', FULL_ONLY, async () => {
-    const engine = await world.engine([policyText(world.keys)], bySigned)
-    const junk = fc.jsonValue({ maxDepth: 2 }).map((value) => value as JsonValue)
-    const image = fc.oneof(
-      { weight: 6, arbitrary: fc.constant<JsonValue>(GOOD) },
-      fc.constantFrom<JsonValue>(BAD, '', ' ', GOOD.toUpperCase(), ` ${GOOD}`, [GOOD], {
-        image: GOOD,
-      }),
-      junk,
-    )
-    const container = fc.oneof(
-      {
-        weight: 8,
-        arbitrary: fc.record({ name: fc.constantFrom('a', 'b'), image }) as fc.Arbitrary<JsonValue>,
-      },
-      junk,
-    )
-    const list = fc.oneof(
-      { weight: 8, arbitrary: fc.array(container, { maxLength: 3 }) as fc.Arbitrary<JsonValue> },
-      junk,
-    )
-    const spec = fc.record(
-      {
-        containers: list,
-        initContainers: list,
-        ephemeralContainers: list,
-        Containers: list,
-        __proto__: list,
-      },
-      { requiredKeys: [] },
-    )
-    const metadata = fc.record(
-      { name: fc.constant('web'), namespace: fc.constant('shop'), labels: junk, annotations: junk },
-      { requiredKeys: [] },
-    )
-    const pod = fc.record({
-      metadata: fc.oneof(metadata, junk),
-      spec: fc.oneof({ weight: 9, arbitrary: spec }, junk),
-    })
-    await fc.assert(
-      fc.property(pod, async (fields) => {
-        const object = { apiVersion: 'v1', kind: 'Pod', ...fields } as JsonObject
-        const request = { ...requestFor(podWith([GOOD])), object }
-        const mutated = await engine.mutate(request, callFor())
-        expect(mutated.allowed).toBe(true)
-        const final = patched(object, mutated)
-        const { allowed, status } = await engine.validate({ ...request, object: final }, callFor())
-        if (allowed) expect(isHarmless(object)).toBe(true)
-        else expect(status?.message).toMatch(/^Policy signed (failed|error): ./)
-      }),
-      { numRuns: scale(500) },
-    )
-  })
+  test(
+    'is admitted only if every container runs the signed image, and every patch applies',
+    FULL_ONLY,
+    async () => {
+      const engine = await world.engine([policyText(world.keys)], bySigned)
+      const junk = fc.jsonValue({ maxDepth: 2 }).map((value) => value as JsonValue)
+      const image = fc.oneof(
+        { weight: 6, arbitrary: fc.constant<JsonValue>(GOOD) },
+        fc.constantFrom<JsonValue>(BAD, '', ' ', GOOD.toUpperCase(), ` ${GOOD}`, [GOOD], {
+          image: GOOD,
+        }),
+        junk,
+      )
+      const container = fc.oneof(
+        {
+          weight: 8,
+          arbitrary: fc.record({
+            name: fc.constantFrom('a', 'b'),
+            image,
+          }) as fc.Arbitrary<JsonValue>,
+        },
+        junk,
+      )
+      const list = fc.oneof(
+        { weight: 8, arbitrary: fc.array(container, { maxLength: 3 }) as fc.Arbitrary<JsonValue> },
+        junk,
+      )
+      const spec = fc.record(
+        {
+          containers: list,
+          initContainers: list,
+          ephemeralContainers: list,
+          Containers: list,
+          __proto__: list,
+        },
+        { requiredKeys: [] },
+      )
+      const metadata = fc.record(
+        {
+          name: fc.constant('web'),
+          namespace: fc.constant('shop'),
+          labels: junk,
+          annotations: junk,
+        },
+        { requiredKeys: [] },
+      )
+      const pod = fc.record({
+        metadata: fc.oneof(metadata, junk),
+        spec: fc.oneof({ weight: 9, arbitrary: spec }, junk),
+      })
+      await fc.assert(
+        fc.property(pod, async (fields) => {
+          const object = { apiVersion: 'v1', kind: 'Pod', ...fields } as JsonObject
+          const request = { ...requestFor(podWith([GOOD])), object }
+          const mutated = await engine.mutate(request, callFor())
+          expect(mutated.allowed).toBe(true)
+          const final = patched(object, mutated)
+          const { allowed, status } = await engine.validate(
+            { ...request, object: final },
+            callFor(),
+          )
+          if (allowed) expect(isHarmless(object)).toBe(true)
+          else expect(status?.message).toMatch(/^Policy signed (failed|error): ./)
+        }),
+        { numRuns: scale(500) },
+      )
+    },
+  )
 
   test.each<{ name: string; object: JsonObject }>([
     ...listNames.map((name) => ({

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
+import { COUNT, refer, referrer, text } from './notary-setup.ts'
 import { image, useWorld, verdict } from './setup.ts'
-import { COUNT, text, referrer, refer } from './notary-setup.ts'
 
 useWorld()
 

@@ -4,8 +4,8 @@ import { mintEnvelope } from '#test/fakes/notary.ts'
 import { mint, mintRoot } from '#test/fakes/pki.ts'
 import type { PushedImage } from '#test/fakes/world.ts'
 import { SIGNATURE_SAYS } from '#test/sentences/signatures.ts'
+import { CHAIN, COUNT, layerOf, NOTARY_TYPE, refer, referrer, SBOM, text } from './notary-setup.ts'
 import { image, useWorld, validity, verdict } from './setup.ts'
-import { CHAIN, NOTARY_TYPE, SBOM, COUNT, text, layerOf, referrer, refer } from './notary-setup.ts'
 
 useWorld()
 

@@ -26,10 +26,16 @@ export async function scan(one: PushedImage, isClean: boolean | undefined): Prom
   return one
 }
 
-export const validate = async (engine: Engine, { pinned }: PushedImage, call?: Partial<EngineCall>) =>
-  said(await engine.validate(requestFor(podWith([pinned])), callFor(call)))
+export const validate = async (
+  engine: Engine,
+  { pinned }: PushedImage,
+  call?: Partial<EngineCall>,
+) => said(await engine.validate(requestFor(podWith([pinned])), callFor(call)))
 
-export async function startPhases(onMissing: 'verify' | 'deny', policies = scanned()): Promise<Engine> {
+export async function startPhases(
+  onMissing: 'verify' | 'deny',
+  policies = scanned(),
+): Promise<Engine> {
   const start = () => world.engine(policies, { outcomes: { onMissing, lifetimeMs: 120_000 } })
   return { mutate: (await start()).mutate, validate: (await start()).validate }
 }

@@ -7,8 +7,8 @@ import { createRegistryClient } from '#shared/registry/client.ts'
 import { createKmsKeys } from '#shared/signature/keys/kms.ts'
 import { createVerifier } from '#shared/signature/verify.ts'
 import { admit, callFor, NO_KMS, type PushedImage, podWith, said } from '#test/fakes/world.ts'
+import { ADMITTED, DENIED, scan, scanned, startPhases, validate } from './recheck-setup.ts'
 import { image, useWorld, world } from './setup.ts'
-import { ADMITTED, DENIED, scanned, scan, validate, startPhases } from './recheck-setup.ts'
 
 useWorld()
 

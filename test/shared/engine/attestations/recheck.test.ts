@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import { REJECTION_TTL_MS } from '#shared/limits/cache.ts'
 import { admit, podWith, said } from '#test/fakes/world.ts'
+import { ADMITTED, DENIED, scan, scanned, startPhases, validate } from './recheck-setup.ts'
 import { image, useWorld, world } from './setup.ts'
-import { ADMITTED, DENIED, scanned, scan, validate, startPhases } from './recheck-setup.ts'
 
 useWorld()
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { callFor, requestFor, said } from '#test/fakes/world.ts'
+import { blobOf, handedOver, STRICT, urls, validate } from './seal-setup.ts'
 import { attested, policy, useWorld, world } from './setup.ts'
-import { handedOver, urls, validate, blobOf, STRICT } from './seal-setup.ts'
 
 useWorld()
 

@@ -1,12 +1,29 @@
 import { describe, expect, test } from 'vitest'
-import { createAttestation, createAttestationLayer, envelopeBundle, toBundleReferrer, toBytes } from '#cli/emulators/publish/formats.ts'
+import {
+  createAttestation,
+  createAttestationLayer,
+  envelopeBundle,
+  toBundleReferrer,
+  toBytes,
+} from '#cli/emulators/publish/formats.ts'
 import { pushReferrer } from '#cli/emulators/publish/push.ts'
 import { attest, pushAttestationTag } from '#cli/emulators/publish/sign.ts'
 import { SEAL_ANNOTATION } from '#shared/seal/annotation.ts'
 import { type PushedImage, said } from '#test/fakes/world.ts'
 import { testVariants } from '#test/runner/variants.ts'
-import { attested, image, only, PROVENANCE, policy, RIGHT, SLSA, useWorld, VERIFIED, world } from './setup.ts'
-import { handedOver, urls, validate, blobOf, STRICT } from './seal-setup.ts'
+import { blobOf, handedOver, STRICT, urls, validate } from './seal-setup.ts'
+import {
+  attested,
+  image,
+  only,
+  PROVENANCE,
+  policy,
+  RIGHT,
+  SLSA,
+  useWorld,
+  VERIFIED,
+  world,
+} from './setup.ts'
 
 useWorld()
 

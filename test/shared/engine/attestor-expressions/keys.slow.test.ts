@@ -2,8 +2,19 @@ import { describe, expect, test } from 'vitest'
 import type { EngineOptions } from '#shared/engine/instance.ts'
 import { pemOf } from '#test/fakes/pki.ts'
 import { callFor, patched, requestFor, said } from '#test/fakes/world.ts'
-import { BY_ANNOTATION, IGNORE, pod, policy, root, signed, signedBy, useSignedImages, verdict, world } from './setup.ts'
-import { byKey, text, attested } from './keys-setup.ts'
+import { attested, byKey, text } from './keys-setup.ts'
+import {
+  BY_ANNOTATION,
+  IGNORE,
+  pod,
+  policy,
+  root,
+  signed,
+  signedBy,
+  useSignedImages,
+  verdict,
+  world,
+} from './setup.ts'
 
 useSignedImages()
 

@@ -3,8 +3,18 @@ import { hashTexts } from '#shared/engine/host-calls/resolve-attestor.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { MAX_ATTESTOR_TEXT_CHARS } from '#shared/limits/signature.ts'
 import { admit, callFor, patched, requestFor, said } from '#test/fakes/world.ts'
-import { BY_ANNOTATION, foreign, pod, policy, signed, signedBy, useSignedImages, verdict, world } from './setup.ts'
-import { byKey, text, attested } from './keys-setup.ts'
+import { attested, byKey, text } from './keys-setup.ts'
+import {
+  BY_ANNOTATION,
+  foreign,
+  pod,
+  policy,
+  signed,
+  signedBy,
+  useSignedImages,
+  verdict,
+  world,
+} from './setup.ts'
 
 useSignedImages()
 

@@ -15,7 +15,10 @@ export let own: PushedImage
 export let acme: PushedImage
 export let documents: ReturnType<typeof createDocuments>
 
-export const changeVendor = (spec: object) => ({ ...VENDORS[0], spec: { ...VENDORS[0].spec, ...spec } })
+export const changeVendor = (spec: object) => ({
+  ...VENDORS[0],
+  spec: { ...VENDORS[0].spec, ...spec },
+})
 export const requiring = (expression: string) => ({ validations: [{ expression }] })
 export const annotating = (valueExpression: string) => ({
   auditAnnotations: [{ key: 'a', valueExpression }],

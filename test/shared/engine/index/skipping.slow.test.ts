@@ -6,7 +6,21 @@ import { createPolicyIndex } from '#shared/policy/analysis/create-index.ts'
 import { getAnnotation, SEAL_ANNOTATION } from '#shared/seal/annotation.ts'
 import { admit, callFor, patched, podWith, requestFor } from '#test/fakes/world.ts'
 import { compile, startEngine } from './setup.ts'
-import { VENDORS, world, own, acme, documents, changeVendor, requiring, annotating, listOutcomes, isIndexed, start, run, useImages } from './skipping-setup.ts'
+import {
+  acme,
+  annotating,
+  changeVendor,
+  documents,
+  isIndexed,
+  listOutcomes,
+  own,
+  requiring,
+  run,
+  start,
+  useImages,
+  VENDORS,
+  world,
+} from './skipping-setup.ts'
 
 useImages()
 

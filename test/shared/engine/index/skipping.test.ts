@@ -1,7 +1,17 @@
 import { describe, expect, test } from 'vitest'
 import { callFor, podWith, requestFor } from '#test/fakes/world.ts'
 import { compile, startEngine } from './setup.ts'
-import { VENDORS, world, documents, changeVendor, requiring, annotating, isIndexed, run, useImages } from './skipping-setup.ts'
+import {
+  annotating,
+  changeVendor,
+  documents,
+  isIndexed,
+  requiring,
+  run,
+  useImages,
+  VENDORS,
+  world,
+} from './skipping-setup.ts'
 
 useImages()
 

@@ -3,8 +3,24 @@ import type { JsonObject } from '#shared/json.ts'
 import { rewriting } from '#test/fakes/pod-mutations.ts'
 import { listed, load } from '#test/shared/policy/documents.ts'
 import { when } from '../validating/setup.ts'
+import {
+  annotated,
+  CACHED,
+  count,
+  DENIED,
+  exempting,
+  forAll,
+  inNamespaces,
+  LOST,
+  ORIGIN,
+  POD,
+  REWRITE,
+  SPEC,
+  verifying,
+  WHERE,
+  withCache,
+} from './rewrites-setup.ts'
 import { about, mutate, mutating, patch, running } from './setup.ts'
-import { REWRITE, SPEC, CACHED, POD, LOST, WHERE, DENIED, count, forAll, inNamespaces, verifying, exempting, annotated, ORIGIN, withCache } from './rewrites-setup.ts'
 
 describe('a rewrite that takes an image out of its denying policy', () => {
   test('is denied, without the advice to annotate, where default deny matches the new name', async () => {

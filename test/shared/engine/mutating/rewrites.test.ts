@@ -1,8 +1,22 @@
 import { describe, expect, test } from 'vitest'
 import type { JsonObject } from '#shared/json.ts'
 import { when } from '../validating/setup.ts'
+import {
+  annotated,
+  CACHED,
+  count,
+  DENIED,
+  exempting,
+  forAll,
+  inNamespaces,
+  ORIGIN,
+  POD,
+  REWRITE,
+  SPEC,
+  verifying,
+  withCache,
+} from './rewrites-setup.ts'
 import { about, inContainers, mutate, mutating, running } from './setup.ts'
-import { REWRITE, SPEC, CACHED, POD, DENIED, count, forAll, inNamespaces, verifying, exempting, annotated, ORIGIN, withCache } from './rewrites-setup.ts'
 
 describe('a rewrite that takes an image out of its denying policy', () => {
   test.each([

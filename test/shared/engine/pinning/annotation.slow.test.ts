@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { objectAt } from '#shared/json/fields.ts'
-import { policy, signed, useSignedImages, workload, world, write } from './setup.ts'
 import { choosing } from './annotation-setup.ts'
+import { policy, signed, useSignedImages, workload, world, write } from './setup.ts'
 
 useSignedImages()
 

@@ -1,6 +1,15 @@
 import { describe, expect, test } from 'vitest'
-import { policy, signed, UNSIGNED, unsigned, useSignedImages, workload, world, write } from './setup.ts'
 import { choosing } from './annotation-setup.ts'
+import {
+  policy,
+  signed,
+  UNSIGNED,
+  unsigned,
+  useSignedImages,
+  workload,
+  world,
+  write,
+} from './setup.ts'
 
 useSignedImages()
 

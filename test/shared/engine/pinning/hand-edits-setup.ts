@@ -15,7 +15,11 @@ export interface Scene {
 export const annotationsOf = (object: JsonObject) => objectAt(object, 'metadata', 'annotations')
 
 /** A workload that somebody has given an old build by hand. Its tag points to a newer one. */
-export async function editByHand({ kind = 'Deployment', editor = 'kubectl-set', ...scene }: Scene = {}) {
+export async function editByHand({
+  kind = 'Deployment',
+  editor = 'kubectl-set',
+  ...scene
+}: Scene = {}) {
   const old = await world.push(`shop/api-${nextNumber()}`, ['release'])
   await releaseAgain(old)
   const engine = await world.engine([policy({ spec: scene.spec ?? '' })])

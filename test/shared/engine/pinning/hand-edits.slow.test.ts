@@ -2,8 +2,16 @@ import { describe, expect, test } from 'vitest'
 import { PIN_ANNOTATION } from '#shared/policy/pin-scope.ts'
 import { DIGEST_MANAGERS_ANNOTATION } from '#shared/seal/annotation.ts'
 import { testVariants } from '#test/runner/variants.ts'
-import { nextNumber, policy, releaseAgain, useSignedImages, workload, world, write } from './setup.ts'
-import { type Scene, annotationsOf, editByHand } from './hand-edits-setup.ts'
+import { annotationsOf, editByHand, type Scene } from './hand-edits-setup.ts'
+import {
+  nextNumber,
+  policy,
+  releaseAgain,
+  useSignedImages,
+  workload,
+  world,
+  write,
+} from './setup.ts'
 
 useSignedImages()
 

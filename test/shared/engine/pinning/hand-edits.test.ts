@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { moveTag, UNSIGNED, useSignedImages, world } from './setup.ts'
 import { editByHand } from './hand-edits-setup.ts'
+import { moveTag, UNSIGNED, useSignedImages, world } from './setup.ts'
 
 useSignedImages()
 

@@ -1,6 +1,16 @@
 import { describe, expect, test } from 'vitest'
-import { model, moveTag, policy, signed, useSignedImages, VOLUMES, workload, world, write } from './setup.ts'
-import { widget, engineFor } from './image-sources-setup.ts'
+import { engineFor, widget } from './image-sources-setup.ts'
+import {
+  model,
+  moveTag,
+  policy,
+  signed,
+  useSignedImages,
+  VOLUMES,
+  workload,
+  world,
+  write,
+} from './setup.ts'
 
 useSignedImages()
 

@@ -1,6 +1,17 @@
 import { describe, expect, test } from 'vitest'
-import { model, policy, signed, UNSIGNED, unsigned, useSignedImages, VOLUMES, workload, world, write } from './setup.ts'
-import { widget, engineFor } from './image-sources-setup.ts'
+import { engineFor, widget } from './image-sources-setup.ts'
+import {
+  model,
+  policy,
+  signed,
+  UNSIGNED,
+  unsigned,
+  useSignedImages,
+  VOLUMES,
+  workload,
+  world,
+  write,
+} from './setup.ts'
 
 useSignedImages()
 

@@ -5,4 +5,5 @@ export function withTemplateMetadata(object: JsonObject, metadata: JsonObject): 
   return { ...object, spec: { template: { ...objectAt(object, 'spec', 'template'), metadata } } }
 }
 
-export const restart = (object: JsonObject) => withTemplateMetadata(object, { annotations: { at: 'now' } })
+export const restart = (object: JsonObject) =>
+  withTemplateMetadata(object, { annotations: { at: 'now' } })

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { withMetadata } from '#shared/json/fields.ts'
-import { policy, unsigned, useSignedImages, workload, world, write } from './setup.ts'
 import { restart } from './rollouts-setup.ts'
+import { policy, unsigned, useSignedImages, workload, world, write } from './setup.ts'
 
 useSignedImages()
 

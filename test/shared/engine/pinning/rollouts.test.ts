@@ -1,7 +1,16 @@
 import { describe, expect, test } from 'vitest'
 import { withMetadata } from '#shared/json/fields.ts'
-import { policy, signed, UNSIGNED, unsigned, useSignedImages, workload, world, write } from './setup.ts'
-import { withTemplateMetadata, restart } from './rollouts-setup.ts'
+import { restart, withTemplateMetadata } from './rollouts-setup.ts'
+import {
+  policy,
+  signed,
+  UNSIGNED,
+  unsigned,
+  useSignedImages,
+  workload,
+  world,
+  write,
+} from './setup.ts'
 
 useSignedImages()
 

@@ -4,4 +4,5 @@ import { workload } from './setup.ts'
 
 export const PODS = { pin: 'pods' } as const
 export const deployment = (image: string) => workload('Deployment', image)
-export const keysOf = (object: JsonObject) => Object.keys(objectAt(object, 'metadata', 'annotations'))
+export const keysOf = (object: JsonObject) =>
+  Object.keys(objectAt(object, 'metadata', 'annotations'))

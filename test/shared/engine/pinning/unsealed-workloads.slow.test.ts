@@ -3,8 +3,18 @@ import { objectAt, withMetadata } from '#shared/json/fields.ts'
 import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '#shared/seal/annotation.ts'
 import { callFor, requestFor } from '#test/fakes/world.ts'
 import { describeVariants } from '#test/runner/variants.ts'
-import { model, policy, signed, UNSIGNED, unsigned, useSignedImages, workload, world, write } from './setup.ts'
-import { PODS, deployment, keysOf } from './unsealed-workloads-setup.ts'
+import {
+  model,
+  policy,
+  signed,
+  UNSIGNED,
+  unsigned,
+  useSignedImages,
+  workload,
+  world,
+  write,
+} from './setup.ts'
+import { deployment, keysOf, PODS } from './unsealed-workloads-setup.ts'
 
 useSignedImages()
 

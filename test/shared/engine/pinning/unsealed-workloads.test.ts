@@ -1,8 +1,17 @@
 import { describe, expect, test } from 'vitest'
 import { withMetadata } from '#shared/json/fields.ts'
 import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '#shared/seal/annotation.ts'
-import { model, policy, signed, UNSIGNED, unsigned, useSignedImages, world, write } from './setup.ts'
-import { PODS, deployment, keysOf } from './unsealed-workloads-setup.ts'
+import {
+  model,
+  policy,
+  signed,
+  UNSIGNED,
+  unsigned,
+  useSignedImages,
+  world,
+  write,
+} from './setup.ts'
+import { deployment, keysOf, PODS } from './unsealed-workloads-setup.ts'
 
 useSignedImages()
 

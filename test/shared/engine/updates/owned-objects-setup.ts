@@ -1,1 +1,2 @@
-export const BY_CONTROLLERS = "request.userInfo.username.startsWith('system:serviceaccount:kube-system:')"
+export const BY_CONTROLLERS =
+  "request.userInfo.username.startsWith('system:serviceaccount:kube-system:')"

@@ -1,7 +1,19 @@
 import { describe, expect, test } from 'vitest'
 import type { JsonObject } from '#shared/json.ts'
-import { about, aboutPods, exception, labelled, OWNED, objectOf, signed, unsigned, useSignedImages, world, write } from './setup.ts'
 import { BY_CONTROLLERS } from './owned-objects-setup.ts'
+import {
+  about,
+  aboutPods,
+  exception,
+  labelled,
+  OWNED,
+  objectOf,
+  signed,
+  unsigned,
+  useSignedImages,
+  world,
+  write,
+} from './setup.ts'
 
 useSignedImages()
 

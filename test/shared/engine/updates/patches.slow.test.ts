@@ -3,8 +3,18 @@ import type { Engine } from '#shared/engine/types.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { callFor, patched, policyText, requestFor, said } from '#test/fakes/world.ts'
 import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
-import { about, aboutPods, objectOf, other, signed, unsigned, useSignedImages, world, write } from './setup.ts'
-import { mirror, by } from './patches-setup.ts'
+import { by, mirror } from './patches-setup.ts'
+import {
+  about,
+  aboutPods,
+  objectOf,
+  other,
+  signed,
+  unsigned,
+  useSignedImages,
+  world,
+  write,
+} from './setup.ts'
 
 useSignedImages()
 

@@ -1,7 +1,17 @@
 import { describe, expect, test } from 'vitest'
 import { callFor, said } from '#test/fakes/world.ts'
-import { about, aboutPods, OWNED, objectOf, signed, unsigned, useSignedImages, world, write } from './setup.ts'
-import { mirror, by } from './patches-setup.ts'
+import { by, mirror } from './patches-setup.ts'
+import {
+  about,
+  aboutPods,
+  OWNED,
+  objectOf,
+  signed,
+  unsigned,
+  useSignedImages,
+  world,
+  write,
+} from './setup.ts'
 
 useSignedImages()
 

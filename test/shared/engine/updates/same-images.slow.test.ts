@@ -1,8 +1,19 @@
 import { describe, expect, test } from 'vitest'
 import { withoutContainers, withoutSummaries } from '#test/fakes/denial.ts'
 import { policyText } from '#test/fakes/world.ts'
-import { about, aboutPods, exception, labelled, objectOf, signed, unsigned, useSignedImages, world, write } from './setup.ts'
 import { policy } from './same-images-setup.ts'
+import {
+  about,
+  aboutPods,
+  exception,
+  labelled,
+  objectOf,
+  signed,
+  unsigned,
+  useSignedImages,
+  world,
+  write,
+} from './setup.ts'
 
 useSignedImages()
 

@@ -1,7 +1,18 @@
 import { describe, expect, test } from 'vitest'
 import type { JsonObject } from '#shared/json.ts'
-import { about, aboutPods, type Kind, labelled, objectOf, signed, unsigned, useSignedImages, world, write } from './setup.ts'
 import { policy } from './same-images-setup.ts'
+import {
+  about,
+  aboutPods,
+  type Kind,
+  labelled,
+  objectOf,
+  signed,
+  unsigned,
+  useSignedImages,
+  world,
+  write,
+} from './setup.ts'
 
 useSignedImages()
 

@@ -2,17 +2,13 @@ import { describe, expect, test } from 'vitest'
 import { V, verdict } from './signature-counts-fixtures.ts'
 
 describe('more signatures never turn a pass into anything else', () => {
-  test.each([
-    `${V} > 0`,
-  ])('%s', async (expression) => {
+  test.each([`${V} > 0`])('%s', async (expression) => {
     expect(await verdict([expression])).toBe(true)
   })
 })
 
 describe('more signatures may, or nobody knows', () => {
-  test.each([
-    `${V} == 0`,
-  ])('%s', async (expression) => {
+  test.each([`${V} == 0`])('%s', async (expression) => {
     expect(await verdict([expression])).toBe(false)
   })
 

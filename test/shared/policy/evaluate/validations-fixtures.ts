@@ -1,4 +1,3 @@
-
 export const no = (fields: object = {}) => ({ expression: 'object == null', ...fields })
 
 export const yes = { expression: 'object != null' }

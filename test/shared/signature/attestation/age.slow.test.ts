@@ -220,22 +220,26 @@ test.each([
   },
 )
 
-test('of signed referrers in such a list, only the newest of the type is read again', FULL_ONLY, async () => {
-  const [image, review] = [await stage.image(), openInstance()]
-  for (let at = 1; at <= 6; at++) {
-    const annotations = { 'in-toto.io/predicate-type': at < 6 ? VULN : SLSA }
-    const descriptor = await pushReferrer(stage.target, image.descriptor, {
-      artifactType: IN_TOTO,
-      layers: [{ mediaType: IN_TOTO, bytes: toBytes({ name: `${at}` }), annotations }],
-      annotations: { [CREATED_ANNOTATION]: day(at) },
-    })
-    await signImage(stage.target, { ...image, descriptor }, [ours], 'tag')
-  }
-  await rewriteList(stage.target, image)
-  const asked = { attestation: { name: 'a', referrer: VULN } }
-  const found = [await review(image, asked), await review(image, asked)]
-  expect([...found, requestsFor(stage, 'manifests')]).toEqual(['5', '5', 1])
-})
+test(
+  'of signed referrers in such a list, only the newest of the type is read again',
+  FULL_ONLY,
+  async () => {
+    const [image, review] = [await stage.image(), openInstance()]
+    for (let at = 1; at <= 6; at++) {
+      const annotations = { 'in-toto.io/predicate-type': at < 6 ? VULN : SLSA }
+      const descriptor = await pushReferrer(stage.target, image.descriptor, {
+        artifactType: IN_TOTO,
+        layers: [{ mediaType: IN_TOTO, bytes: toBytes({ name: `${at}` }), annotations }],
+        annotations: { [CREATED_ANNOTATION]: day(at) },
+      })
+      await signImage(stage.target, { ...image, descriptor }, [ours], 'tag')
+    }
+    await rewriteList(stage.target, image)
+    const asked = { attestation: { name: 'a', referrer: VULN } }
+    const found = [await review(image, asked), await review(image, asked)]
+    expect([...found, requestsFor(stage, 'manifests')]).toEqual(['5', '5', 1])
+  },
+)
 
 describe('more scans than one search reads', () => {
   async function pushMany(isLabelled: boolean) {

@@ -1,10 +1,24 @@
 import { expect } from 'vitest'
-import { createAttestation, createAttestationLayer, envelopeBundle, toBundleReferrer, toBytes } from '#cli/emulators/publish/formats.ts'
+import {
+  createAttestation,
+  createAttestationLayer,
+  envelopeBundle,
+  toBundleReferrer,
+  toBytes,
+} from '#cli/emulators/publish/formats.ts'
 import { pushReferrer } from '#cli/emulators/publish/push.ts'
 import { pushAttestationTag } from '#cli/emulators/publish/sign.ts'
 import type { Engine } from '#shared/engine/types.ts'
 import { CREATED_ANNOTATION } from '#shared/signature/layouts/referrer.ts'
-import { callFor, type KeyName, type PushedImage, podWith, requestFor, START, said } from '#test/fakes/world.ts'
+import {
+  callFor,
+  type KeyName,
+  type PushedImage,
+  podWith,
+  requestFor,
+  START,
+  said,
+} from '#test/fakes/world.ts'
 import { only, policy, VERIFIED, world } from '../../engine/attestations/setup.ts'
 import { origin, pushCopy, startEngine } from './setup.ts'
 

@@ -10,9 +10,35 @@ import { signNotary } from '#test/fakes/publish.ts'
 import { admit, callFor, podWith, requestFor, said } from '#test/fakes/world.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
 import { testVariants } from '#test/runner/variants.ts'
-import { byKey, byNotary, only, root, useWorld, VERIFIED, validity, world } from '../../engine/attestations/setup.ts'
+import {
+  byKey,
+  byNotary,
+  only,
+  root,
+  useWorld,
+  VERIFIED,
+  validity,
+  world,
+} from '../../engine/attestations/setup.ts'
+import {
+  ADMITTED,
+  COPIED,
+  createEngine,
+  DENIED,
+  expectVerdict,
+  FAILED,
+  hour,
+  PASSED,
+  type Push,
+  passed,
+  pushBoth,
+  pushBundles,
+  pushTags,
+  TIED,
+  toAttested,
+  validate,
+} from './newest-fixtures.ts'
 import { origin, useOrigin } from './setup.ts'
-import { ADMITTED, COPIED, createEngine, DENIED, expectVerdict, FAILED, hour, passed, PASSED, type Push, pushBoth, pushBundles, pushTags, TIED, toAttested, validate } from './newest-fixtures.ts'
 
 useWorld()
 useOrigin()

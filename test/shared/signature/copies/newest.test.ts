@@ -1,8 +1,24 @@
 import { describe } from 'vitest'
 import { oneIn, pairWith, testVariants } from '#test/runner/variants.ts'
 import { useWorld } from '../../engine/attestations/setup.ts'
+import {
+  ADMITTED,
+  COPIED,
+  DENIED,
+  expectVerdict,
+  FAILED,
+  failed,
+  hour,
+  PASSED,
+  passed,
+  pushBoth,
+  pushBundles,
+  pushTags,
+  type Result,
+  type Row,
+  TIED,
+} from './newest-fixtures.ts'
 import { useOrigin } from './setup.ts'
-import { ADMITTED, COPIED, DENIED, expectVerdict, failed, FAILED, hour, passed, PASSED, pushBoth, pushBundles, pushTags, type Result, type Row, TIED } from './newest-fixtures.ts'
 
 useWorld()
 useOrigin()

@@ -2,12 +2,32 @@ import { describe, expect, test } from 'vitest'
 import * as der from '#cli/crypto/der.ts'
 import { toBase64 } from '#shared/bytes.ts'
 import { names, permit } from '#test/fakes/constraints.ts'
-import { extension, mint, mintIntermediate, mintRoot, NOTARY_NAME, NULL, TIME_STAMPING } from '#test/fakes/pki.ts'
+import {
+  extension,
+  mint,
+  mintIntermediate,
+  mintRoot,
+  NOTARY_NAME,
+  NULL,
+  TIME_STAMPING,
+} from '#test/fakes/pki.ts'
 import type { Json } from '#test/fakes/sigstore.ts'
 import { mintToken, mintTsa, type TokenOptions } from '#test/fakes/tsa.ts'
 import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { AT, judgeBundle } from './setup.ts'
-import { byUnfit, digits, github, GITHUB, iso, other, response, type Setup, stamp, usual, world } from './tsa-fixtures.ts'
+import {
+  byUnfit,
+  digits,
+  GITHUB,
+  github,
+  iso,
+  other,
+  response,
+  type Setup,
+  stamp,
+  usual,
+  world,
+} from './tsa-fixtures.ts'
 
 const middleRoot = mintRoot({ subject: NOTARY_NAME('tsa root'), keyName: 'tsa root' })
 const middle = mintIntermediate(middleRoot, { purposes: [TIME_STAMPING] })

@@ -5,7 +5,19 @@ import { names, permit } from '#test/fakes/constraints.ts'
 import { DIGITAL_SIGNATURE, TIME_STAMPING } from '#test/fakes/pki.ts'
 import { mintToken, mintTsa } from '#test/fakes/tsa.ts'
 import { AT, judgeBundle, refused, UNWITNESSED } from './setup.ts'
-import { byUnfit, digits, github, GITHUB, iso, response, type Setup, SIGNATURE, stamp, usual, world } from './tsa-fixtures.ts'
+import {
+  byUnfit,
+  digits,
+  GITHUB,
+  github,
+  iso,
+  response,
+  type Setup,
+  SIGNATURE,
+  stamp,
+  usual,
+  world,
+} from './tsa-fixtures.ts'
 
 const name = (cn: string) => `C=US, ST=WA, O=Example, CN=${cn}`
 const unfit = `${name('tsa')} is not for timestamps only`

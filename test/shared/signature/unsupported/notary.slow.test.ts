@@ -1,7 +1,16 @@
 import { expect, test } from 'vitest'
 import { mint } from '#test/fakes/pki.ts'
-import { leaf, notSupported, otherLeaf, otherRoot, root, stage, useRegistry, validity } from './setup.ts'
 import { attach, attestor, type Form, REJECTED, WITH_PLUGIN } from './notary-fixtures.ts'
+import {
+  leaf,
+  notSupported,
+  otherLeaf,
+  otherRoot,
+  root,
+  stage,
+  useRegistry,
+  validity,
+} from './setup.ts'
 
 useRegistry()
 

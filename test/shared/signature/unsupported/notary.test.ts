@@ -1,8 +1,17 @@
 import { expect, test } from 'vitest'
 import { mint, NOTARY_NAME } from '#test/fakes/pki.ts'
 import { describeVariants, oneIn } from '#test/runner/variants.ts'
-import { leaf, notSupported, otherLeaf, otherRoot, root, stage, useRegistry, validity } from './setup.ts'
 import { attach, attestor, type Form, REJECTED, SCHEME, WITH_PLUGIN } from './notary-fixtures.ts'
+import {
+  leaf,
+  notSupported,
+  otherLeaf,
+  otherRoot,
+  root,
+  stage,
+  useRegistry,
+  validity,
+} from './setup.ts'
 
 useRegistry()
 

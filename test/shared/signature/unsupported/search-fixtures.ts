@@ -1,4 +1,10 @@
-import { createAttestation, envelopeBundle, type SignedImage, toBundleReferrer, toBytes } from '#cli/emulators/publish/formats.ts'
+import {
+  createAttestation,
+  envelopeBundle,
+  type SignedImage,
+  toBundleReferrer,
+  toBytes,
+} from '#cli/emulators/publish/formats.ts'
 import { createKmsKeys } from '#shared/signature/keys/kms.ts'
 import type { Attestation } from '#shared/signature/types.ts'
 import { createVerifier } from '#shared/signature/verify.ts'
@@ -14,7 +20,10 @@ export const SCAN = 'https://example.com/scan/v1'
 
 export const scan = { predicateType: SCAN, predicate: {} }
 
-export const verify = (image: SignedImage, attestation: Attestation = { name: 'a', intoto: SCAN }) => {
+export const verify = (
+  image: SignedImage,
+  attestation: Attestation = { name: 'a', intoto: SCAN },
+) => {
   const kms = createKmsKeys({ port: NO_KMS, now: () => NOW })
   const context = { cluster: 'prod', registry: stage.session(), signal: never() }
   const verifier = createVerifier({ now: () => NOW, kms })

@@ -1,12 +1,27 @@
 import { describe, expect, test } from 'vitest'
 import * as der from '#cli/crypto/der.ts'
-import { createAttestationLayer, dsseBundle, toBundleReferrer } from '#cli/emulators/publish/formats.ts'
+import {
+  createAttestationLayer,
+  dsseBundle,
+  toBundleReferrer,
+} from '#cli/emulators/publish/formats.ts'
 import { pushReferrer } from '#cli/emulators/publish/push.ts'
 import { attest, pushAttestationTag, signImage } from '#cli/emulators/publish/sign.ts'
 import { type CertificateOptions, type Minted, mint } from '#test/fakes/pki.ts'
 import { FORMS, inVersion04 } from './cosign-forms.ts'
-import { BY_CA, intermediate, notSupported, otherRoot, root, signerOf, stage, store, useRegistry, validity } from './setup.ts'
-import { attestor, other, own, REJECTED, attachLater, scan, verify } from './search-fixtures.ts'
+import { attachLater, attestor, other, own, REJECTED, scan, verify } from './search-fixtures.ts'
+import {
+  BY_CA,
+  intermediate,
+  notSupported,
+  otherRoot,
+  root,
+  signerOf,
+  stage,
+  store,
+  useRegistry,
+  validity,
+} from './setup.ts'
 
 useRegistry()
 

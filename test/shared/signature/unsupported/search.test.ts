@@ -5,8 +5,8 @@ import { createCertificateAttestor } from '#shared/signature/sigstore/attestor.t
 import { pemOf } from '#test/fakes/pki.ts'
 import { SigstoreWorld } from '#test/fakes/sigstore.ts'
 import { FORMS } from './cosign-forms.ts'
+import { attachLater, attestor, other, own, REJECTED, SCAN, verify } from './search-fixtures.ts'
 import { BY_CA, notSupported, root, stage, store, useRegistry } from './setup.ts'
-import { attestor, other, own, REJECTED, attachLater, SCAN, verify } from './search-fixtures.ts'
 
 useRegistry()
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
+import { gate, POD, params, WIDGET } from './cluster-fixtures.ts'
 import { object, pod, reported } from './objects.ts'
 import { about, binding, policy, scanned, yamlOf } from './scanned.ts'
-import { gate, params, POD, WIDGET } from './cluster-fixtures.ts'
 
 const GOOD = policy('good', 'true')
 const library = (...objects: object[]) => ({

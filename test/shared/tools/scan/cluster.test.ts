@@ -1,17 +1,18 @@
 import { describe, expect, test } from 'vitest'
+import { gate, POD, params } from './cluster-fixtures.ts'
 import { pod, reported } from './objects.ts'
 import { binding, policy, scanned, yamlOf } from './scanned.ts'
-import { gate, params, POD } from './cluster-fixtures.ts'
 
 describe('a scan never passes in silence', () => {
-  test.each([
-    ['no policies', POD, [], 'no policies were found'],
-  ])('%s', async (_, text, policies, says) => {
-    expect(await scanned(text, policies)).toMatchObject({
-      exitCode: 2,
-      faults: [{ message: expect.stringContaining(says) }],
-    })
-  })
+  test.each([['no policies', POD, [], 'no policies were found']])(
+    '%s',
+    async (_, text, policies, says) => {
+      expect(await scanned(text, policies)).toMatchObject({
+        exitCode: 2,
+        faults: [{ message: expect.stringContaining(says) }],
+      })
+    },
+  )
 })
 
 describe('the cluster is made of the input', () => {

@@ -1,8 +1,17 @@
 import { expect, test } from 'vitest'
 import { URL_HASH_SUFFIX } from '#shared/policy/types.ts'
 import type { Webhook } from '#shared/tools/webhook/types.ts'
+import {
+  ALL,
+  blockList,
+  defaultDeny,
+  generate,
+  getNames,
+  scan,
+  signer,
+  timeout,
+} from './default-deny-fixtures.ts'
 import { exempting } from './verified-list/filter-setup.ts'
-import { ALL, blockList, defaultDeny, generate, getNames, scan, signer, timeout } from './default-deny-fixtures.ts'
 
 const AUDIT = { validationActions: ['Audit'] }
 const NO_LIST = { replacements: undefined }

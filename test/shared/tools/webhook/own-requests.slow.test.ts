@@ -4,8 +4,8 @@ import { NOT_API_SERVER } from '#shared/tools/webhook/own-requests.ts'
 import { readReach } from '#shared/tools/webhook/reach.ts'
 import { type Asked, callOf } from './api-server.ts'
 import { generate } from './generate-setup.ts'
+import { ADDRESS, ALL, about, getWebhooks, NETWORKING } from './own-requests-fixtures.ts'
 import type { PolicyText } from './policies.ts'
-import { about, ADDRESS, ALL, getWebhooks, NETWORKING } from './own-requests-fixtures.ts'
 
 const RBAC = 'rbac.authorization.k8s.io'
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { type Asked, callOf } from './api-server.ts'
+import { ADDRESS, ALL, about, getWebhooks, NETWORKING } from './own-requests-fixtures.ts'
 import type { PolicyText } from './policies.ts'
-import { about, ADDRESS, ALL, getWebhooks, NETWORKING } from './own-requests-fixtures.ts'
 
 test.each<[string, PolicyText, Partial<Asked>, boolean]>([
   ['its IPAddress to a wildcard', about(NETWORKING, '*'), {}, false],

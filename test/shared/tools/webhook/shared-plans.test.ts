@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.ts'
 import { policyDocument } from './policies.ts'
-import { subjectOf } from './verified-list/setup.ts'
 import { NO_HOST_NETWORK } from './shared-plans-fixtures.ts'
+import { subjectOf } from './verified-list/setup.ts'
 
 describe('plans that clusters share', () => {
   it('clusters of one config share a plan, and each has the hash of its own name', async () => {

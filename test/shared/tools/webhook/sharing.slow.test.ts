@@ -12,8 +12,19 @@ import { labelling } from '#test/fakes/pod-mutations.ts'
 import { describeVariants, firstOfEach, oneIn, testVariants } from '#test/runner/variants.ts'
 import { PEM } from '#test/shared/policy/documents.ts'
 import { POD_RULE, policyDocument } from './policies.ts'
+import {
+  ALL,
+  COUNT,
+  generate,
+  isShared,
+  listGroups,
+  OUTSIDE_LAB,
+  PARTIAL,
+  toJson,
+  verifying,
+  WITHOUT_LIST,
+} from './sharing-fixtures.ts'
 import { subjectOf, withCondition } from './verified-list/setup.ts'
-import { ALL, COUNT, generate, isShared, listGroups, OUTSIDE_LAB, PARTIAL, toJson, verifying, WITHOUT_LIST } from './sharing-fixtures.ts'
 
 const WITH_LIST = {}
 function starter(name: string, spec: object = {}): object {

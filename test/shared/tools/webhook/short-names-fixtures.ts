@@ -13,7 +13,10 @@ export const SHORT = { policySet: '0123456789ab' }
 export const many = (count: number, more: (at: number) => PolicyText = () => ({})): PolicyText[] =>
   Array.from({ length: count }, (_, at) => ({ name: `p-${at}`, ...more(at) }))
 
-export async function listUrls(policies: readonly CompiledPolicy[], options: Partial<WebhookOptions>) {
+export async function listUrls(
+  policies: readonly CompiledPolicy[],
+  options: Partial<WebhookOptions>,
+) {
   const { configurations, errors } = await generateWebhooks(policies, {
     ...OPTIONS,
     ...options,

@@ -10,7 +10,7 @@ import { renderVendorPolicies } from '#test/fakes/vendor-policies.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
 import { testVariants } from '#test/runner/variants.ts'
 import { compiled, type PolicyText } from './policies.ts'
-import { listUrls, many, SHORT, documents, isKnown, name } from './short-names-fixtures.ts'
+import { documents, isKnown, listUrls, many, name, SHORT } from './short-names-fixtures.ts'
 
 const AUDIT = { validationActions: ['Audit'] }
 

@@ -4,7 +4,7 @@ import { loadPolicies } from '#shared/policy/compile/load.ts'
 import { findShortName } from '#shared/policy/url-short-name.ts'
 import type { WebhookOptions } from '#shared/tools/webhook/types.ts'
 import { compiled, type PolicyText, policyDocument } from './policies.ts'
-import { listUrls, many, SHORT, documents, isKnown, name } from './short-names-fixtures.ts'
+import { documents, isKnown, listUrls, many, name, SHORT } from './short-names-fixtures.ts'
 
 describe('a URL has a short name', () => {
   test.each<[string, PolicyText[], Partial<WebhookOptions>, boolean]>([

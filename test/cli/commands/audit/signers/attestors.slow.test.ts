@@ -252,30 +252,34 @@ test('the attestor for a person is exact', async () => {
   expect(await admits(await push([by('1dev+ci@example.com.test')]))).toBe(false)
 })
 
-test('the releases of a workflow are one identity, and equal names are told apart', FULL_ONLY, async () => {
-  const runs = [{}, NEXT, { ref: 'refs/heads/main' }]
-  const images = await Promise.all(runs.map((run) => push([byRun({ ...run, ownerId: '1001' })])))
-  const { identities } = await list(images.map((image) => podOf(image)))
-  expect(identities.map(({ name }) => name)).toEqual(['acme_shop_release', 'acme_shop_release_2'])
-  expect(identities[1]).toMatchObject({
-    subjects: [`${OWN}/release.yml@refs/tags/v1.0.0`, `${OWN}/release.yml@refs/tags/v1.1.0`],
-  })
-  expect(identities[1]?.attestor.cosign).toEqual({
-    keyless: {
-      identities: [
-        {
-          issuer: 'https://token.actions.githubusercontent.com',
-          subjectRegExp: String.raw`^https://github\.com/acme/shop/\.github/workflows/release\.yml@refs/tags/[^@]+$`,
+test(
+  'the releases of a workflow are one identity, and equal names are told apart',
+  FULL_ONLY,
+  async () => {
+    const runs = [{}, NEXT, { ref: 'refs/heads/main' }]
+    const images = await Promise.all(runs.map((run) => push([byRun({ ...run, ownerId: '1001' })])))
+    const { identities } = await list(images.map((image) => podOf(image)))
+    expect(identities.map(({ name }) => name)).toEqual(['acme_shop_release', 'acme_shop_release_2'])
+    expect(identities[1]).toMatchObject({
+      subjects: [`${OWN}/release.yml@refs/tags/v1.0.0`, `${OWN}/release.yml@refs/tags/v1.1.0`],
+    })
+    expect(identities[1]?.attestor.cosign).toEqual({
+      keyless: {
+        identities: [
+          {
+            issuer: 'https://token.actions.githubusercontent.com',
+            subjectRegExp: String.raw`^https://github\.com/acme/shop/\.github/workflows/release\.yml@refs/tags/[^@]+$`,
+          },
+        ],
+        additionalExtensions: {
+          sourceRepositoryURI: 'https://github.com/acme/shop',
+          sourceRepositoryOwnerIdentifier: '1001',
         },
-      ],
-      additionalExtensions: {
-        sourceRepositoryURI: 'https://github.com/acme/shop',
-        sourceRepositoryOwnerIdentifier: '1001',
       },
-    },
-    tuf: { mirror: MIRROR },
-  })
-})
+      tuf: { mirror: MIRROR },
+    })
+  },
+)
 
 test('text from a certificate stays text in every format, and the attestor still admits', async () => {
   const text = 'a\u001b[31m\u001b[2J\n::error::b\r##[error]\u202e\u0085\n\n'

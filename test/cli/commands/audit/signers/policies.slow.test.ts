@@ -145,22 +145,26 @@ testVariants<[string, SigningRun, boolean]>(
   expect(said).toBe(isOnly ? run.ref : undefined)
 })
 
-test('the line that is advised for other releases adds their signer to the written policy', FULL_ONLY, async () => {
-  const byTag = (version: string) => byRun({ ref: `refs/tags/${version}@api` })
-  const [first, second] = [await push([byTag('1.0.0')]), await push([byTag('1.0.0')])]
-  const file = path.join(folder, 'written.yaml')
-  const args = ['--print-policies', '--output-file', file]
-  const policies = [renderDefaultDeny()]
-  const { err } = await audit(toPods([first, second]), { args, policies })
-  const config = await writeProject({ policies })
-  const added = await countersign([...readAdvisedLine(err), '--config', config], {
-    env: { COUNTERSIGN_TRUSTED_ROOT: path.join(folder, 'root.json') },
-  })
-  expect(added.code, added.err).toBe(0)
-  const later = await pushBeside(second, 'next')
-  await signImage(later.target, later, [byTag('2.0.0')], 'tag')
-  expect(await judge(toPods([later]), await readFile(file, 'utf8'))).toEqual(['pass'])
-})
+test(
+  'the line that is advised for other releases adds their signer to the written policy',
+  FULL_ONLY,
+  async () => {
+    const byTag = (version: string) => byRun({ ref: `refs/tags/${version}@api` })
+    const [first, second] = [await push([byTag('1.0.0')]), await push([byTag('1.0.0')])]
+    const file = path.join(folder, 'written.yaml')
+    const args = ['--print-policies', '--output-file', file]
+    const policies = [renderDefaultDeny()]
+    const { err } = await audit(toPods([first, second]), { args, policies })
+    const config = await writeProject({ policies })
+    const added = await countersign([...readAdvisedLine(err), '--config', config], {
+      env: { COUNTERSIGN_TRUSTED_ROOT: path.join(folder, 'root.json') },
+    })
+    expect(added.code, added.err).toBe(0)
+    const later = await pushBeside(second, 'next')
+    await signImage(later.target, later, [byTag('2.0.0')], 'tag')
+    expect(await judge(toPods([later]), await readFile(file, 'utf8'))).toEqual(['pass'])
+  },
+)
 
 test.each([
   ['push', ['pass', 'pass', 'fail', 'fail']],
@@ -211,20 +215,24 @@ testVariants<[string, () => string, string, boolean]>(
   },
 )
 
-test('one repository may have signed, attested and unsigned images, and the last are named', FULL_ONLY, async () => {
-  const signed = await push([byRun()])
-  const [attested, keyed, unsigned] = await Promise.all(
-    ['a', 'b', 'c'].map((tag) => pushBeside(signed, tag)),
-  )
-  await attest(attested!.target, attested!, byRun(NEXT), BUILT)
-  await signImage(keyed!.target, keyed!, [world.signers.release], 'tag')
-  const pods = toPods([signed, attested!, keyed!, unsigned!])
-  const { out, err, documents } = await print(pods)
-  expect(documents).toHaveLength(1)
-  expect(out).toContain(`# Not known to pass: ${unsigned?.tagged} (unsigned)`)
-  expect(err).toContain('may fail the policy for its repository: unsigned')
-  expect(await judge(pods, out)).toEqual(['pass', 'pass', 'pass', 'fail'])
-})
+test(
+  'one repository may have signed, attested and unsigned images, and the last are named',
+  FULL_ONLY,
+  async () => {
+    const signed = await push([byRun()])
+    const [attested, keyed, unsigned] = await Promise.all(
+      ['a', 'b', 'c'].map((tag) => pushBeside(signed, tag)),
+    )
+    await attest(attested!.target, attested!, byRun(NEXT), BUILT)
+    await signImage(keyed!.target, keyed!, [world.signers.release], 'tag')
+    const pods = toPods([signed, attested!, keyed!, unsigned!])
+    const { out, err, documents } = await print(pods)
+    expect(documents).toHaveLength(1)
+    expect(out).toContain(`# Not known to pass: ${unsigned?.tagged} (unsigned)`)
+    expect(err).toContain('may fail the policy for its repository: unsigned')
+    expect(await judge(pods, out)).toEqual(['pass', 'pass', 'pass', 'fail'])
+  },
+)
 
 const root = mintRoot({ subject: NOTARY_NAME('root') })
 const leafOf = (name: string) => mint({ issuer: root, subject: NOTARY_NAME(name) })
@@ -483,18 +491,24 @@ test.each(['--default-deny', '--default-deny --signers'])('%s is refused', async
   })
 })
 
-test('the guide shows the real output, and no copy of a policy that the project has', FULL_ONLY, async () => {
-  const [own, signed, keyed, unsigned] = [
-    await world.push('shop/web', ['release']),
-    await world.push('acme/operator', []),
-    await world.push('acme/exporter', ['other']),
-    await world.push('acme/tools', []),
-  ]
-  await signImage(signed.target, signed, [byRun({ repository: 'acme/operator' })], 'tag')
-  const pods = toPods([own, signed, keyed, unsigned])
-  const { out, err } = await audit(pods, { policies: [signShop()], args: DEFAULT_DENY })
-  const guide = readPage('docs/guides/known-signers.md')
-  const said = err.replaceAll(/^.*: warning: .*\n/gm, '').replaceAll(world.registry.host, 'ghcr.io')
-  expect(said).toMatch(blockUnder(guide, 'Trust the keyless signers').output!)
-  expect(out).not.toContain('/shop/')
-})
+test(
+  'the guide shows the real output, and no copy of a policy that the project has',
+  FULL_ONLY,
+  async () => {
+    const [own, signed, keyed, unsigned] = [
+      await world.push('shop/web', ['release']),
+      await world.push('acme/operator', []),
+      await world.push('acme/exporter', ['other']),
+      await world.push('acme/tools', []),
+    ]
+    await signImage(signed.target, signed, [byRun({ repository: 'acme/operator' })], 'tag')
+    const pods = toPods([own, signed, keyed, unsigned])
+    const { out, err } = await audit(pods, { policies: [signShop()], args: DEFAULT_DENY })
+    const guide = readPage('docs/guides/known-signers.md')
+    const said = err
+      .replaceAll(/^.*: warning: .*\n/gm, '')
+      .replaceAll(world.registry.host, 'ghcr.io')
+    expect(said).toMatch(blockUnder(guide, 'Trust the keyless signers').output!)
+    expect(out).not.toContain('/shop/')
+  },
+)

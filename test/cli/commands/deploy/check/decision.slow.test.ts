@@ -72,7 +72,9 @@ describe('the new version gets traffic', () => {
       ],
       [
         'if only a policy that audits rejects',
-        () => ({ after: { policies: [signed(), audited({ name: 'trial', attestors: ['other'] })] } }),
+        () => ({
+          after: { policies: [signed(), audited({ name: 'trial', attestors: ['other'] })] },
+        }),
         PASSES,
         /warning: prod: policy trial rejects/,
       ],
@@ -270,17 +272,21 @@ describe('under deployCheck: warn, deploy only warns', () => {
   ])
 })
 
-test('a denial counts as new where the serving version cannot be asked about the cluster', FULL_ONLY, async () => {
-  expect(
-    await deploy({
-      after: good({ cluster: { pin: 'workloads' } }),
-      pods: ['unsigned'],
-      obstacle: 'no token',
-    }),
-  ).toEqual({
-    result: STOPS_EARLY,
-    said: expect.stringMatching(
-      /cannot call the serving version for cluster prod: no token\n.*serving version may admit/,
-    ),
-  })
-})
+test(
+  'a denial counts as new where the serving version cannot be asked about the cluster',
+  FULL_ONLY,
+  async () => {
+    expect(
+      await deploy({
+        after: good({ cluster: { pin: 'workloads' } }),
+        pods: ['unsigned'],
+        obstacle: 'no token',
+      }),
+    ).toEqual({
+      result: STOPS_EARLY,
+      said: expect.stringMatching(
+        /cannot call the serving version for cluster prod: no token\n.*serving version may admit/,
+      ),
+    })
+  },
+)

@@ -1,7 +1,20 @@
 import { expect, test } from 'vitest'
 import { ChartHosts } from '#cli/render/remote/hosts.ts'
-import { BLOB, FILE, type Kind, linkTo, logIn, testFailures, testOtherHosts, testUrls } from './hosts-setup.ts'
-import { ARCHIVE, archiveOf, createWorld, FETCHED, failure } from './world.ts'
+import { digestOf } from '#test/fakes/chart-repository.ts'
+import { ARCHIVE, archiveOf, createWorld, FETCHED, failure, type World } from './world.ts'
+
+const BLOB = `/v2/web/blobs/${digestOf(ARCHIVE)}`
+const FILE = '/web-1.0.0.tgz'
+const AUTH = btoa('ann:0123')
+
+type Kind = 'indexed' | 'tagged'
+
+function logIn({ own, home }: World, registryConfig = 'helm/registry/config.json'): void {
+  own.login = { header: `Basic ${AUTH}`, challenge: 'Basic' }
+  home.write(registryConfig, JSON.stringify({ auths: { [own.host]: { auth: AUTH } } }))
+  const entry = `{url: "${own.url}/", username: ann, password: 0123, pass_credentials_all: true}`
+  home.write('helm/repositories.yaml', `repositories: [${entry}]`)
+}
 
 test.each([
   ['A.test', 'https://a.test:443/x', true],
@@ -26,13 +39,38 @@ test.each<Kind>(['indexed', 'tagged'])('an unlisted host is not called: %s', asy
   expect(world.own.requests).toEqual([])
 })
 
-testOtherHosts([
+test.each<[string, Kind, (world: World) => void]>([
+  [
+    'a redirect of the index',
+    'indexed',
+    ({ own, other }) => own.redirect('/index.yaml', `${other.url}/index.yaml`),
+  ],
   [
     'a redirect of the archive',
     'indexed',
     ({ own, other }) => own.redirect(FILE, other.url + FILE),
   ],
-])
+  ['a redirect of the layer', 'tagged', ({ own, other }) => own.redirect(BLOB, other.url + BLOB)],
+  [
+    'a link to an archive',
+    'indexed',
+    ({ own, other }) => own.add('web', '1.0.0', ARCHIVE, { urls: [`//${other.host}${FILE}`] }),
+  ],
+  [
+    'a link to a registry',
+    'indexed',
+    ({ own, other }) => own.add('web', '1.0.0', ARCHIVE, { urls: [`oci://${other.host}/web`] }),
+  ],
+])('%s needs its host listed, and carries no login', async (_, kind, arrange) => {
+  const world = await createWorld()
+  const { own, other, get } = world
+  logIn(world)
+  arrange(world)
+  expect(await get(world[kind]())).toEqual(failure(`add --chart-host ${other.host}`))
+  expect(other.requests).toEqual([])
+  expect(await get(world[kind](), [own.host, other.host])).toEqual(FETCHED)
+  expect(other.requests.filter(({ authorization }) => authorization)).toEqual([])
+})
 
 test('a token service needs its host listed, and gets no login of an unrelated registry', async () => {
   const world = await createWorld()
@@ -47,13 +85,27 @@ test('a token service needs its host listed, and gets no login of an unrelated r
   expect(await get(tagged(), [own.host, other.host])).toEqual(FETCHED)
 })
 
-testFailures([
+const linkTo = (url: string) => ({ headers: { link: `<${url}>; rel="next"` }, body: '{}' })
+
+test.each<[string, Kind, (world: World) => unknown, string]>([
   [
     'a next page elsewhere',
     'tagged',
     ({ own, other }) => own.replies.set('/v2/web/tags/list', linkTo(other.url)),
     'another host',
   ],
+  [
+    'endless pages',
+    'tagged',
+    ({ own }) => own.replies.set('/v2/web/tags/list', linkTo('?a')),
+    'more than 100 pages',
+  ],
+  [
+    'a layer that is only at its URL',
+    'tagged',
+    ({ own, other }) =>
+      own.push('web', '1.0.0', ARCHIVE, { digest: digestOf(''), urls: [other.url + BLOB] }),
+    'does not exist',
   ],
   [
     'a changed layer',
@@ -74,6 +126,18 @@ testFailures([
     'not what the index lists',
   ],
   [
+    'a huge archive',
+    'indexed',
+    ({ own }) => own.replies.set(FILE, { body: new Uint8Array(21e6) }),
+    '20971520 bytes',
+  ],
+  [
+    'a page for an archive',
+    'indexed',
+    ({ own }) => own.add('web', '1.0.0', Buffer.from('<html>'), { digest: null }),
+    'not a chart archive',
+  ],
+  [
     'a link to a file',
     'indexed',
     ({ own, home }) => own.add('web', '1.0.0', ARCHIVE, { urls: [`file://${home.at('a')}`] }),
@@ -91,11 +155,36 @@ testFailures([
     ({ home }) => home.write('helm/repositories.yaml', 'password: "hunter2'),
     'not valid YAML',
   ],
-])
+  [
+    'broken logins of registries',
+    'tagged',
+    ({ home }) => home.write('.docker/config.json', 'hunter2'),
+    'config.json',
+  ],
+])('the download fails for %s', async (_, kind, arrange, says) => {
+  const world = await createWorld()
+  arrange(world)
+  const fetched = await world.get(world[kind](''), [world.own.host, world.other.host])
+  expect(fetched).toEqual(failure(says))
+  expect(fetched).not.toEqual(failure('hunter2'))
+  expect(world.other.requests).toEqual([])
+})
 
-testUrls([
+test.each([
   ['http://a:hunter2@HOST', 'user name or password'],
-])
+  ['oci://a:hunter2@HOST', 'user name or password'],
+  ['http://a:hunter2@', 'not valid'],
+  ['s3://HOST', 'only from'],
+  ['oci://HOST/a?hunter2', 'not oci://HOST/PATH'],
+  ['http://HOST/private?hunter2', 'helm repo add'],
+  ['oci://HOST', 'helm registry login'],
+])('%s fails without a secret in the message', async (url, says) => {
+  const { own, get, indexed } = await createWorld()
+  own.login = { header: 'none', challenge: 'Basic' }
+  const fetched = await get(indexed('', url.replace('HOST', own.host)))
+  expect(fetched).toEqual(failure(says))
+  expect(fetched).not.toEqual(failure('hunter2'))
+})
 
 test('a host that a shell would read as a command is never suggested', () => {
   expect(() => new ChartHosts([]).check(new URL('https://$(a).test'))).toThrow('no valid host name')

@@ -1,10 +1,27 @@
 import { describe, expect, test } from 'vitest'
-import { dsseBundle, envelopeBundle, oci11Referrer, tagLayer } from '#cli/emulators/publish/formats.ts'
+import {
+  dsseBundle,
+  envelopeBundle,
+  oci11Referrer,
+  tagLayer,
+} from '#cli/emulators/publish/formats.ts'
 import { OCI_MANIFEST, pushBlob, pushManifest, pushReferrer } from '#cli/emulators/publish/push.ts'
 import { BUNDLE_V03 } from '#shared/signature/layouts/bundle.ts'
 import { detailsOf } from '../../setup.ts'
-import { attestor, type Bundle, bytesOf, fallback, hexOf, type Image, ours, push, stage, statement, useRegistries } from './setup.ts'
 import { dsse, list, NOT_OURS, onlyAttested } from './rejected-fixtures.ts'
+import {
+  attestor,
+  type Bundle,
+  bytesOf,
+  fallback,
+  hexOf,
+  type Image,
+  ours,
+  push,
+  stage,
+  statement,
+  useRegistries,
+} from './setup.ts'
 
 useRegistries()
 

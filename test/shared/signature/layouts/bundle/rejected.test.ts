@@ -1,10 +1,29 @@
 import { describe, expect, test } from 'vitest'
 import { localSigner } from '#cli/emulators/publish/evidence.ts'
-import { dsseBundle, envelopeBundle, messageBundle, signStatement } from '#cli/emulators/publish/formats.ts'
+import {
+  dsseBundle,
+  envelopeBundle,
+  messageBundle,
+  signStatement,
+} from '#cli/emulators/publish/formats.ts'
 import { signImage } from '#cli/emulators/publish/sign.ts'
 import { derOf, detailsOf, keyPair } from '../../setup.ts'
-import { attestor, type Bundle, bytesOf, fallback, hexOf, type Image, message, OTHER_HEX, ours, push, stage, statement, useRegistries } from './setup.ts'
 import { dsse, list, NOT_OURS, onlyAttested } from './rejected-fixtures.ts'
+import {
+  attestor,
+  type Bundle,
+  bytesOf,
+  fallback,
+  hexOf,
+  type Image,
+  message,
+  OTHER_HEX,
+  ours,
+  push,
+  stage,
+  statement,
+  useRegistries,
+} from './setup.ts'
 
 useRegistries()
 

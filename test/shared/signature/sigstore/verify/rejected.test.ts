@@ -1,7 +1,15 @@
 import { describe, expect, test } from 'vitest'
 import * as der from '#cli/crypto/der.ts'
 import { fromBase64, sha256, toBase64, toHex, utf8 } from '#shared/bytes.ts'
-import { ARTIFACT, generatePair, ISSUER, type Json, SIGNED_AT, SigstoreWorld, SUBJECT } from '#test/fakes/sigstore.ts'
+import {
+  ARTIFACT,
+  generatePair,
+  ISSUER,
+  type Json,
+  SIGNED_AT,
+  SigstoreWorld,
+  SUBJECT,
+} from '#test/fakes/sigstore.ts'
 import { UNWITNESSED } from '../setup.ts'
 import { DAY, DSSE, entryOf, judge, P256, type Setup, spkiOf, V1, world } from './setup.ts'
 

@@ -2,7 +2,20 @@ import { describe, expect, test } from 'vitest'
 import { POD_RULE } from '../../webhook/policies.ts'
 import { DIGEST } from '../../webhook/verified-list/filter-setup.ts'
 import { withCondition } from '../../webhook/verified-list/setup.ts'
-import { any, ENDS, extracting, HAS_DIGEST, IMAGES, IS_RELEASE, listRefused, NONE, policy, RELEASE, TAGS, when } from './conditions-fixtures.ts'
+import {
+  any,
+  ENDS,
+  extracting,
+  HAS_DIGEST,
+  IMAGES,
+  IS_RELEASE,
+  listRefused,
+  NONE,
+  policy,
+  RELEASE,
+  TAGS,
+  when,
+} from './conditions-fixtures.ts'
 
 const IS_STRICT = "object.metadata.?labels.?tier.orValue('') == 'strict'"
 

@@ -34,4 +34,6 @@ export const when = (expression: string, spec: object = {}) => [
   exempting(undefined, { ...withCondition(expression), ...spec }),
 ]
 
-export const extracting = (expression: string) => [policy({ images: [{ name: 'own', expression }] })]
+export const extracting = (expression: string) => [
+  policy({ images: [{ name: 'own', expression }] }),
+]

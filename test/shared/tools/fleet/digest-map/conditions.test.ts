@@ -1,6 +1,19 @@
 import { describe, expect, test } from 'vitest'
 import { withCondition } from '../../webhook/verified-list/setup.ts'
-import { any, ENDS, extracting, HAS_DIGEST, IMAGES, IS_RELEASE, listRefused, NONE, policy, RELEASE, TAGS, when } from './conditions-fixtures.ts'
+import {
+  any,
+  ENDS,
+  extracting,
+  HAS_DIGEST,
+  IMAGES,
+  IS_RELEASE,
+  listRefused,
+  NONE,
+  policy,
+  RELEASE,
+  TAGS,
+  when,
+} from './conditions-fixtures.ts'
 
 describe("under a denying policy's match condition, the map may have", () => {
   // biome-ignore format: one row per line

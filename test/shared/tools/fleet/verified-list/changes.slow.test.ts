@@ -106,13 +106,17 @@ describe('while the registry is down, a listed Pod stays listed at every moment'
   })
 })
 
-test('webhooks that lack an added exception keep getting their entries renewed', FULL_ONLY, async () => {
-  const cluster = await startSynced()
-  const files = { documents: [exempting('vendor'), exempting('urgent')] }
-  await cluster.deploy(files)
-  expect(await cluster.refresh(files)).toMatchObject({ errors: [] })
-  expect([cluster.findHours(), listHashes(cluster).length]).toEqual(['02T13', 2])
-})
+test(
+  'webhooks that lack an added exception keep getting their entries renewed',
+  FULL_ONLY,
+  async () => {
+    const cluster = await startSynced()
+    const files = { documents: [exempting('vendor'), exempting('urgent')] }
+    await cluster.deploy(files)
+    expect(await cluster.refresh(files)).toMatchObject({ errors: [] })
+    expect([cluster.findHours(), listHashes(cluster).length]).toEqual(['02T13', 2])
+  },
+)
 
 describe('a refresh ends the entries of webhooks that let in more than the functions', () => {
   const open = () => {
@@ -155,14 +159,18 @@ test('no entry outlives a change of the copies, which a block list may depend on
   expect(cluster.findHours()).toBe('none')
 })
 
-test('an exception that is not deployed gets no entries, and the refresh says what that means', FULL_ONLY, async () => {
-  const cluster = await startSynced()
-  const { warnings } = await cluster.refresh({
-    documents: [exempting('vendor'), exempting('urgent')],
-  })
-  expect(warnings).toEqual([expect.stringContaining('no Pod can be replaced')])
-  expect(listHashes(cluster)).toEqual([...new Set(cluster.listAsked())])
-})
+test(
+  'an exception that is not deployed gets no entries, and the refresh says what that means',
+  FULL_ONLY,
+  async () => {
+    const cluster = await startSynced()
+    const { warnings } = await cluster.refresh({
+      documents: [exempting('vendor'), exempting('urgent')],
+    })
+    expect(warnings).toEqual([expect.stringContaining('no Pod can be replaced')])
+    expect(listHashes(cluster)).toEqual([...new Set(cluster.listAsked())])
+  },
+)
 
 test.each<[string, () => Files]>([
   [

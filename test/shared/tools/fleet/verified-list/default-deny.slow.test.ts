@@ -83,12 +83,15 @@ describe("a signer's policy counts for no entry", () => {
     '!has(object.metadata.labels.tier) || verifyImageSignatures(i, [attestors.project]) > 0',
   )
 
-  testVariants<[string, object]>([
-    ['with an objectSelector', WEB_TIER],
-    ['with a match condition on labels', { matchConditions: ofWebTier }],
-    ['that excludes a name', selecting({ excludeResourceRules: [named] })],
-    ['that reads labels', { ...readsLabels, validationConfigurations: { required: false } }],
-  ], (_, at) => [0, 3].includes(at))('%s, since another Pod has the same entry', async (_, spec) => {
+  testVariants<[string, object]>(
+    [
+      ['with an objectSelector', WEB_TIER],
+      ['with a match condition on labels', { matchConditions: ofWebTier }],
+      ['that excludes a name', selecting({ excludeResourceRules: [named] })],
+      ['that reads labels', { ...readsLabels, validationConfigurations: { required: false } }],
+    ],
+    (_, at) => [0, 3].includes(at),
+  )('%s, since another Pod has the same entry', async (_, spec) => {
     const other = pod(exporter.pinned)
     const deployed = await openCluster([WEB]).deploy([defaultDeny(), shop(), acme(spec)])
     expect(await deployed.run([WEB, other])).toEqual([true, false])
@@ -118,12 +121,16 @@ describe("a signer's policy counts for no entry", () => {
     )
   })
 
-  test('if it selects by a label that the functions cannot read, and has a webhook of its own', FULL_ONLY, async () => {
-    const selector = { matchExpressions: [{ key: 'free', operator: 'DoesNotExist' }] }
-    const byLabel = selecting({ namespaceSelector: selector })
-    const documents = [defaultDeny(byLabel), shop(byLabel), acme({ ...byLabel, ...timeout(5) })]
-    await expectBack(documents, [pod(web.pinned)], [pod(exporter.pinned)])
-  })
+  test(
+    'if it selects by a label that the functions cannot read, and has a webhook of its own',
+    FULL_ONLY,
+    async () => {
+      const selector = { matchExpressions: [{ key: 'free', operator: 'DoesNotExist' }] }
+      const byLabel = selecting({ namespaceSelector: selector })
+      const documents = [defaultDeny(byLabel), shop(byLabel), acme({ ...byLabel, ...timeout(5) })]
+      await expectBack(documents, [pod(web.pinned)], [pod(exporter.pinned)])
+    },
+  )
 })
 
 test('the webhooks from before a signer keep their entries, and get none that rests on it', async () => {
@@ -140,17 +147,20 @@ describe('while the registry is down', () => {
   const vendor = acme(OPEN)
   const pods = [pod(exporter.pinned)]
 
-  testVariants<[string, object[], boolean]>([
-    ['an entry stays', [vendor], true],
-    ['it outlives a new exception', [vendor, exempting([tools.tagged])], true],
-    ['it does not outlive its signer', [], false],
+  testVariants<[string, object[], boolean]>(
     [
-      'not even if another signer might pass it',
-      [signer('any', 'release', { ...OPEN, ...matching('*') })],
-      false,
+      ['an entry stays', [vendor], true],
+      ['it outlives a new exception', [vendor, exempting([tools.tagged])], true],
+      ['it does not outlive its signer', [], false],
+      [
+        'not even if another signer might pass it',
+        [signer('any', 'release', { ...OPEN, ...matching('*') })],
+        false,
+      ],
+      ['nor a change of that signer', [acme({ ...OPEN, attestors: shop().spec.attestors })], false],
     ],
-    ['nor a change of that signer', [acme({ ...OPEN, attestors: shop().spec.attestors })], false],
-  ], (_, at) => [0, 2].includes(at))('%s', async (_, later, stays) => {
+    (_, at) => [0, 2].includes(at),
+  )('%s', async (_, later, stays) => {
     const cluster = openCluster(pods)
     const before = await cluster.deploy([defaultDeny(), shop(), vendor])
     stopRegistry()
@@ -221,15 +231,18 @@ describe('an exempt image', () => {
       )
     })
 
-    testVariants<[string, object[], boolean]>([
-      ['stays listed', [exempt], true],
+    testVariants<[string, object[], boolean]>(
       [
-        'outlives a further image in the exception',
-        [exempting([unsigned.tagged, tools.tagged], both)],
-        true,
+        ['stays listed', [exempt], true],
+        [
+          'outlives a further image in the exception',
+          [exempting([unsigned.tagged, tools.tagged], both)],
+          true,
+        ],
+        ['does not outlive the exception', [], false],
       ],
-      ['does not outlive the exception', [], false],
-    ], (_, at) => at === 2)('%s while the registry is down', async (_, later, stays) => {
+      (_, at) => at === 2,
+    )('%s while the registry is down', async (_, later, stays) => {
       const cluster = openCluster([pod(unsigned.pinned), pod(web.pinned)])
       await cluster.deploy([...documents, exempt])
       stopRegistry()

@@ -110,44 +110,56 @@ test("the table and the audit's page show the count with its time", async () => 
   expect(JSON.stringify(renderStatus({ exitCode: 0, time: '', clusters: [found] }))).toContain(cell)
 })
 
-test("the count is an upper bound if the cluster's own admission policies were not read", FULL_ONLY, async () => {
-  const cluster = await startSynced()
-  cluster.interfere = (request) => (request === 'GET /apis' ? refuse(403) : undefined)
-  await cluster.refresh()
-  const found = await cluster.status()
-  expect(found.replacements?.forecast).toMatchObject({ comeBack: 1, ignoresNativePolicies: true })
-  expect(listStatusCells(found)).toContainEqual(expect.stringMatching(/^up to 1 of 2 at /))
-})
-
-test('a refresh writes the role only for another count, or together with a renewal', FULL_ONLY, async () => {
-  const cluster = await startSynced()
-  const first = await cluster.readCount()
-  world.clock.now += 60_000
-  await cluster.refresh()
-  expect([cluster.listWrites(), await cluster.readCount()]).toEqual([[], first])
-  cluster.images.other = (await world.push('other', [])).pinned
-  await cluster.refresh()
-  expect(await cluster.readCount()).toMatchObject({ workloads: 3, comeBack: 1 })
-  passHours(1)
-  await cluster.refresh()
-  expect(Date.parse((await cluster.readCount())!.time)).toBe(world.clock.now)
-  expect(cluster.listWrites()).toEqual([`PUT ${ROLE}`, `PUT ${ROLE}`])
-})
-
-test('a login that cannot read the webhooks keeps an equal count, and records another as an upper bound', FULL_ONLY, async () => {
-  const cluster = await startSynced()
-  async function refreshAndCount() {
-    cluster.interfere = (request) => (request.includes('/admissionreg') ? refuse(403) : undefined)
+test(
+  "the count is an upper bound if the cluster's own admission policies were not read",
+  FULL_ONLY,
+  async () => {
+    const cluster = await startSynced()
+    cluster.interfere = (request) => (request === 'GET /apis' ? refuse(403) : undefined)
     await cluster.refresh()
-    cluster.interfere = () => undefined
-    return cluster.readCount()
-  }
-  const first = await cluster.readCount()
-  world.clock.now += 60_000
-  expect(await refreshAndCount()).toEqual(first)
-  cluster.images.other = (await world.push('other', [])).pinned
-  expect(await refreshAndCount()).toMatchObject({ workloads: 3, isUpperBound: true })
-})
+    const found = await cluster.status()
+    expect(found.replacements?.forecast).toMatchObject({ comeBack: 1, ignoresNativePolicies: true })
+    expect(listStatusCells(found)).toContainEqual(expect.stringMatching(/^up to 1 of 2 at /))
+  },
+)
+
+test(
+  'a refresh writes the role only for another count, or together with a renewal',
+  FULL_ONLY,
+  async () => {
+    const cluster = await startSynced()
+    const first = await cluster.readCount()
+    world.clock.now += 60_000
+    await cluster.refresh()
+    expect([cluster.listWrites(), await cluster.readCount()]).toEqual([[], first])
+    cluster.images.other = (await world.push('other', [])).pinned
+    await cluster.refresh()
+    expect(await cluster.readCount()).toMatchObject({ workloads: 3, comeBack: 1 })
+    passHours(1)
+    await cluster.refresh()
+    expect(Date.parse((await cluster.readCount())!.time)).toBe(world.clock.now)
+    expect(cluster.listWrites()).toEqual([`PUT ${ROLE}`, `PUT ${ROLE}`])
+  },
+)
+
+test(
+  'a login that cannot read the webhooks keeps an equal count, and records another as an upper bound',
+  FULL_ONLY,
+  async () => {
+    const cluster = await startSynced()
+    async function refreshAndCount() {
+      cluster.interfere = (request) => (request.includes('/admissionreg') ? refuse(403) : undefined)
+      await cluster.refresh()
+      cluster.interfere = () => undefined
+      return cluster.readCount()
+    }
+    const first = await cluster.readCount()
+    world.clock.now += 60_000
+    expect(await refreshAndCount()).toEqual(first)
+    cluster.images.other = (await world.push('other', [])).pinned
+    expect(await refreshAndCount()).toMatchObject({ workloads: 3, isUpperBound: true })
+  },
+)
 
 test('while the functions are down, status has the last count, and the cluster fails closed', async () => {
   const cluster = await startSynced()
@@ -170,55 +182,61 @@ describe('status shows no count', () => {
     )
   }
 
-  testVariants<[string, (cluster: Cluster) => unknown, Files?]>([
-    ['if the list has expired', () => passHours(24)],
-    ['if the binding is gone', ({ objects }) => objects.delete(BINDING)],
+  testVariants<[string, (cluster: Cluster) => unknown, Files?]>(
     [
-      'if an earlier version has rewritten the rules and kept the annotation',
-      (it) => it.editRole({ rules: [{ ...it.getRules()[0], resourceNames: ['shop 0= 0= 0='] }] }),
+      ['if the list has expired', () => passHours(24)],
+      ['if the binding is gone', ({ objects }) => objects.delete(BINDING)],
+      [
+        'if an earlier version has rewritten the rules and kept the annotation',
+        (it) => it.editRole({ rules: [{ ...it.getRules()[0], resourceNames: ['shop 0= 0= 0='] }] }),
+      ],
+      [
+        'if the annotation has no number',
+        (it) => annotate(it, (text) => text.replace('=1 ', '=x ')),
+      ],
+      ['if it counts more than all', (it) => annotate(it, (text) => text.replace('=1 ', '=3 '))],
+      [
+        'if the files have a further policy',
+        () => undefined,
+        validating('time.now().getHours() < 24'),
+      ],
+      [
+        'if the webhooks ask for the hashes of earlier policies',
+        async (it) => {
+          await it.deploy({ name: 'next' })
+          await it.refresh({ name: 'next' })
+        },
+        { name: 'next' },
+      ],
+      [
+        'if a refresh could not list every workload',
+        async (it) => {
+          it.interfere = (request) => (request.endsWith('/cronjobs') ? refuse(403) : undefined)
+          await it.refresh()
+        },
+      ],
+      [
+        'if a refresh was cut short',
+        async ({ platform }) =>
+          createController(await load(), { ...platform, maxVerifyingRequests: 1 })('prod', signal),
+      ],
+      [
+        'if the count would take more CPU than the platform has',
+        async ({ platform }) => {
+          const control = createController(await load(), { ...platform, maxCountedChecks: 1 })
+          expect(await control('prod', signal)).toMatchObject({ errors: [] })
+        },
+      ],
+      [
+        'if a refresh without a confirmation has revoked an entry',
+        async (it) => {
+          it.isDown = true
+          await it.refresh({ config: { registries: { allow: ['other.test'] } } })
+        },
+      ],
     ],
-    ['if the annotation has no number', (it) => annotate(it, (text) => text.replace('=1 ', '=x '))],
-    ['if it counts more than all', (it) => annotate(it, (text) => text.replace('=1 ', '=3 '))],
-    [
-      'if the files have a further policy',
-      () => undefined,
-      validating('time.now().getHours() < 24'),
-    ],
-    [
-      'if the webhooks ask for the hashes of earlier policies',
-      async (it) => {
-        await it.deploy({ name: 'next' })
-        await it.refresh({ name: 'next' })
-      },
-      { name: 'next' },
-    ],
-    [
-      'if a refresh could not list every workload',
-      async (it) => {
-        it.interfere = (request) => (request.endsWith('/cronjobs') ? refuse(403) : undefined)
-        await it.refresh()
-      },
-    ],
-    [
-      'if a refresh was cut short',
-      async ({ platform }) =>
-        createController(await load(), { ...platform, maxVerifyingRequests: 1 })('prod', signal),
-    ],
-    [
-      'if the count would take more CPU than the platform has',
-      async ({ platform }) => {
-        const control = createController(await load(), { ...platform, maxCountedChecks: 1 })
-        expect(await control('prod', signal)).toMatchObject({ errors: [] })
-      },
-    ],
-    [
-      'if a refresh without a confirmation has revoked an entry',
-      async (it) => {
-        it.isDown = true
-        await it.refresh({ config: { registries: { allow: ['other.test'] } } })
-      },
-    ],
-  ], (_, at) => [0, 7].includes(at))('%s', async (_, change, files) => {
+    (_, at) => [0, 7].includes(at),
+  )('%s', async (_, change, files) => {
     const cluster = await startSynced()
     expect(await cluster.readCount()).toMatchObject({ comeBack: 1 })
     await change(cluster)

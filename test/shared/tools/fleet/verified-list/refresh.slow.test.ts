@@ -95,127 +95,135 @@ describe('two hours after a refresh', () => {
   }
   const otherTokens = { cluster: { tokens: [TOKEN, 'b'.repeat(40)].map(hashOf) } }
 
-  testVariants<Row>([
-    ['a pass renews', () => undefined, RENEWED],
-    ['a new workload is added', addWorkload, [...RENEWED, 'shop 02T13']],
-    ['a deleted signature removes', () => deleteSignature('web'), ['db 02T13']],
-    ['an absent Pod keeps its hours', (it) => delete it.images.web, ['db 02T13', 'web 02T11']],
-    ['its entry runs out', (it) => [delete it.images.web, passHours(22)], ['db 03T11']],
-    ['it is still revoked', (it) => [delete it.images.web, deleteSignature('web')], ['db 02T13']],
+  testVariants<Row>(
     [
-      'it fails no refresh if its registry is gone too',
-      (it) => [delete it.images.web, fail('web', 503)],
-      ['db 02T13', 'web 02T11'],
+      ['a pass renews', () => undefined, RENEWED],
+      ['a new workload is added', addWorkload, [...RENEWED, 'shop 02T13']],
+      ['a deleted signature removes', () => deleteSignature('web'), ['db 02T13']],
+      ['an absent Pod keeps its hours', (it) => delete it.images.web, ['db 02T13', 'web 02T11']],
+      ['its entry runs out', (it) => [delete it.images.web, passHours(22)], ['db 03T11']],
+      ['it is still revoked', (it) => [delete it.images.web, deleteSignature('web')], ['db 02T13']],
+      [
+        'it fails no refresh if its registry is gone too',
+        (it) => [delete it.images.web, fail('web', 503)],
+        ['db 02T13', 'web 02T11'],
+      ],
+      ['no rule stays without an entry', () => deleteSignature('(web|db)'), []],
+      [
+        'a registry that is down keeps, and does not extend',
+        () => fail('web', 503),
+        ['db 02T13', 'web 02T11'],
+        /1 entry could not be verified/,
+      ],
+      [
+        'an entry that is kept still expires',
+        () => [fail('web', 503), passHours(22)],
+        ['db 03T11'],
+      ],
+      [
+        'a registry that refuses the login removes, and is no success',
+        () => fail('web', 403),
+        ['db 02T13'],
+        /has the same access to them as the functions/,
+      ],
+      [
+        'it keeps while the functions are down, and a deleted signature still removes',
+        (it) => [Object.assign(it, { isDown: true }), fail('web', 401), deleteSignature('db')],
+        ['web 02T11'],
+        /has the same access to them as the functions/,
+      ],
+      ['an incomplete listing removes nothing for absence', failList, OLD, /deployments/],
+      [
+        'an incomplete listing still revokes',
+        (it) => [failList(it), deleteSignature('web')],
+        ['db 02T11'],
+        /deployments/,
+      ],
+      [
+        'while the functions are down, a refresh only removes',
+        (it) => [Object.assign(it, { isDown: true }), deleteSignature('web'), addWorkload(it)],
+        ['db 02T11'],
+        /nothing was added or renewed, because the functions are down: .*\/<token>\//,
+      ],
+      [
+        'so does a sync that fails on them',
+        (it) => [Object.assign(it, { isDown: true }), deleteSignature('web'), addWorkload(it)],
+        ['db 02T11'],
+        /^sync: .*does not answer.*replacements: .*functions are down/s,
+        SYNCING,
+      ],
+      [
+        'files that are not deployed leave the list alone',
+        () => undefined,
+        OLD,
+        /the functions run policy set \w+, and the files have/,
+        { name: 'next' },
+      ],
+      ['so do settings that are not deployed', addWorkload, OLD, /settings differ/, otherTokens],
+      [
+        'outdated files remove what the functions have replaced, and add nothing',
+        (it) => [it.deploy({ key: 'other' }), addWorkload(it)],
+        [],
+        /update these files if they are outdated/,
+      ],
+      ['outdated settings do the same', (it) => it.deploy(otherTokens), [], /settings differ/],
+      [
+        'a deployed key that has signed nothing empties the list',
+        (it) => it.deploy({ key: 'other' }),
+        [],
+        undefined,
+        { key: 'other' },
+      ],
+      [
+        'a renamed policy gets new entries in place of the old',
+        (it) => it.deploy({ name: 'next' }),
+        RENEWED,
+        undefined,
+        { name: 'next' },
+      ],
+      [
+        'a deployment during the verification lets nothing be renewed',
+        (it) => {
+          it.interfere = async (request) =>
+            void (request === 'GET /api/v1/pods' && (await it.deploy({ key: 'other' })))
+        },
+        [],
+        /the functions run policy set/,
+      ],
+      [
+        'functions that do not say what they run confirm nothing',
+        (it) => {
+          it.interfere = (request) =>
+            /^POST .*pods$/.test(request) ? Response.json({}) : undefined
+        },
+        OLD,
+        /did not report which policies they run: .*no dry-run Pod reached them/,
+      ],
+      [
+        'neither do functions that this login cannot ask',
+        (it) => {
+          const message = 'cannot create resource "pods"'
+          it.interfere = (request) =>
+            /^POST .*pods$/.test(request) ? refuse(403, message) : undefined
+        },
+        OLD,
+        /countersign rbac --test-namespace/,
+      ],
+      [
+        'a login without the right says so',
+        (it) => Object.assign(it, { mayUpdate: false }),
+        OLD,
+        /this login may not refresh ClusterRole countersign-verified/,
+      ],
+      [
+        "another cluster's role is left alone",
+        (it) => it.editRole({ metadata: { labels: { 'countersign.dev/cluster': 'lab' } } }),
+        OLD,
+        /belongs to cluster lab/,
+      ],
     ],
-    ['no rule stays without an entry', () => deleteSignature('(web|db)'), []],
-    [
-      'a registry that is down keeps, and does not extend',
-      () => fail('web', 503),
-      ['db 02T13', 'web 02T11'],
-      /1 entry could not be verified/,
-    ],
-    ['an entry that is kept still expires', () => [fail('web', 503), passHours(22)], ['db 03T11']],
-    [
-      'a registry that refuses the login removes, and is no success',
-      () => fail('web', 403),
-      ['db 02T13'],
-      /has the same access to them as the functions/,
-    ],
-    [
-      'it keeps while the functions are down, and a deleted signature still removes',
-      (it) => [Object.assign(it, { isDown: true }), fail('web', 401), deleteSignature('db')],
-      ['web 02T11'],
-      /has the same access to them as the functions/,
-    ],
-    ['an incomplete listing removes nothing for absence', failList, OLD, /deployments/],
-    [
-      'an incomplete listing still revokes',
-      (it) => [failList(it), deleteSignature('web')],
-      ['db 02T11'],
-      /deployments/,
-    ],
-    [
-      'while the functions are down, a refresh only removes',
-      (it) => [Object.assign(it, { isDown: true }), deleteSignature('web'), addWorkload(it)],
-      ['db 02T11'],
-      /nothing was added or renewed, because the functions are down: .*\/<token>\//,
-    ],
-    [
-      'so does a sync that fails on them',
-      (it) => [Object.assign(it, { isDown: true }), deleteSignature('web'), addWorkload(it)],
-      ['db 02T11'],
-      /^sync: .*does not answer.*replacements: .*functions are down/s,
-      SYNCING,
-    ],
-    [
-      'files that are not deployed leave the list alone',
-      () => undefined,
-      OLD,
-      /the functions run policy set \w+, and the files have/,
-      { name: 'next' },
-    ],
-    ['so do settings that are not deployed', addWorkload, OLD, /settings differ/, otherTokens],
-    [
-      'outdated files remove what the functions have replaced, and add nothing',
-      (it) => [it.deploy({ key: 'other' }), addWorkload(it)],
-      [],
-      /update these files if they are outdated/,
-    ],
-    ['outdated settings do the same', (it) => it.deploy(otherTokens), [], /settings differ/],
-    [
-      'a deployed key that has signed nothing empties the list',
-      (it) => it.deploy({ key: 'other' }),
-      [],
-      undefined,
-      { key: 'other' },
-    ],
-    [
-      'a renamed policy gets new entries in place of the old',
-      (it) => it.deploy({ name: 'next' }),
-      RENEWED,
-      undefined,
-      { name: 'next' },
-    ],
-    [
-      'a deployment during the verification lets nothing be renewed',
-      (it) => {
-        it.interfere = async (request) =>
-          void (request === 'GET /api/v1/pods' && (await it.deploy({ key: 'other' })))
-      },
-      [],
-      /the functions run policy set/,
-    ],
-    [
-      'functions that do not say what they run confirm nothing',
-      (it) => {
-        it.interfere = (request) => (/^POST .*pods$/.test(request) ? Response.json({}) : undefined)
-      },
-      OLD,
-      /did not report which policies they run: .*no dry-run Pod reached them/,
-    ],
-    [
-      'neither do functions that this login cannot ask',
-      (it) => {
-        const message = 'cannot create resource "pods"'
-        it.interfere = (request) =>
-          /^POST .*pods$/.test(request) ? refuse(403, message) : undefined
-      },
-      OLD,
-      /countersign rbac --test-namespace/,
-    ],
-    [
-      'a login without the right says so',
-      (it) => Object.assign(it, { mayUpdate: false }),
-      OLD,
-      /this login may not refresh ClusterRole countersign-verified/,
-    ],
-    [
-      "another cluster's role is left alone",
-      (it) => it.editRole({ metadata: { labels: { 'countersign.dev/cluster': 'lab' } } }),
-      OLD,
-      /belongs to cluster lab/,
-    ],
-  ], (_, at) => [0, 2, 8, 10, 14, 18, 22, 26].includes(at))('%s', async (_, change, entries, error, files) => {
+    (_, at) => [0, 2, 8, 10, 14, 18, 22, 26].includes(at),
+  )('%s', async (_, change, entries, error, files) => {
     const cluster = await startListed()
     await Promise.all([change(cluster)].flat())
     const { errors } = await cluster.refresh(files)
@@ -246,25 +254,33 @@ test("a controller that lacks a login's variable neither removes nor renews", as
   expect(cluster.listEntries()).toEqual(OLD)
 })
 
-test('a login that verifies nothing keeps failing, although uncovered Pods are listed', FULL_ONLY, async () => {
-  const cluster = await start({ web: await push('web'), other: 'other.example.com/other:1' })
-  fail('web', 403)
-  const { errors, warnings } = await cluster.refresh()
-  expect(errors).toEqual([expect.stringContaining('1 entry could not be verified')])
-  expect(warnings).toEqual([expect.stringMatching(/not verified: shop\/App\/web: .*403/)])
-  expect(cluster.getRules()).toMatchObject([{ resourceNames: ['shop 0= 0= 0='] }])
-})
+test(
+  'a login that verifies nothing keeps failing, although uncovered Pods are listed',
+  FULL_ONLY,
+  async () => {
+    const cluster = await start({ web: await push('web'), other: 'other.example.com/other:1' })
+    fail('web', 403)
+    const { errors, warnings } = await cluster.refresh()
+    expect(errors).toEqual([expect.stringContaining('1 entry could not be verified')])
+    expect(warnings).toEqual([expect.stringMatching(/not verified: shop\/App\/web: .*403/)])
+    expect(cluster.getRules()).toMatchObject([{ resourceNames: ['shop 0= 0= 0='] }])
+  },
+)
 
-test('an entry that runs out sets off no alarm, also while the functions are down', FULL_ONLY, async () => {
-  const cluster = await startListed()
-  delete cluster.images.web
-  passHours(20)
-  for (const isDown of [false, true]) {
-    cluster.isDown = isDown
-    const { replacements } = await cluster.refresh()
-    expect(replacements).toMatchObject({ entries: 2, secondsLeft: 24 * 3600 })
-  }
-})
+test(
+  'an entry that runs out sets off no alarm, also while the functions are down',
+  FULL_ONLY,
+  async () => {
+    const cluster = await startListed()
+    delete cluster.images.web
+    passHours(20)
+    for (const isDown of [false, true]) {
+      cluster.isDown = isDown
+      const { replacements } = await cluster.refresh()
+      expect(replacements).toMatchObject({ entries: 2, secondsLeft: 24 * 3600 })
+    }
+  },
+)
 
 test('outdated files keep what a newer refresh has written, and do not renew it', async () => {
   const cluster = await startListed()

@@ -175,12 +175,16 @@ describe('functions with pinned keys', () => {
   })
 })
 
-test('the functions are called directly if the login may create no dry-run Pod', FULL_ONLY, async () => {
-  const cluster = await startSynced()
-  cluster.interfere = (request) => (/^POST .*pods$/.test(request) ? refuse(403) : undefined)
-  const { replacements } = await cluster.sync({}, { step: refreshCluster })
-  expect(replacements).toMatchObject({ status: 'refreshed', renewed: 1 })
-})
+test(
+  'the functions are called directly if the login may create no dry-run Pod',
+  FULL_ONLY,
+  async () => {
+    const cluster = await startSynced()
+    cluster.interfere = (request) => (/^POST .*pods$/.test(request) ? refuse(403) : undefined)
+    const { replacements } = await cluster.sync({}, { step: refreshCluster })
+    expect(replacements).toMatchObject({ status: 'refreshed', renewed: 1 })
+  },
+)
 
 test('a new workload that cannot be verified is named, and fails no refresh', async () => {
   const cluster = await startSynced()
@@ -225,31 +229,35 @@ test('workloads past the size of the list are named', FULL_ONLY, async () => {
   expect(again.replacements?.leftOut).toEqual(replacements?.leftOut)
 })
 
-test('every revoked entry is named at once, since the next refresh no longer has it', FULL_ONLY, async () => {
-  const cluster = await startSynced()
-  const refresh = async (verdict: EntryResult['verdict']) => {
-    const verify: RefreshPorts['verify'] = async ([list]) => {
-      const entries = Array.from({ length: 12 }, (_, at) => ({
-        hash: list!.hash,
-        name: `shop 1=app-${at} 0= 0=`,
-        workloads: [`shop/App/${at}`],
-        verdict,
-      }))
-      return { entries, isComplete: true, gaps: [] }
+test(
+  'every revoked entry is named at once, since the next refresh no longer has it',
+  FULL_ONLY,
+  async () => {
+    const cluster = await startSynced()
+    const refresh = async (verdict: EntryResult['verdict']) => {
+      const verify: RefreshPorts['verify'] = async ([list]) => {
+        const entries = Array.from({ length: 12 }, (_, at) => ({
+          hash: list!.hash,
+          name: `shop 1=app-${at} 0= 0=`,
+          workloads: [`shop/App/${at}`],
+          verdict,
+        }))
+        return { entries, isComplete: true, gaps: [] }
+      }
+      return (await cluster.sync({}, { step: refreshCluster, verify })).replacements!
     }
-    return (await cluster.sync({}, { step: refreshCluster, verify })).replacements!
-  }
-  const rejected = { status: 'rejected', policy: 'signed', message: 'not signed' } as const
-  await refresh({ status: 'pass' })
-  const result = await refresh(rejected)
-  expect(describeEntries(result)).toEqual(
-    Array.from({ length: 12 }, (_, at) => `revoked: shop/App/${at}: policy signed: not signed`),
-  )
-  expect(describeEntries(result, { isForLog: true }).slice(10)).toEqual([
-    'revoked: 2 more, which you can find with `countersign audit --verbose`',
-  ])
-  expect((await refresh(rejected)).revoked).toEqual([])
-})
+    const rejected = { status: 'rejected', policy: 'signed', message: 'not signed' } as const
+    await refresh({ status: 'pass' })
+    const result = await refresh(rejected)
+    expect(describeEntries(result)).toEqual(
+      Array.from({ length: 12 }, (_, at) => `revoked: shop/App/${at}: policy signed: not signed`),
+    )
+    expect(describeEntries(result, { isForLog: true }).slice(10)).toEqual([
+      'revoked: 2 more, which you can find with `countersign audit --verbose`',
+    ])
+    expect((await refresh(rejected)).revoked).toEqual([])
+  },
+)
 
 test('turning the key off empties the list, and later syncs ask nothing about it', async () => {
   const cluster = await startSynced()

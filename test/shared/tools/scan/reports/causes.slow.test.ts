@@ -3,8 +3,18 @@ import type { ScanFile, ScanInput, Unrendered } from '#shared/tools/scan/input.t
 import { placeInFile } from '#shared/tools/scan/rendered.ts'
 import { REPORT_FORMATS } from '#shared/tools/scan/reports/formats.ts'
 import { about, policy, scanned } from '../scanned.ts'
-import { BY_USER, check, NO_LATEST, NO_PRIVILEGE, PRIVILEGED, pod, rendered, type Sample, sample } from './samples.ts'
 import { causesOf, pods, rated, section } from './causes-fixtures.ts'
+import {
+  BY_USER,
+  check,
+  NO_LATEST,
+  NO_PRIVILEGE,
+  PRIVILEGED,
+  pod,
+  rendered,
+  type Sample,
+  sample,
+} from './samples.ts'
 
 const saying = (messageExpression: string) =>
   policy('p', [], { ...about(['pods']), validations: [{ expression: 'false', messageExpression }] })

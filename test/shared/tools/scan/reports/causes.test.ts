@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { REPORT_FORMATS } from '#shared/tools/scan/reports/formats.ts'
-import { check, pod, rendered, sample } from './samples.ts'
 import { causesOf, pods, rated } from './causes-fixtures.ts'
+import { check, pod, rendered, sample } from './samples.ts'
 
 describe('causes', () => {
   test("the API server's errors come first, one cause for each field", async () => {

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { REPORT_FORMATS } from '#shared/tools/scan/reports/formats.ts'
-import { BROKEN, check, NO_PRIVILEGE, PRIVILEGED, pod, rendered, sample } from './samples.ts'
 import { container, each, NO_LITERAL, object } from './excerpt-fixtures.ts'
+import { BROKEN, check, NO_PRIVILEGE, PRIVILEGED, pod, rendered, sample } from './samples.ts'
 
 const WEB = pod('web', PRIVILEGED)
 test.each([
@@ -73,11 +73,12 @@ test.each([
   }
 })
 
-test.each([
-  ['no-folders', 'workingDir: hunter2'],
-])('the policy %s shows "%s"', async (name, shown) => {
-  const scan = await sample(container('workingDir: hunter2'), [
-    check(name, each('!has(c.workingDir)'), 'no'),
-  ])
-  expect(await rendered('text', scan)).toContain(shown)
-})
+test.each([['no-folders', 'workingDir: hunter2']])(
+  'the policy %s shows "%s"',
+  async (name, shown) => {
+    const scan = await sample(container('workingDir: hunter2'), [
+      check(name, each('!has(c.workingDir)'), 'no'),
+    ])
+    expect(await rendered('text', scan)).toContain(shown)
+  },
+)

@@ -1,16 +1,17 @@
 import { expect, test } from 'vitest'
 import { REPORT_FORMATS } from '#shared/tools/scan/reports/formats.ts'
-import { BROKEN, check, NO_PRIVILEGE, pod, rendered, sample } from './samples.ts'
 import { container, each, NO_LITERAL, object } from './excerpt-fixtures.ts'
+import { BROKEN, check, NO_PRIVILEGE, pod, rendered, sample } from './samples.ts'
 
-test.each([
-  ['flow style', container('securityContext: {privileged: true}'), 'privileged: true'],
-])('the carets stand under the field in %s', async (_, text, marked) => {
-  const lines = (await rendered('text', await sample(text, [NO_PRIVILEGE]))).split('\n')
-  const at = lines.findIndex((line) => line.endsWith('^'))
-  expect(lines[at - 1]!.slice(lines[at]!.indexOf('^'), lines[at]!.length)).toBe(marked)
-  expect(lines[at - 1]!.length).toBeLessThan(60)
-})
+test.each([['flow style', container('securityContext: {privileged: true}'), 'privileged: true']])(
+  'the carets stand under the field in %s',
+  async (_, text, marked) => {
+    const lines = (await rendered('text', await sample(text, [NO_PRIVILEGE]))).split('\n')
+    const at = lines.findIndex((line) => line.endsWith('^'))
+    expect(lines[at - 1]!.slice(lines[at]!.indexOf('^'), lines[at]!.length)).toBe(marked)
+    expect(lines[at - 1]!.length).toBeLessThan(60)
+  },
+)
 
 test.each([
   ["a Secret's value", object('Secret', 'stringData:\n  name: hunter2'), '!has(object.data.name)'],
@@ -41,11 +42,12 @@ test.each([
   }
 })
 
-test.each([
-  ['no-credentials', 'workingDir: <hidden>'],
-])('the policy %s shows "%s"', async (name, shown) => {
-  const scan = await sample(container('workingDir: hunter2'), [
-    check(name, each('!has(c.workingDir)'), 'no'),
-  ])
-  expect(await rendered('text', scan)).toContain(shown)
-})
+test.each([['no-credentials', 'workingDir: <hidden>']])(
+  'the policy %s shows "%s"',
+  async (name, shown) => {
+    const scan = await sample(container('workingDir: hunter2'), [
+      check(name, each('!has(c.workingDir)'), 'no'),
+    ])
+    expect(await rendered('text', scan)).toContain(shown)
+  },
+)

@@ -6,7 +6,11 @@ import { objectAt, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject, JsonValue } from '#shared/json.ts'
 import { loadChain } from '#shared/tools/apiserver/server/load.ts'
 import { listImages } from '#shared/tools/pod-images.ts'
-import { DIGEST_MAP, FALLBACK_KEY, formatMapRules } from '#shared/tools/webhook/digest-map/format.ts'
+import {
+  DIGEST_MAP,
+  FALLBACK_KEY,
+  formatMapRules,
+} from '#shared/tools/webhook/digest-map/format.ts'
 import { createMapPolicy } from '#shared/tools/webhook/digest-map/policy.ts'
 import { toSpec } from '#test/fakes/workloads.ts'
 import { ownedPod } from '../verified-list/requests.ts'

@@ -4,11 +4,28 @@ import { MARK_ANNOTATION } from '#shared/admission/digest-mark.ts'
 import { withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject, JsonValue } from '#shared/json.ts'
 import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '#shared/seal/annotation.ts'
-import { FALLBACK_KEY, formatMapRules, listOwnerKeys } from '#shared/tools/webhook/digest-map/format.ts'
+import {
+  FALLBACK_KEY,
+  formatMapRules,
+  listOwnerKeys,
+} from '#shared/tools/webhook/digest-map/format.ts'
 import { toSpec } from '#test/fakes/workloads.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
 import { ownedPod } from '../verified-list/requests.ts'
-import { A, B, entry, FALLBACKS, marking, ONLY, podOf, PROXY, RULES, SILENT, store, WEB } from './policy-fixtures.ts'
+import {
+  A,
+  B,
+  entry,
+  FALLBACKS,
+  marking,
+  ONLY,
+  PROXY,
+  podOf,
+  RULES,
+  SILENT,
+  store,
+  WEB,
+} from './policy-fixtures.ts'
 
 describe('the second pass', () => {
   const injecting: OtherWebhook = (pod) => ({ ...pod, spec: toSpec([WEB, PROXY]) })

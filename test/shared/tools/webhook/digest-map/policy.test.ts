@@ -3,7 +3,18 @@ import type { OtherWebhook } from '#cli/emulators/apiserver/server.ts'
 import { MARK_ANNOTATION } from '#shared/admission/digest-mark.ts'
 import type { JsonObject, JsonValue } from '#shared/json.ts'
 import { formatMapRules } from '#shared/tools/webhook/digest-map/format.ts'
-import { A, entry, marking, ONLY, podOf, PROXY, RULES, SILENT, store, WEB } from './policy-fixtures.ts'
+import {
+  A,
+  entry,
+  marking,
+  ONLY,
+  PROXY,
+  podOf,
+  RULES,
+  SILENT,
+  store,
+  WEB,
+} from './policy-fixtures.ts'
 
 describe('the second pass', () => {
   // biome-ignore format: one row per line

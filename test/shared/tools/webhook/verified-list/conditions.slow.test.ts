@@ -10,9 +10,16 @@ import { generateObjects } from '#shared/tools/fleet/inspect/wanted.ts'
 import { DIGEST_MAP } from '#shared/tools/webhook/digest-map/format.ts'
 import { tracing } from '#test/fakes/pod-mutations.ts'
 import { POD_RULE, policyDocument } from '../policies.ts'
-import { listingBinding, listingRole, ownedPod, RBAC_RULE, RBAC_WRITES, STORED } from './requests.ts'
-import { imagePolicy, subjectOf, withCondition } from './setup.ts'
 import { injector, listed, NOW, start, summarize, USUAL } from './conditions-fixtures.ts'
+import {
+  listingBinding,
+  listingRole,
+  ownedPod,
+  RBAC_RULE,
+  RBAC_WRITES,
+  STORED,
+} from './requests.ts'
+import { imagePolicy, subjectOf, withCondition } from './setup.ts'
 
 describe('the condition', () => {
   test.each<[string, (hash: string) => JsonObject[], string[]]>([

@@ -3,9 +3,18 @@ import { withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { mergePatch } from '#shared/tools/apiserver/merge/merge-patch.ts'
 import { policyDocument } from '../policies.ts'
-import { CREATIONS, listingBinding, listingRole, ownedPod, RBAC_RULE, RBAC_WRITES, STORED, UPDATES } from './requests.ts'
-import { imagePolicy } from './setup.ts'
 import { injector, listed, NOW, start, summarize, USUAL } from './conditions-fixtures.ts'
+import {
+  CREATIONS,
+  listingBinding,
+  listingRole,
+  ownedPod,
+  RBAC_RULE,
+  RBAC_WRITES,
+  STORED,
+  UPDATES,
+} from './requests.ts'
+import { imagePolicy } from './setup.ts'
 
 const ask = await start([imagePolicy()])
 

@@ -242,33 +242,37 @@ test('the advice for an exception that names a digest exempts no other build', a
   expect(images.map((image) => getName([image]) === EMPTY)).toEqual([true, false, false])
 })
 
-test('the pattern of a glob matches every image that the glob matches in some spelling', FULL_ONLY, () => {
-  const HOSTS = ['', 'docker.io/', 'index.docker.io/library/', 'r.io/', 'r.io:443/', 'r.io:5000/']
-  const PATHS = ['web', 'web-init', 'shop/web', 'shop/web/web', 'r.io/web', 'test', 'sha256']
-  const ENDS = ['', ':latest', ':1', ':web', DIGEST, `:1${DIGEST}`]
-  const images = HOSTS.flatMap((host) =>
-    PATHS.flatMap((path) => ENDS.map((end) => host + path + end)),
-  )
-  const usual = images.filter(isUsual).map((image) => ({ image, texts: spellings(image) }))
-  let matched = 0
-  for (const seed of listSeeds(1500, 250)) {
-    const random = new Random(seed)
-    // Wildcards begin and end beside a separator, where the pattern makes its claims.
-    const parts = random.pick(images).split(/([/:@])/)
-    const glob = parts
-      .map((part) => (random.chance(0.25) ? random.pick(['*', '?*', '[a-z]*']) : part))
-      .join('')
-    const [compiled, pattern] = [compileGlob(glob), new RegExp(toCoveringPattern(glob) ?? '')]
-    const covered = usual.filter(({ texts }) => texts.some((text) => compiled.matches(text)))
-    const missed = covered.filter(({ image }) => !pattern.test(toFullName(image)))
-    expect(
-      missed.map(({ image }) => image),
-      `seed ${seed}: ${glob}`,
-    ).toEqual([])
-    matched += covered.length
-  }
-  expect(matched).toBeGreaterThan(1000)
-})
+test(
+  'the pattern of a glob matches every image that the glob matches in some spelling',
+  FULL_ONLY,
+  () => {
+    const HOSTS = ['', 'docker.io/', 'index.docker.io/library/', 'r.io/', 'r.io:443/', 'r.io:5000/']
+    const PATHS = ['web', 'web-init', 'shop/web', 'shop/web/web', 'r.io/web', 'test', 'sha256']
+    const ENDS = ['', ':latest', ':1', ':web', DIGEST, `:1${DIGEST}`]
+    const images = HOSTS.flatMap((host) =>
+      PATHS.flatMap((path) => ENDS.map((end) => host + path + end)),
+    )
+    const usual = images.filter(isUsual).map((image) => ({ image, texts: spellings(image) }))
+    let matched = 0
+    for (const seed of listSeeds(1500, 250)) {
+      const random = new Random(seed)
+      // Wildcards begin and end beside a separator, where the pattern makes its claims.
+      const parts = random.pick(images).split(/([/:@])/)
+      const glob = parts
+        .map((part) => (random.chance(0.25) ? random.pick(['*', '?*', '[a-z]*']) : part))
+        .join('')
+      const [compiled, pattern] = [compileGlob(glob), new RegExp(toCoveringPattern(glob) ?? '')]
+      const covered = usual.filter(({ texts }) => texts.some((text) => compiled.matches(text)))
+      const missed = covered.filter(({ image }) => !pattern.test(toFullName(image)))
+      expect(
+        missed.map(({ image }) => image),
+        `seed ${seed}: ${glob}`,
+      ).toEqual([])
+      matched += covered.length
+    }
+    expect(matched).toBeGreaterThan(1000)
+  },
+)
 
 test('the functions ask no signature of an image that an entry leaves out', FULL_ONLY, async () => {
   const HOSTS = [

@@ -7,8 +7,17 @@ import { hash } from '#test/cli/config/parse-setup.ts'
 import { tracing } from '#test/fakes/pod-mutations.ts'
 import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { POD_RULE, policyDocument } from '../policies.ts'
+import {
+  exception,
+  hashOf,
+  KEY,
+  READS_LABELS,
+  signedBy,
+  summarize,
+  validating,
+  WITH_API,
+} from './lists-fixtures.ts'
 import { imagePolicy, type Settings, subjectOf } from './setup.ts'
-import { exception, KEY, READS_LABELS, summarize, validating, WITH_API, hashOf, signedBy } from './lists-fixtures.ts'
 
 const rules = (rule: object) => ({
   matchConstraints: { resourceRules: [{ ...POD_RULE, ...rule }] },

@@ -2,8 +2,17 @@ import { describe, expect, test } from 'vitest'
 import { toEntryName } from '#shared/tools/webhook/verified-list/names.ts'
 import { firstOfEach, oneIn, testVariants } from '#test/runner/variants.ts'
 import { POD_RULE } from '../policies.ts'
+import {
+  exception,
+  hashOf,
+  KEY,
+  READS_LABELS,
+  signedBy,
+  summarize,
+  validating,
+  WITH_API,
+} from './lists-fixtures.ts'
 import { imagePolicy, type Settings, withCondition } from './setup.ts'
-import { exception, KEY, READS_LABELS, summarize, validating, WITH_API, hashOf, signedBy } from './lists-fixtures.ts'
 
 const variable = (expression: string, used = 'variables.v == "a"') => ({
   variables: [{ name: 'v', expression }],

@@ -23,7 +23,11 @@ export const isTwin = (webhook: JsonObject) => stringAt(webhook, 'name').startsW
 
 export const podOf = (image: string) => ownedPod(toSpec([image]))
 
-export async function generate(documents: object[], cluster: object = {}, stored: JsonObject[] = []) {
+export async function generate(
+  documents: object[],
+  cluster: object = {},
+  stored: JsonObject[] = [],
+) {
   const subject = await subjectOf(documents, { cluster })
   const { wanted } = await generateObjects(subject, 'token', undefined, stored)
   return { subject, wanted, twins: wanted.flatMap(getWebhooks).filter(isTwin) }

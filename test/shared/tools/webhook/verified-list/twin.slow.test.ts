@@ -11,7 +11,7 @@ import { POD_RULE } from '../policies.ts'
 import { covering, DIGEST, exempting, toSpec } from './filter-setup.ts'
 import { ownedPod } from './requests.ts'
 import { withCondition } from './setup.ts'
-import { findCalled, generate, GLOBS, isTwin, podOf, POLICY, TAG, VENDOR } from './twin-fixtures.ts'
+import { findCalled, GLOBS, generate, isTwin, POLICY, podOf, TAG, VENDOR } from './twin-fixtures.ts'
 
 const IGNORE = { failurePolicy: 'Ignore' }
 

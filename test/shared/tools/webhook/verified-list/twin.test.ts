@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { JsonObject } from '#shared/json.ts'
-import { findCalled, podOf, POLICY, TAG, VENDOR } from './twin-fixtures.ts'
+import { findCalled, POLICY, podOf, TAG, VENDOR } from './twin-fixtures.ts'
 
 test.each<[string, JsonObject, boolean]>([
   ['whose entry has just left the list', podOf(TAG), true],
