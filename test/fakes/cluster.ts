@@ -3,6 +3,7 @@ import { isEvent } from '#cli/commands/report/event-guard.ts'
 import { Fold } from '#cli/commands/report/fold.ts'
 import { getCluster } from '#cli/commands/test/requests.ts'
 import { hashToken } from '#cli/common/logins/token.ts'
+import { getUrlHashes } from '#cli/common/webhooks/url-hashes.ts'
 import { parseConfig } from '#cli/config/parse.ts'
 import { type Admission, createApiServer } from '#cli/emulators/apiserver/server.ts'
 import { createDevCertificates, type DevCertificates } from '#cli/emulators/tls.ts'
@@ -83,6 +84,7 @@ export async function createCluster(
     ...options.config,
   })
   const deployment = await createDeployment(config, loaded.policies)
+  const hashes = await getUrlHashes(deployment)
   const stored = [...(options.existing ?? [])]
   const outside: FetchPort = async (url, init) =>
     new URL(url).host === API_SERVER ? answerAsApiServer(stored, url) : fetch(url, init)
@@ -101,7 +103,7 @@ export async function createCluster(
     policy?: string,
   ) => ({
     name,
-    url: `${origins[verb]}/v1/prod/${TOKEN}/${scope(verb)}/${verb}${policy ? `/${policy}` : ''}`,
+    url: `${origins[verb]}/v1/prod/${TOKEN}/${scope(verb)}/${verb}${policy ? `/${policy}/${hashes}` : ''}`,
     timeoutSeconds: 20,
     failurePolicy: 'Fail' as const,
   })
