@@ -1,12 +1,11 @@
 import { AdmissionError, type Diagnostic } from '../errors.ts'
 import { joinFirst } from '../listing.ts'
-import { reviewNeeds } from '../policy/analysis/review-needs.ts'
 import { type OutsideNeed, outsideNeeds } from '../policy/outside.ts'
-import { type CompiledPolicy, isImagePolicy, policyKey } from '../policy/types.ts'
+import { type CompiledPolicy, policyKey } from '../policy/types.ts'
 import type { ClusterConfig, Config } from './config.ts'
 import { hashContent } from './content-hash.ts'
 import type { Deployment } from './deployment.ts'
-import { findImageReviewErrors, toImageReviewCluster } from './image-review-policies.ts'
+import { findImageReviewErrors, isReviewed } from './image-review-policies.ts'
 
 /**
  * A Deployment of a config and policies. Throws `CONFIG_INVALID` when a cluster names a policy that is not there, or has one that needs what the
@@ -132,16 +131,13 @@ function rejectReviewsNeedingSelector(
   index: number,
   policies: readonly CompiledPolicy[],
 ): Diagnostic[] {
-  if (cluster.api !== undefined || cluster.imageReview === undefined) return []
-  const { policies: listed } = toImageReviewCluster(cluster)
+  if (cluster.api !== undefined) return []
   const path = `clusters[${index}].imageReview`
-  const asked = policies.filter((policy) => isImagePolicy(policy) && reviewNeeds(policy).isAsked)
-  return needsAmong(asked, 'selection')
-    .filter(({ key }) => listed?.includes(key) ?? true)
-    .map(({ key, source, what, path: where }) => ({
-      path,
-      message: `policy ${key} (${source}) needs ${what} in ${where}, which is not part of an ImageReview: set api for the cluster, or remove the policy from ${path}.policies`,
-    }))
+  const asked = policies.filter((policy) => isReviewed(policy, cluster))
+  return needsAmong(asked, 'selection').map(({ key, source, what, path: where }) => ({
+    path,
+    message: `policy ${key} (${source}) needs ${what} in ${where}, which is not part of an ImageReview: set api for the cluster, or remove the policy from ${path}.policies`,
+  }))
 }
 
 function missingHttpAccess({ http }: Config, policies: readonly CompiledPolicy[]): Diagnostic[] {

@@ -134,7 +134,7 @@ describe.skipIf(MISSING.length > 0 || isMissing('moto_server'))('clusters add an
     // The policy of init checks image volumes, so it cannot serve image reviews.
     const attestors = trusting({ data: read('image-signing.pub') })
     home.write('project/policies/signed-images.yaml', signedPolicy('signed-images', { attestors }))
-    edit('    timeouts:', '    imageReview: true\n$&')
+    edit('    timeouts:', '    imageReview: { policies: [signed-images] }\n$&')
     await expectKept(CLUSTERS_SAYS.hasImageReviews)
     edit(/[\s\S]*/, before.replace(ARN, 'gone'))
     await expectKept(CLUSTERS_SAYS.configOnly)

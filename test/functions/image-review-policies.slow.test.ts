@@ -406,7 +406,7 @@ describe('clusters whose policies no review can decide', () => {
         },
       }),
       [
-        'clusters[0].imageReview.policies[0]: policy "missing" not found; available policies: other, signed',
+        'clusters[0].imageReview.policies[0]: image policy "missing" not found; available image policies: other, signed',
         'clusters[0].imageReview.policies[2]: "other" is not among the policies of the cluster',
       ],
     ],
@@ -414,7 +414,7 @@ describe('clusters whose policies no review can decide', () => {
       'none that is about Pods',
       () => ({ policies: [policy().replace('pods, pods/ephemeralcontainers', 'configmaps')] }),
       [
-        'clusters[0].imageReview: none of its policies matches Pod creation, so every image would be allowed: add such a policy, or remove imageReview',
+        'clusters[0].imageReview: none of its image policies matches Pod creation, so every image would be allowed: add such a policy, or remove imageReview',
       ],
     ],
   ])('%s', async (_, setup, errors) => {

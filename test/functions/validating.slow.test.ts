@@ -8,7 +8,7 @@ import { getClusterPolicies } from '#shared/deployment/deployment.ts'
 import { deploymentOf } from '#test/contract/deploy.ts'
 import { listed, load, policyDocument, validatingDocument } from '#test/shared/policy/documents.ts'
 import { configWith, ISSUED, NOW, newKey } from './policy-bundle/setup.ts'
-import { createRelease, PODS, signedBy } from './stale-webhooks-setup.ts'
+import { createRelease, PODS } from './stale-webhooks-setup.ts'
 import { documents, ONE, post, signed, useImages, world } from './validating-setup.ts'
 
 useImages()
@@ -58,15 +58,6 @@ test('a policy that only changes its kind changes the policy set', async () => {
   const setOf = async (document: object) =>
     getClusterPolicies(await deploymentOf([document]), {}, nodeHash).policySet
   expect(await setOf(image)).not.toBe(await setOf(validatingDocument()))
-})
-
-test('image reviews need an image policy, and pass over the others', async () => {
-  const reading = validatingDocument({
-    validations: [{ expression: "request.userInfo.username != ''" }],
-  })
-  const reviewing = (documents: object[]) => deploymentOf(documents, {}, { imageReview: {} })
-  await expect(reviewing([reading])).rejects.toThrow('none of its policies matches Pod creation')
-  await expect(reviewing([reading, signedBy(world, 'release', 'rule')])).resolves.toBeDefined()
 })
 
 test('ValidatingPolicies are enforced under ignoreOtherKinds', async () => {

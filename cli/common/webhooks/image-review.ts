@@ -1,10 +1,10 @@
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { Endpoints } from '#shared/deployment/endpoints.ts'
-import { toImageReviewCluster } from '#shared/deployment/image-review-policies.ts'
+import { isReviewed, listUnreviewed } from '#shared/deployment/image-review-policies.ts'
 import type { Diagnostic } from '#shared/errors.ts'
-import { reviewNeeds } from '#shared/policy/analysis/review-needs.ts'
+import { joinPolicies } from '#shared/listing.ts'
 import { deniesBareTags } from '#shared/policy/bare-tags.ts'
-import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
+import { type CompiledPolicy, policyKeys } from '#shared/policy/types.ts'
 import {
   IMAGE_POLICY_WEBHOOK,
   type ImagePolicyWebhookConfig,
@@ -87,21 +87,28 @@ export function setUpImagePolicyWebhook(
   return {
     config,
     kubeconfig: imagePolicyWebhookKubeconfig(options),
-    notes: [...collectNotes(config, cluster), ...pinningNotes(cluster, policies)],
+    notes: [...collectNotes(config, cluster, policies), ...pinningNotes(cluster, policies)],
     errors,
   }
 }
 
 function collectNotes(
   { allowTTL, denyTTL }: ImagePolicyWebhookConfig,
-  { mode }: ClusterConfig,
+  cluster: ClusterConfig,
+  policies: readonly CompiledPolicy[],
 ): string[] {
+  const unreviewed = policyKeys(listUnreviewed(policies, cluster))
   return [
     'checked: images of Pods that are created or updated, and of ephemeral containers that are added, in every namespace, including kube-system',
-    'not checked: Deployments and other workloads (a bad image is denied when its Pod is created); image volumes; and Pods with a cached result for the same images, annotations and namespace',
+    'not checked: Deployments and other workloads (a bad image is denied when its Pod is created); other resources; image volumes; and Pods with a cached result for the same images, annotations and namespace',
+    ...(unreviewed.length > 0
+      ? [
+          `not checked: the policies that only webhooks apply, which are ${joinPolicies(unreviewed)}`,
+        ]
+      : []),
     `the API server caches ${ttlText('admissions', allowTTL)} and ${ttlText('denials', denyTTL)}: policy changes apply once cached results expire`,
     'defaultAllow: false: while the functions are down, only Pods with a cached result are admitted; to recover, restart the API server without the plugin',
-    ...(mode === 'audit'
+    ...(cluster.mode === 'audit'
       ? [
           'mode audit: every image is allowed, and cached results stay valid after you switch to enforce',
         ]
@@ -112,12 +119,9 @@ function collectNotes(
 /** Warns about policies that require digests, because ImagePolicyWebhook cannot pin tags. */
 function pinningNotes(cluster: ClusterConfig, policies: readonly CompiledPolicy[]): string[] {
   if (cluster.mode === 'audit') return []
-  const listed = toImageReviewCluster(cluster).policies
-  const strict = policies
-    .filter(deniesBareTags)
-    .filter((policy) => reviewNeeds(policy).isAsked)
-    .map(policyKey)
-    .filter((key) => listed?.includes(key) ?? true)
+  const strict = policyKeys(
+    policies.filter((each) => deniesBareTags(each) && isReviewed(each, cluster)),
+  )
   return strict.length === 0
     ? []
     : [

@@ -141,7 +141,7 @@ const IMAGE_REVIEW = z.strictObject({
     .min(1)
     .exactOptional()
     .describe(
-      "Which of the cluster's policies apply to ImageReviews. Defaults to all. They can use only images, the namespace and some annotations.",
+      "Which of the cluster's policies apply to ImageReviews. Defaults to all. They must be image policies about Pods, and can use only images, the namespace and some annotations.",
     ),
   allowTTLSeconds: REVIEW_TTL.exactOptional().describe(
     'How long the API server caches an admission, 2 to 1800 seconds, or 0 to disable caching. Defaults to 300.',

@@ -5,6 +5,7 @@ import { parseAllDocuments } from 'yaml'
 import { createApiServer } from '#cli/emulators/apiserver/server.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { startNodeServer } from '#functions/runtimes/node.ts'
+import { validatingDocument } from '#test/shared/policy/documents.ts'
 import { policyDocument } from '#test/shared/tools/webhook/policies.ts'
 import { appOf } from '../harness.ts'
 import {
@@ -104,6 +105,26 @@ describe('countersign webhooks --flavour image-policy', () => {
     const said =
       'images without a digest are denied by signed, and ImagePolicyWebhook pins none: write digests, have mutating webhooks pin them, or set validationConfigurations.verifyDigest: false there, which lets a node pull an image other than the verified one in every cluster with that policy\n'
     expect(err.includes(said)).toBe(row.isSaid)
+  })
+
+  test('writes no files that leave a denying policy out, unless the config does, and then names it', async () => {
+    const args = ['--flavour', 'image-policy']
+    const said = 'not checked: the policies that only webhooks apply'
+    expect((await webhooks('asking', args)).err).not.toContain(said)
+    await writeFile(path.join(folder, 'policies/rule.json'), JSON.stringify(validatingDocument()))
+    expect(await webhooks('asking', args)).toMatchObject({
+      code: 2,
+      out: '',
+      err: expect.stringMatching(/ValidatingPolicy rule .* works only in a webhook/),
+    })
+    await writeFile(
+      path.join(folder, 'countersign.yaml'),
+      CONFIG.replaceAll(/imageReview: .*/g, 'imageReview: { policies: [signed] }'),
+    )
+    expect(await webhooks('asking', args)).toMatchObject({
+      code: 0,
+      err: expect.stringContaining(`${said}, which are rule\n`),
+    })
   })
 
   test('writes a placeholder for a caller without a token', async () => {

@@ -8,7 +8,7 @@ import { AdmissionError } from '#shared/errors.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import type { MatchConstraints } from '#shared/policy/types.ts'
 import { hashOf } from '#test/fakes/review.ts'
-import { keyAttestor, POD_RULE } from '#test/shared/policy/documents.ts'
+import { keyAttestor, POD_RULE, validatingDocument } from '#test/shared/policy/documents.ts'
 import { configWith, deploymentOf, forbids, ISSUED, NOW, newKey, TOKEN } from './setup.ts'
 
 const KEY = newKey()
@@ -142,6 +142,14 @@ describe('a bundle is refused when a policy needs', () => {
     expect(await refusal(acceptPayload(bytes, ours as Config, undefined, NOW))).toMatch(message)
     expect(await acceptPayload(bytes, theirs as Config, undefined, NOW)).toBeTruthy()
   })
+})
+
+test('a bundle is refused that brings a denying policy which image reviews would leave out', async () => {
+  const bytes = await payload([forbids('latest'), validatingDocument()], plain)
+  const accept = (imageReview: unknown) =>
+    acceptPayload(bytes, configWith(URL_SOURCE, KEY, {}, clusters({ imageReview })), undefined, NOW)
+  expect(await refusal(accept(true))).toMatch(/ValidatingPolicy rule .* works only in a webhook/)
+  expect(await accept({ policies: ['tags'] })).toBeTruthy()
 })
 
 describe('a bundle is refused whose policies say otherwise than by this version', () => {

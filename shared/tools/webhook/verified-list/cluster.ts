@@ -1,8 +1,7 @@
 import type { ClusterConfig } from '../../../deployment/config.ts'
 import type { Deployment } from '../../../deployment/deployment.ts'
-import { toImageReviewCluster } from '../../../deployment/image-review-policies.ts'
-import { reviewNeeds } from '../../../policy/analysis/review-needs.ts'
-import { type CompiledPolicy, isImagePolicy, policyKey } from '../../../policy/types.ts'
+import { isReviewed } from '../../../deployment/image-review-policies.ts'
+import type { CompiledPolicy } from '../../../policy/types.ts'
 import type { HashPort } from '../../../ports.ts'
 import { selectPolicies, toWebhookOptions } from '../cluster-options.ts'
 import { planVerifiedLists } from '../generate.ts'
@@ -52,13 +51,4 @@ export async function findVerifiedLists({
     .map((policy) => ({ ...IS_REVIEWED, policy, selectors: EVERYWHERE }))
   const others = obstacles.filter(({ policy }) => !isReviewed(policy, cluster))
   return { lists, passing, obstacles: [...reviewed, ...others] }
-}
-
-function isReviewed(policy: CompiledPolicy, cluster: ClusterConfig): boolean {
-  return (
-    cluster.imageReview !== undefined &&
-    isImagePolicy(policy) &&
-    (toImageReviewCluster(cluster).policies?.includes(policyKey(policy)) ?? true) &&
-    reviewNeeds(policy).isAsked
-  )
 }
