@@ -35,6 +35,8 @@ export interface AdmissionRequest {
   requestSubResource?: string
   /** Absent while `generateName` has not been resolved (mutating phase). */
   name?: string
+  /** The start of a name that is yet to be generated, while `name` is a stand-in. No review has it. */
+  namePrefix?: string
   namespace?: string
   operation: Operation
   userInfo: UserInfo

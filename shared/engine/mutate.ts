@@ -5,6 +5,7 @@ import type { AdmissionRequest, Decision, JsonPatchOperation } from '../admissio
 import { isOutage, toAdmissionError } from '../errors.ts'
 import { lazy, startEarly } from '../lazy.ts'
 import { decide, denies } from '../policy/decide.ts'
+import { withStandInName } from '../policy/generated-name.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import { createView, type RequestView } from '../policy/request-view.ts'
 import { isMutatingScope } from '../policy/types.ts'
@@ -62,7 +63,7 @@ export function createMutate(instance: InstanceState): Engine['mutate'] {
       return (await loadMutating()).applyMutatingPolicies(request, call, instance)
     try {
       return request.object !== null && isPatchable(request)
-        ? await mutate(createView(request), {
+        ? await mutate(createView(withStandInName(request)), {
             call,
             instance,
             resolver: instance.createResolver(call, request),

@@ -5,6 +5,7 @@ import { getPodTemplate } from '../image/extract.ts'
 import { objectAt } from '../json/fields.ts'
 import { getOwn, isJsonObject, type JsonObject, type JsonValue } from '../json.ts'
 import { CEL_MATCH_CONDITIONS_COST } from '../limits/cel.ts'
+import { holdsForOtherName } from './generated-name.ts'
 import { matchesPodCreation } from './match.ts'
 import type { RequestView } from './request-view.ts'
 import type { CompiledPolicy, PlannedExpression } from './types.ts'
@@ -33,12 +34,24 @@ export function isAskedBesidePods(policy: Policy, { request }: RequestView): boo
   return Boolean(request.subResource) || getPodTemplate(request) !== undefined
 }
 
+/** Evaluates the conditions of an exception. Under a stand-in name, they must hold for the others too. */
+export function matchException(
+  conditions: readonly PreparedCondition[],
+  policy: Policy,
+  view: RequestView,
+): ExceptionMatch {
+  const match = matchObject(conditions, policy, view)
+  if (match !== true) return match
+  const isUnmet = (renamed: RequestView) => matchObject(conditions, policy, renamed) !== true
+  return !conditions.some(({ program }) => holdsForOtherName(view, program, isUnmet))
+}
+
 /**
- * Evaluates the conditions of an exception. Kyverno shows them the workload alone, so that one which
+ * Kyverno shows the conditions the workload alone, so that an exception which
  * was written for Pods fails on every Deployment. Here it also applies to a workload if it holds for
  * the Pod template. That lets nothing more run, because the Pods are evaluated when they are created.
  */
-export function matchException(
+function matchObject(
   conditions: readonly PreparedCondition[],
   policy: Policy,
   view: RequestView,

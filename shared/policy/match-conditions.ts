@@ -4,10 +4,16 @@ import { CEL_MATCH_CONDITIONS_COST } from '../limits/cel.ts'
 import { failsOpen } from './decide.ts'
 import { activationOf, CONTEXT_ERROR, POLICY_ERROR } from './evaluate.ts'
 import type { PartialExemption } from './exemption.ts'
+import { holdsForOtherName } from './generated-name.ts'
 import type { PreparedPolicy } from './prepare.ts'
 import type { RequestView } from './request-view.ts'
 import { labelsIn, matchesNamespace } from './selector.ts'
-import { type EvaluationError, isImagePolicy, isValidatingKind } from './types.ts'
+import {
+  type EvaluationError,
+  isImagePolicy,
+  isValidatingKind,
+  type PlannedExpression,
+} from './types.ts'
 
 /** The result of a policy's namespace selector and match conditions. */
 export type ConditionsResult =
@@ -41,13 +47,22 @@ export function matchConditions(
     const result = program.evaluate(activation, { host, budget })
     if (result.kind === 'error')
       errors.push({ message: `match condition ${name}: ${result.message}`, fault: result.fault })
-    else if (result.value !== true) return { status: 'unmatched', condition: name }
+    else if (result.value !== true && !mayHoldOnceNamed(program, view, host))
+      return { status: 'unmatched', condition: name }
   }
   if (errors.length === 0) return { status: 'matched' }
   const texts = errors.map((each) => each.message).join('; ')
   const message = `${isValidatingKind(prepared.policy.kind) ? CONTEXT_ERROR : POLICY_ERROR}: ${texts}`
   const status = failsOpen(prepared.policy) ? 'failed-open' : 'error'
   return { status, message, fault: nestFaults(errors) }
+}
+
+function mayHoldOnceNamed(program: PlannedExpression, view: RequestView, host: Host): boolean {
+  return holdsForOtherName(view, program, ({ activation }) => {
+    const budget: Budget = { limit: CEL_MATCH_CONDITIONS_COST, spent: 0 }
+    const result = program.evaluate(activation, { host, budget })
+    return result.kind === 'value' && result.value === true
+  })
 }
 
 const NO_LOOKUPS: Host = ({ name }) => ({ kind: 'error', message: `${name} was not looked up` })

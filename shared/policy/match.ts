@@ -1,6 +1,6 @@
 import { type RuleTarget, ruleMismatch } from '../admission/rule.ts'
 import type { AdmissionRequest } from '../admission/types.ts'
-import { stringAt } from '../json/fields.ts'
+import { mayGenerate } from './generated-name.ts'
 import { isNamespace, matchesNamespace, matchesObject } from './selector.ts'
 import type { MatchConstraints, ResourceRule } from './types.ts'
 
@@ -26,11 +26,10 @@ export function matchesConstraints(
     isNamespaced: !isNamespace(request) && (request.namespace ?? '') !== '',
   }
   // Scope, operation, group, version, resource and name must all match, as in the API server.
-  const matches = (rule: ResourceRule) =>
-    ruleMismatch(rule, target) === undefined && matchesName(rule.resourceNames, request)
+  const matches = (rule: ResourceRule) => ruleMismatch(rule, target) === undefined
   return (
-    constraints.resourceRules.some(matches) &&
-    !constraints.excludeResourceRules.some(matches) &&
+    constraints.resourceRules.some((rule) => matches(rule) && mayHaveName(rule, request)) &&
+    !constraints.excludeResourceRules.some((rule) => matches(rule) && hasName(rule, request)) &&
     matchesNamespace(constraints.namespaceSelector, request) !== false &&
     matchesObject(constraints.objectSelector, request)
   )
@@ -51,14 +50,15 @@ export function matchesPodCreation({ resourceRules }: MatchConstraints): boolean
   return resourceRules.some((rule) => ruleMismatch(rule, POD_CREATION) === undefined)
 }
 
-/**
- * Before the API server has generated the name, a listed name matches as a prefix of
- * `generateName`.
- */
-function matchesName(names: readonly string[] | undefined, request: AdmissionRequest): boolean {
-  if (names === undefined || names.length === 0) return true
-  const name = request.name ?? ''
-  if (name !== '') return names.includes(name)
-  const generateName = stringAt(request.object, 'metadata', 'generateName')
-  return generateName !== '' && names.some((listed) => generateName.startsWith(listed))
+/** True if the rule has no names, or one that the object has or may still be given. */
+function mayHaveName({ resourceNames = [] }: ResourceRule, request: AdmissionRequest): boolean {
+  const { name, namePrefix } = request
+  const isListed = (each: string) =>
+    namePrefix === undefined ? each === name : mayGenerate(namePrefix, each)
+  return resourceNames.length === 0 || resourceNames.some(isListed)
+}
+
+/** True if the rule has no names, or the one that the object is sure to have. */
+function hasName(rule: ResourceRule, request: AdmissionRequest): boolean {
+  return request.namePrefix === undefined ? mayHaveName(rule, request) : !rule.resourceNames?.length
 }

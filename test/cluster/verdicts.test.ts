@@ -2,9 +2,9 @@ import { readFile } from 'node:fs/promises'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { FULL_ONLY } from '#test/runner/full.ts'
-import { testVariants } from '#test/runner/variants.ts'
+import { describeVariants, testVariants } from '#test/runner/variants.ts'
 import { imagesOf, outcomesOf, pod, workload } from './parts/objects.ts'
-import { DENIED, matching } from './parts/policies.ts'
+import { DEFAULT_DENY, DENIED, matching } from './parts/policies.ts'
 import { describeCluster, images, installed, ns, stage } from './parts/suite.ts'
 
 const CONTROLLERS = [
@@ -180,6 +180,41 @@ describeCluster('verdicts', () => {
       ).toContain(denied)
       await ns.kubectl(`debug web --profile=general --image=${images.alsoSigned.tag}`)
       expect(await ns.images('Pod')).toEqual([images.signed.pinned, images.alsoSigned.pinned])
+    })
+  })
+
+  describeVariants<[string, object[]]>([
+    ['with default deny', [DEFAULT_DENY]],
+    ['without default deny', []],
+  ])('of a policy about some names, %s', (_, others) => {
+    const expression = "object.metadata.?name.orValue('').startsWith('payments')"
+    installed(() => ({
+      policies: [
+        stage.policy('signed', { matchConditions: [{ name: 'payments', expression }] }),
+        ...others,
+      ],
+    }))
+
+    test('a Pod gets the verdict of its generated name, and is pinned', async () => {
+      const [covered, other] = [{ generateName: 'payments-5d9c7b-' }, { generateName: 'web-' }]
+      const stored = await ns.create(pod(images.signed.tag, covered))
+      expect(imagesOf(stored)).toEqual([images.signed.pinned])
+      expect(await ns.refuseCreation(pod(images.unsigned.tag, covered))).toMatch(
+        /: Policy \S+ failed/,
+      )
+      const uncovered = pod(images.signed.tag, other)
+      if (others.length > 0) {
+        expect(await ns.refuseCreation(uncovered)).toContain('Policy default-deny failed')
+        return
+      }
+      const calls = ns.calls().length
+      expect(imagesOf(await ns.create(uncovered))).toEqual([images.signed.tag])
+      expect(
+        ns
+          .calls()
+          .slice(calls)
+          .filter(({ request }) => request?.operation === 'CREATE'),
+      ).toEqual([])
     })
   })
 })

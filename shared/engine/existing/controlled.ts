@@ -1,5 +1,6 @@
 import type { AdmissionRequest } from '../../admission/types.ts'
 import { exceptionsByCreator, mayTrustControllers } from '../../policy/controllers.ts'
+import { withStandInName } from '../../policy/generated-name.ts'
 import { getImages } from '../../policy/images.ts'
 import { matchConditions } from '../../policy/match-conditions.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
@@ -117,8 +118,10 @@ async function matchPod(
   { filter, needed }: { filter: PodFilter; needed: ReadonlySet<string> },
 ): Promise<MatchedPod> {
   if (pod === undefined) return { view: workload, matching: new Map() }
-  const view = createView(pod, workload)
-  const selected = await instance.select(pod, call, needed)
+  // A policy counts only if it matches an ordinary name, and not if only a rare suffix would.
+  const { namePrefix: _, ...named } = withStandInName(pod)
+  const view = createView(named, workload)
+  const selected = await instance.select(named, call, needed)
   await learnNamespace(selected, view, resolver, 'match')
   const matching = await withLookups({ resolver }, (lookups) =>
     selected.filter(

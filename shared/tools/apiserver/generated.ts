@@ -1,12 +1,7 @@
+import { MAX_PREFIX_CHARS, NAME_ALPHABET, SUFFIX_CHARS } from '../../policy/generated-name.ts'
 import type { ChainContext } from './context.ts'
 
 type Random = Pick<ChainContext, 'random'>
-
-/** The API server leaves out vowels and look-alikes. */
-const NAME_ALPHABET = 'bcdfghjklmnpqrstvwxz2456789'
-/** A prefix and its suffix fill at most the 63 characters of a label. */
-const MAX_PREFIX_CHARS = 58
-const SUFFIX_CHARS = 5
 
 export function generatedName(prefix: string, source: Random): string {
   return prefix.slice(0, MAX_PREFIX_CHARS) + drawn(NAME_ALPHABET, SUFFIX_CHARS, source)

@@ -3,11 +3,12 @@ import { formatUrlSegments, type UrlSegments } from '../../policy/url-segments.t
 import { bootstrapCondition } from './bootstrap.ts'
 import { NOT_MARKED_CONDITION } from './digest-map/conditions.ts'
 import type { Entry } from './entries.ts'
+import { withGeneratedNames } from './generated-name.ts'
 import { ownRequestsCondition } from './own-requests.ts'
 import { ownedCondition } from './owned.ts'
 import { mutatingRules, toWebhookRules } from './rules.ts'
 import { needsShortName, type Shorten } from './short-names.ts'
-import type { PolicySource } from './sources.ts'
+import { checksImages, type PolicySource } from './sources.ts'
 import { getTimeout, type Shortened } from './timeout.ts'
 import type {
   ByPhase,
@@ -120,8 +121,9 @@ function getConditions(
   const mayAsk = !options.replacements?.skipsNoPod && matchesWorkload(rules, PODS, ['CREATE'])
   const list = mayAsk ? findList(lists, sources) : undefined
   const copied = matchesOwnedWorkloads(rules) ? findPassingList(passing, sources) : undefined
+  const pins = phase === 'mutate' && sources.some(checksImages)
   return [
-    ...conditions,
+    ...(pins ? conditions.map(withGeneratedNames) : conditions),
     bootstrap,
     ownRequests,
     ownedCondition(sources, phase),

@@ -133,14 +133,8 @@ describe('matchesConstraints', () => {
     { name: 'a listed name is not a prefix', rule: { resourceNames: ['we'] }, is: false },
     { name: 'no listed names', rule: { resourceNames: [] }, is: true },
     {
-      name: 'a generated name begins with a listed one',
+      name: 'a listed name is no prefix of generateName',
       rule: { resourceNames: ['web'] },
-      request: { name: '', object: withMetadata(pod('a'), { generateName: 'web-' }) },
-      is: true,
-    },
-    {
-      name: 'a generated name begins otherwise',
-      rule: { resourceNames: ['db'] },
       request: { name: '', object: withMetadata(pod('a'), { generateName: 'web-' }) },
       is: false,
     },

@@ -4,11 +4,9 @@ import type { CheckedExpression } from '#shared/cel/types.ts'
 import { AUTOGEN_TEMPLATES } from '#shared/policy/compile/autogen.ts'
 import { matchesPodCreation } from '#shared/policy/match.ts'
 import { expressionsIn } from '#shared/policy/outside.ts'
-import { type CompiledPolicy, isImagePolicy } from '#shared/policy/types.ts'
+import type { CompiledPolicy } from '#shared/policy/types.ts'
 import type { Mistake } from './mistake.ts'
 import { ABSENT, type KnownFields, PRESENT, RequestSketch } from './request-sketch.ts'
-
-const GENERATED = "object.metadata.?generateName.orValue('')"
 
 /** A Pod that a controller creates, as mutating webhooks get it. */
 const UNNAMED_POD: KnownFields = {
@@ -25,30 +23,24 @@ const UNNAMED_POD: KnownFields = {
   'request.subResource': ABSENT,
 }
 
+const FOR_TEMPLATES =
+  'autogen reads metadata.name from the Pod template, which has no name, so this is an error for Deployments and other workloads: write request.name, which is the name of the Pod or of the workload'
+
+const FOR_PODS =
+  "a Pod that a controller creates has no metadata.name until the mutating webhooks have run, so this is an error for such Pods: write object.metadata.?name.orValue(object.metadata.?generateName.orValue('')), which then gives the start of the name"
+
 /**
  * Finds the reads of `metadata.name` that are an error because the object has no name. `variant` is
- * one of the policy's variants for built-in Pod controllers. Under `sealsAll`, every image policy
- * has a mutating webhook, and not only one that pins.
+ * one of the policy's variants for built-in Pod controllers.
  */
 export function findAbsentNames(
   policy: CompiledPolicy,
   variant: CompiledPolicy | undefined,
-  sealsAll: boolean,
 ): Mistake[] {
-  const seals = isImagePolicy(policy) && (policy.mutateDigest || sealsAll)
-  const inPods = policy.mutations || seals ? findInPods(policy) : []
   // A MutatingPolicy sees a template as a Pod that has the workload's name.
-  const inTemplates = variant && !policy.mutations ? findInTemplates(policy, variant) : []
-  // The API server evaluates the conditions of an image policy for its mutating webhook too.
-  const fix = seals ? `request.?name.orValue(${GENERATED})` : 'request.name'
-  const forTemplates = `autogen reads metadata.name from the Pod template, which has no name, so this is an error for Deployments and other workloads: write ${fix}, which is the name of the Pod or of the workload`
-  const forPods = `a Pod that a controller creates has no metadata.name until the mutating webhooks have run, so this is an error for such Pods: write ${policy.mutations ? `object.metadata.?name.orValue(${GENERATED})` : fix}, which then gives the start of the name`
-  return [
-    ...inTemplates.map((expression) => toMistake(expression, forTemplates)),
-    ...inPods
-      .filter((each) => !inTemplates.includes(each))
-      .map((expression) => toMistake(expression, forPods)),
-  ]
+  if (policy.mutations) return findInPods(policy).map((each) => toMistake(each, FOR_PODS))
+  const inTemplates = variant ? findInTemplates(policy, variant) : []
+  return inTemplates.map((each) => toMistake(each, FOR_TEMPLATES))
 }
 
 function toMistake(expression: CheckedExpression, message: string): Mistake {
@@ -56,16 +48,9 @@ function toMistake(expression: CheckedExpression, message: string): Mistake {
   return { message, at: { expression, offset } }
 }
 
-/**
- * Of an image policy only the conditions count, because its validations are evaluated again in the
- * validating phase, where the Pod has a name.
- */
 function findInPods(policy: CompiledPolicy): CheckedExpression[] {
   if (policy.admission === false || !matchesPodCreation(policy.matchConstraints)) return []
-  const roots = policy.mutations
-    ? listRoots(policy)
-    : policy.matchConditions.map(({ expression }) => expression)
-  return findFailing(policy, roots, UNNAMED_POD)
+  return findFailing(policy, listRoots(policy), UNNAMED_POD)
 }
 
 /** Looks at the variant, because autogen leaves some spellings of the field as they are. */

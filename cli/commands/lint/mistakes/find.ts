@@ -28,7 +28,7 @@ export async function findMistakes(
     .filter(({ autogen }) => autogen === undefined)
     .map(async (policy) =>
       [
-        ...findAbsentNames(policy, variants.get(policyId(policy)), sealsAll),
+        ...findAbsentNames(policy, variants.get(policyId(policy))),
         ...findPayloadMistakes(policy),
         ...findLookupMistakes(policy),
         ...(sealsAll && policy.admission !== false ? findNeededAbsences(policy) : []),

@@ -12,7 +12,6 @@ import { listWarnings } from './lint.ts'
 const NAME = 'object.metadata.name'
 const PODS = { matchConstraints: { resourceRules: [{ ...POD_RULE, resources: ['pods'] }] } }
 const UNSIGNED = { validationConfigurations: { required: false } }
-const UNPINNED = { validationConfigurations: { required: false, mutateDigest: false } }
 /** A digest needs no registry. */
 const SPEC = {
   containers: [{ name: 'web', image: `registry.example.com/web@sha256:${'a'.repeat(64)}` }],
@@ -69,7 +68,6 @@ describe('a read of an absent name', () => {
     ['a condition under autogen', (name) => validatingDocument(sparing(name)), deployment],
     ['a validation under autogen', (name) => validatingDocument(requiring(`${name}.startsWith('agent')`)), deployment],
     ['a condition of an image policy under autogen', (name) => policyDocument({ ...PODS, ...UNSIGNED, ...sparing(name) }), deployment],
-    ['a condition of an image policy for a generated Pod', (name) => policyDocument({ ...UNSIGNED, ...sparing(name) }), generatedPod],
     ['a condition of a MutatingPolicy', (name) => labelling('object.absent', when(`!${name}.startsWith('agent')`)), generatedPod],
     ['a mutation', (name) => labelling(`${name}.startsWith('agent') ? 'a' : object.absent`), generatedPod],
   ])('in %s refuses a good object, and the advice tells it from a bad one', async (_, policy, object) => {
@@ -126,7 +124,7 @@ describe('a read of an absent name', () => {
   test.each<[string, object, object]>([
     ['a ValidatingPolicy without autogen', validatingDocument({ ...requiring(`${NAME}.startsWith('web')`), autogen: { podControllers: { controllers: [] } } }), generatedPod('web')],
     ['a spelling that autogen leaves alone', validatingDocument(requiring("object['metadata'].name.startsWith('web')")), deployment('web')],
-    ['the condition of an image policy that does not pin', policyDocument({ ...UNPINNED, ...when(`${NAME}.startsWith('web')`) }), generatedPod('web')],
+    ['the condition of an image policy', policyDocument({ ...UNSIGNED, ...when(`${NAME}.startsWith('web')`) }), generatedPod('web')],
     ['the validation of an image policy', policyDocument({ ...UNSIGNED, ...requiring(`${NAME}.startsWith('web')`) }), generatedPod('web')],
   ])('%s has the name, and gets no warning', async (_, policy, object) => {
     expect(await listWarnings(policy)).toEqual([])
