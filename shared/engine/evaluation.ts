@@ -84,7 +84,7 @@ function evaluateOnce(
 ): Finding | undefined {
   const [without, withThem] = [createPass('low', maySkip), createPass('high')]
   const low = evaluate(prepared, view, hostOf(prepared, callCache, without), exemption)
-  if (low.status === 'pending') return undefined
+  if (low.status === 'pending' || without.isProvisional) return undefined
   if (without.hasSkipped && low.status !== 'pass')
     return evaluateOnce(prepared, view, callCache, exemption, false)
   const certain = () => {
@@ -104,7 +104,7 @@ function evaluateOnce(
   }
   if (without.seen.length === 0 || low.status === 'pass') return certain()
   const high = evaluate(prepared, view, hostOf(prepared, callCache, withThem), exemption)
-  if (high.status === 'pending') return undefined
+  if (high.status === 'pending' || withThem.isProvisional) return undefined
   if (high.status === low.status) return certain()
   const answer = toHostError([...without.seen, ...withThem.seen])
   const error = failure({ message: answer.message, fault: { kind: 'host', answer } })

@@ -2,6 +2,7 @@ import type { AdmissionRequest } from '../admission/types.ts'
 import { AdmissionError, toAdmissionError } from '../errors.ts'
 import { pinnedDigest, replaceDigest } from '../image/pin.ts'
 import { PLATFORMS_CALL, TAG_CALL } from '../policy/host-functions.ts'
+import { readsPayload } from '../policy/prepare.ts'
 import { type PolicyOutline, policyKey } from '../policy/types.ts'
 import type { UnresponsiveTarget } from '../registry/circuit-breaker.ts'
 import type { OutcomeAnnotations } from '../seal/annotation.ts'
@@ -14,6 +15,7 @@ import type { Fact, KeyRing, OutcomeRecord, Outcomes, SealContext } from '../sea
 import { toProperties } from './failures/recorded.ts'
 import { type Finding, finding } from './finding.ts'
 import type { CallCache } from './host-calls/call-cache.ts'
+import { toRejectionFact } from './host-calls/call-parts.ts'
 import type { Settled, VerificationQuery } from './host-calls/settled.ts'
 import type { EngineOptions } from './instance.ts'
 import { NO_SEALING_KEY } from './messages/outage.ts'
@@ -180,7 +182,7 @@ interface Proven {
  */
 function provenBy(
   findings: readonly Finding[],
-  { callCache, tags, unreported }: SealingOptions,
+  { callCache, tags, unreported, outcomes }: SealingOptions,
   others: Outcomes,
 ): Proven {
   const facts = FactSet.of(others)
@@ -207,7 +209,10 @@ function provenBy(
         facts.add({ ...about, function: PLATFORMS_CALL, attestor: JSON.stringify(platforms.list) })
       }
       for (const { query, settled } of callCache.learned(policy, image)) {
-        const fact = factOf(query, digest, settled)
+        const fact =
+          settled.status === 'rejected' && outcomes.onMissing === 'deny'
+            ? rejectionOf(query, digest)
+            : factOf(query, digest, settled)
         if (fact === undefined) continue
         isBorrowed ||= settled.status === 'sealed'
         facts.add(fact)
@@ -218,6 +223,20 @@ function provenBy(
 }
 
 const NONE: ReadonlyMap<string, string> = new Map()
+
+/**
+ * Which payload a policy reads depends on who has not signed, and under `onMissing: deny` validate
+ * cannot ask. Without this fact, it could not tell that from a key that mutate could not read.
+ */
+function rejectionOf(query: VerificationQuery, digest: string): Fact | undefined {
+  const { policy, platform } = query
+  if (!policy.moreNeverHurts || !readsPayload(policy)) return undefined
+  return {
+    ...toRejectionFact(query),
+    policy: policyKey(policy),
+    digest: platform?.digest ?? digest,
+  }
+}
 
 /** Undefined if it was not verified, or if it is uncertain which payload the attestation has. */
 function factOf(

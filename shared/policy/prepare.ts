@@ -130,8 +130,11 @@ export async function createRuntime(expressions: readonly CheckedExpression[]): 
 
 /** Marks an attestation as only counted, unless the policy extracts a payload. */
 export function markIfCounted(policy: CompiledPolicy, attestation: Attestation): Attestation {
-  const isRead = everyExpression(policy).some(({ ast }) => calls('extractPayload', ast))
-  return { ...attestation, isOnlyCounted: !isRead }
+  return { ...attestation, isOnlyCounted: !readsPayload(policy) }
+}
+
+export function readsPayload(policy: CompiledPolicy): boolean {
+  return everyExpression(policy).some(({ ast }) => calls('extractPayload', ast))
 }
 
 function calls(fn: string, node: Node): boolean {

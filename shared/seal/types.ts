@@ -3,20 +3,20 @@ import type { UnresponsiveTarget } from '../registry/circuit-breaker.ts'
 
 /**
  * A host call that succeeded, for exactly this policy, attestor, image string and digest. Failures
- * are never facts: they are verified again.
+ * are verified again, apart from the rejections that `onMissing: deny` needs to choose a payload.
  */
 export interface Fact {
   /** Policy key: `name`, or `namespace/name`. */
   policy: string
   /** Hash of the policy's spec and everything its verdict depends on. */
   policyHash: string
-  /** Host function: `verifyImageSignatures`, `verifyAttestationSignatures`, `listPlatforms`, or `resolveTag` of an image that is exempt by its tag. */
+  /** Host function: `verifyImageSignatures`, `verifyAttestationSignatures`, `listPlatforms`, or `resolveTag` of an image that is exempt by its tag. Or else `rejected`. */
   function: string
   /** The image string exactly as the object has it after our patch, or with the digest of one of its platforms. */
   image: string
   /** `sha256:<64 hex>`. */
   digest: string
-  /** For `listPlatforms`, its result as JSON. */
+  /** For `listPlatforms`, its result as JSON. For `rejected`, the attestor, attestation and hash of inputs as JSON. */
   attestor: string
   /**
    * For an attestor with expressions, SHA-256 hex of their results: other results mean another

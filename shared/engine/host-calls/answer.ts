@@ -1,4 +1,6 @@
+import type { HostError } from '../../cel/fault.ts'
 import type { HostAnswer, HostCall } from '../../cel/types.ts'
+import { isOutage } from '../../errors.ts'
 import type { JsonValue } from '../../json.ts'
 import { COUNTS, IMAGE_CALLS, type Read } from '../../policy/host-functions.ts'
 import type { PlatformList } from '../../policy/platforms.ts'
@@ -58,8 +60,30 @@ export function answerCall(
   call: HostCall,
   pass: Pass,
 ): HostAnswer {
+  const read = IMAGE_CALLS.get(call.name)
+  const answer = answerRead(calls, read, policy, call, pass)
+  if (answer.kind === 'pending') pass.hasWaited = true
+  if (answer.kind === 'error' && hidesValue(answer, read)) pass.doubt ??= answer
+  return answer
+}
+
+/** True for an error in place of an answer that an expression may get another time. */
+function hidesValue(answer: HostError, read: Read | undefined): boolean {
+  const { causes = [] } = answer
+  if (read === 'tag' || read === 'platforms') return false
+  if (answer === TOO_MANY) return true
+  if (read === undefined || read === 'manifest') return causes.some(isOutage)
+  return causes.some(({ code }) => code !== 'JSON_INVALID')
+}
+
+function answerRead(
+  calls: KnownCalls,
+  read: Read | undefined,
+  policy: CompiledPolicy,
+  call: HostCall,
+  pass: Pass,
+): HostAnswer {
   const { name, args } = call
-  const read = IMAGE_CALLS.get(name)
   // Time, random values and cluster state are read once per request, and are never sealed.
   if (read === undefined) return calls.readValue({ kind: 'context', policy, call }, `${name}: `)
   const [image] = args
@@ -147,9 +171,9 @@ function countAttestations(
 }
 
 /**
- * The payload of the first attestor that verified, in the order in which this pass asked. If any
- * of them, or any earlier count, was inconclusive or skipped, the true payload might be another
- * one, so the answer is an error under either bound.
+ * The payload of the last call that has verified this attestation of this image, and there that of
+ * the first attestor which has. Which call is the last depends on all the answers before, so it is
+ * not known after one that was skipped, pending or inconclusive.
  */
 function answerPayload(
   calls: KnownCalls,
@@ -161,18 +185,12 @@ function answerPayload(
   const attestation = findAttestation(target.policy, name)
   if (attestation === undefined) return failure(`attestation not found in policy: ${name}`)
   const about = { ...target, attestation: attestation.name }
-  const query = [...(pass.query.get(passKey(about))?.values() ?? [])]
-  const found = query.map((who) => calls.lookUp({ ...about, ...who }))
-  if (found.includes('too many')) return TOO_MANY
-  if (found.includes('pending')) return { kind: 'pending' }
-  const unusable = findUnusable(query, found)
-  if (unusable !== undefined) return unusable
-  const unknown = [...findInconclusive(about, query, found), ...pass.seen]
-  if (unknown.length > 0) return toHostError(unknown)
-  const first = found.findIndex(isGood)
-  const [who, good] = [query[first], found[first]]
-  if (who === undefined || typeof good !== 'object') return unverified(attestation)
-  return calls.readVerifiedPayload({ ...about, ...who }, good, attestation)
+  pass.isProvisional ||= pass.hasWaited
+  if (pass.doubt !== undefined) return pass.doubt
+  const source = pass.sources.get(passKey(about))
+  if (source === undefined) return unverified(attestation)
+  if (source === 'pending') return { kind: 'pending' }
+  return calls.readVerifiedPayload({ ...source.query, ...about }, source.settled, attestation)
 }
 
 function countVerified(
@@ -187,7 +205,6 @@ function countVerified(
   if (named === undefined) return failure(`${name}: the attestors are not a list of attestors`)
   const known = named.map((each) => calls.identify(each))
   const identified = known.filter((each) => typeof each === 'object')
-  if (attestation !== undefined) noteAsked(pass, about, identified)
   const all = identified.map((each) => ({
     policy,
     image,
@@ -205,12 +222,17 @@ function countVerified(
     ...known.filter((each) => typeof each === 'string'),
   ]
   if (found.includes('too many')) return TOO_MANY
-  if (found.includes('pending')) return { kind: 'pending' }
+  if (found.includes('pending')) {
+    if (attestation !== undefined) pass.sources.set(passKey(about), 'pending')
+    return { kind: 'pending' }
+  }
   if (hasSkipped && !found.some(isGood)) return SKIPPED
   calls.noteEvidence(policy, image, found)
-  if (found.every(isGood)) return { kind: 'value', value: found.length }
   const unusable = findUnusable(who, found)
   if (unusable !== undefined) return unusable
+  if (attestation !== undefined) noteSource(pass, who, found)
+  if (found.every(isGood)) return { kind: 'value', value: found.length }
+  if (found.some(isUncovered)) pass.doubt ??= failure(describeUncovered(image))
   const count = found.filter(isGood).length
   const isLenient = policy.moreNeverHurts
   if (found.some(isUncovered) && !isLenient) return failure(describeUncovered(image))
@@ -218,14 +240,13 @@ function countVerified(
   if (unknown.length === 0) return { kind: 'value', value: count }
   if (count === 0 || !isLenient) return toHostError(unknown)
   pass.seen.push(...unknown)
+  pass.doubt ??= toHostError(unknown)
   return { kind: 'value', value: pass.bound === 'low' ? count : count + unknown.length }
 }
 
-function noteAsked(pass: Pass, about: CallTarget, who: readonly CallAttestor[]) {
-  const key = passKey(about)
-  const all = pass.query.get(key) ?? new Map<string, CallAttestor>()
-  for (const each of who) {
-    all.set(JSON.stringify([each.attestor, each.inputs?.hash ?? null]), each)
-  }
-  pass.query.set(key, all)
+/** A call that verifies nothing leaves the payload as it is. */
+function noteSource(pass: Pass, who: readonly VerificationQuery[], found: readonly AnswerState[]) {
+  const first = found.findIndex(isGood)
+  const [query, settled] = [who[first], found[first]]
+  if (query && typeof settled === 'object') pass.sources.set(passKey(query), { query, settled })
 }

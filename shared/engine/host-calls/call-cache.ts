@@ -18,6 +18,7 @@ import {
   failure,
   isGood,
   TOO_MANY,
+  toRejectionFact,
   valueKey,
   verificationKey,
 } from './call-parts.ts'
@@ -298,14 +299,8 @@ export class CallCache implements KnownCalls {
     )
   }
 
-  #sealed({
-    policy,
-    image,
-    attestor,
-    attestation,
-    inputs,
-    platform,
-  }: VerificationQuery): Settled | undefined {
+  #sealed(query: VerificationQuery): Settled | undefined {
+    const { policy, image, attestor, attestation, inputs, platform } = query
     const fact = this.#facts.find({
       policyHash: policy.hash,
       function: attestation === undefined ? 'verifyImageSignatures' : 'verifyAttestationSignatures',
@@ -315,7 +310,8 @@ export class CallCache implements KnownCalls {
       inputsHash: inputs?.hash,
     })
     if (fact === undefined) {
-      return this.#options.isSealed(image) ? { status: 'uncovered' } : undefined
+      if (!this.#options.isSealed(image)) return undefined
+      return { status: 'uncovered', isRejected: !!this.#facts.find(toRejectionFact(query)) }
     }
     return { status: 'sealed', ...(fact.payload === undefined ? {} : { blob: fact.payload }) }
   }
@@ -348,5 +344,13 @@ export class CallCache implements KnownCalls {
 }
 
 export function createPass(bound: Bound, maySkip = false): Pass {
-  return { bound, seen: [], maySkip, hasSkipped: false, query: new Map() }
+  return {
+    bound,
+    seen: [],
+    maySkip,
+    hasSkipped: false,
+    sources: new Map(),
+    hasWaited: false,
+    isProvisional: false,
+  }
 }

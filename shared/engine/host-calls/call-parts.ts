@@ -1,5 +1,7 @@
+import type { HostError } from '../../cel/fault.ts'
 import type { HostAnswer } from '../../cel/types.ts'
 import type { AdmissionError } from '../../errors.ts'
+import { replaceDigest } from '../../image/pin.ts'
 import { type JsonValue, stringifyJson } from '../../json.ts'
 import { MAX_HOST_CALLS } from '../../limits/cel.ts'
 import type { CompiledPolicy, PolicyAttestor } from '../../policy/types.ts'
@@ -14,7 +16,7 @@ export type CallTarget = Omit<VerificationQuery, keyof CallAttestor>
 export type AnswerState = Settled | 'pending' | 'too many'
 
 /** A host answer that becomes a CEL error. */
-export function failure(message: string, causes: readonly AdmissionError[] = []): HostAnswer {
+export function failure(message: string, causes: readonly AdmissionError[] = []): HostError {
   return { kind: 'error', message, causes }
 }
 
@@ -34,9 +36,9 @@ export function isGood(found: AnswerState): boolean {
   return typeof found === 'object' && (found.status === 'verified' || found.status === 'sealed')
 }
 
-/** True where only the seal may answer and it has no such fact. */
+/** True where only the seal may answer, and it says neither yes nor no. */
 export function isUncovered(found: AnswerState): boolean {
-  return typeof found === 'object' && found.status === 'uncovered'
+  return typeof found === 'object' && found.status === 'uncovered' && !found.isRejected
 }
 
 /**
@@ -135,7 +137,18 @@ export function verificationKey({
   return JSON.stringify([policy.hash, image, whose, attestation ?? null, platform?.name])
 }
 
-/** The key of `Pass.asked`. */
+/** Identifies the fact that a verification was rejected. Its `attestor` also names the attestation. */
+export function toRejectionFact(query: VerificationQuery) {
+  const { policy, image, platform, attestor, attestation, inputs } = query
+  return {
+    policyHash: policy.hash,
+    function: 'rejected',
+    image: replaceDigest(image, platform?.digest),
+    attestor: JSON.stringify([attestor, attestation ?? null, inputs?.hash ?? null]),
+  }
+}
+
+/** The key of `Pass.sources`. */
 export function passKey({ image, attestation, platform }: CallTarget): string {
   return JSON.stringify([image, attestation, platform?.name])
 }

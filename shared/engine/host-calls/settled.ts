@@ -5,13 +5,14 @@ import type { AttestationVerification, AttestedBlob, Verification } from '../../
 
 /**
  * The answer for one image and attestor, and attestation if any. `uncovered`: only the seal may
- * answer, and it has no such fact.
+ * answer, and it has no such signature.
  */
 export type Settled =
   | Verification
   | AttestationVerification
   | { status: 'sealed'; blob?: AttestedBlob }
-  | { status: 'uncovered' }
+  /** With `isRejected`, the seal says that mutate has looked, and found no such signature. */
+  | { status: 'uncovered'; isRejected?: boolean }
   /** The attestor's expressions gave an invalid key or certificate. */
   | { status: 'unusable'; error: AdmissionError }
 

@@ -1,5 +1,6 @@
 import type { AdmissionRequest } from '../../admission/types.ts'
 import type { Cache } from '../../cache.ts'
+import type { HostError } from '../../cel/fault.ts'
 import type { HostCall } from '../../cel/types.ts'
 import type { ContextPorts } from '../../cluster/types.ts'
 import type { JsonValue } from '../../json.ts'
@@ -10,7 +11,7 @@ import type { RegistryClient, RegistrySession, SessionSettings } from '../../reg
 import type { KmsKeys } from '../../signature/keys/kms.ts'
 import type { AttestedBlob, Attestor, Verifier } from '../../signature/types.ts'
 import type { Inconclusive } from './inconclusive.ts'
-import type { VerificationQuery } from './settled.ts'
+import type { Learned, VerificationQuery } from './settled.ts'
 
 /** The parts that talk to the outside. Loaded when the first question needs them: a covering seal needs neither. */
 export interface Live {
@@ -114,6 +115,15 @@ export interface Pass {
   maySkip: boolean
   /** One was not asked, so a count may be too low. */
   hasSkipped: boolean
-  /** Attestors asked so far, by image, platform and attestation, in their order: only what they attest may be extracted. */
-  query: Map<string, Map<string, CallAttestor>>
+  /** The verification whose payload `extractPayload` reads, by image, platform and attestation. */
+  sources: Map<string, Learned | 'pending'>
+  /**
+   * The first answer that could not be had. The real one might have led to other verifications, so
+   * it is also the answer to each later `extractPayload`.
+   */
+  doubt?: HostError
+  /** A call was pending. */
+  hasWaited: boolean
+  /** A payload was read after that, so the result may change even if no expression is pending. */
+  isProvisional: boolean
 }
