@@ -9,7 +9,7 @@ import {
   type RegistrySession,
   type Repository,
 } from '../registry/types.ts'
-import { getStore, toSubject } from './content.ts'
+import { getStore, type ImageSubject, toSubject } from './content.ts'
 import { sourceSession, withSource } from './layouts/source.ts'
 import type { Attestor, VerificationContext } from './types.ts'
 import { isContentError, isUnverifiable } from './untrusted.ts'
@@ -18,8 +18,8 @@ import { isContentError, isUnverifiable } from './untrusted.ts'
 export interface Search<Verdict> {
   image: LocatedImage
   attestor: Attestor
-  /** Names the tag that the search reads beside the image's referrers, if it reads one. */
-  tagOf?: ((digest: string, prefix?: string) => string) | undefined
+  /** Names the tags that the search reads beside the image's referrers. */
+  listTags?(subject: ImageSubject): readonly string[]
   /** Set if it also looks for the signatures of referrers, which may be anywhere. */
   isNested?: boolean
   /** Never rejects. */
@@ -51,12 +51,12 @@ export async function searchWithSecondLook<
 }
 
 async function findsMore(
-  { image, attestor, tagOf }: Search<unknown>,
+  { image, attestor, listTags }: Search<unknown>,
   registry: RegistrySession,
   complete: RegistrySession,
 ): Promise<boolean> {
   const subject = withSource(toSubject(image), attestor)
-  const [store, { digest, tagPrefix }] = [getStore(subject), subject]
+  const [store, { digest }] = [getStore(subject), subject]
   const [before, after] = [sourceSession(registry, attestor), sourceSession(complete, attestor)]
   const hasTagChanged = async (tag: string) => {
     const [was, is] = await Promise.all([before.manifest(store, tag), after.manifest(store, tag)])
@@ -69,10 +69,8 @@ async function findsMore(
     const known = new Set(was.descriptors.map((each) => each.digest))
     return error !== undefined || omitted > 0 || descriptors.some((each) => !known.has(each.digest))
   }
-  const found = await Promise.all([
-    tagOf !== undefined && hasTagChanged(tagOf(digest, tagPrefix)),
-    hasNewReferrers(),
-  ])
+  const tags = listTags?.(subject) ?? []
+  const found = await Promise.all([...tags.map(hasTagChanged), hasNewReferrers()])
   return found.includes(true)
 }
 

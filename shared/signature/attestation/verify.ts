@@ -6,7 +6,7 @@ import { MAX_CACHED_CANDIDATES, MAX_CACHED_PAYLOAD_BYTES } from '../../limits/si
 import { toRepository } from '../../registry/resolve.ts'
 import type { LocatedImage, RegistrySession, Repository } from '../../registry/types.ts'
 import { createSignatureCheck, type KeySources } from '../check.ts'
-import { getStore, toSubject } from '../content.ts'
+import { getStore, type ImageSubject, toSubject } from '../content.ts'
 import { attestationTag } from '../layouts/cosign.ts'
 import type { Finders } from '../layouts/discover.ts'
 import { examineLayout } from '../layouts/examine.ts'
@@ -63,7 +63,7 @@ export function attestationVerifier(sources: Sources): AttestationVerifier {
       const run = (registry: RegistrySession) =>
         examine(image, attestation, attestor, { ...context, registry }, sources).catch(inconclusive)
       const verify = async () => {
-        const places = 'intoto' in attestation ? { tagOf: attestationTag } : { isNested: true }
+        const places = 'intoto' in attestation ? { listTags } : { isNested: true }
         const verification = await searchWithSecondLook(
           { image, attestor, run, ...places },
           context,
@@ -86,6 +86,10 @@ export function attestationVerifier(sources: Sources): AttestationVerifier {
       return extractPayload(await session.attestation(store, descriptor), attestation)
     },
   }
+}
+
+function listTags({ digest, tagPrefix }: ImageSubject): string[] {
+  return [attestationTag(digest, tagPrefix)]
 }
 
 function cacheKey(

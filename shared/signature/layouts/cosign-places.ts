@@ -2,12 +2,20 @@ import { SIGNATURE_BATCH } from '../../limits/signature.ts'
 import type { SignatureCheck } from '../check.ts'
 import type { FoundSignature, FoundSignatures, ImageSubject } from '../content.ts'
 import { SIGN_PREDICATE } from '../statement.ts'
-import { signatureTag } from './cosign.ts'
+import { attestationTag, signatureTag } from './cosign.ts'
 import type { Finder } from './discover.ts'
 import { examineLayout, type LayoutResult } from './examine.ts'
 
-/** The searches of both places where cosign stores signatures. Neither rejects. */
-export type CosignLayouts = Readonly<Record<'tag' | 'bundle', () => Promise<LayoutResult>>>
+/** The places where cosign stores signatures, in the order in which their results are reported. */
+export const PLACES = ['tag', 'attestationTag', 'bundle'] as const
+
+/** The search of each place. None rejects. */
+export interface CosignLayouts {
+  tag(): Promise<LayoutResult>
+  /** Absent unless some attestations count as signatures. */
+  attestationTag?(): Promise<LayoutResult>
+  bundle(): Promise<LayoutResult>
+}
 
 export interface CosignSearch {
   finder: Finder
@@ -26,29 +34,33 @@ export function createCosignLayouts(
 ): CosignLayouts {
   const { digest, tagPrefix } = subject
   const expected = [SIGN_PREDICATE, ...predicateTypes]
-  const common = { check, prepare: check.prepare, fitsAttestor: check.fitsAttestor }
+  const examine = (source: 'tag' | 'bundle', where: string, find: () => Promise<FoundSignatures>) =>
+    examineLayout(
+      { source, where, find, check, prepare: check.prepare, fitsAttestor: check.fitsAttestor },
+      thorough,
+    )
   return {
-    tag: () =>
-      examineLayout(
-        {
-          source: 'tag',
-          where: signatureTag(digest, tagPrefix),
-          find: () => finder.underTag(subject),
-          ...common,
-        },
-        thorough,
-      ),
+    tag: () => examine('tag', signatureTag(digest, tagPrefix), () => finder.underTag(subject)),
+    ...(predicateTypes.length > 0 && {
+      attestationTag: () =>
+        examine('tag', attestationTag(digest, tagPrefix), () =>
+          finder.underAttestationTag(subject, predicateTypes),
+        ),
+    }),
     bundle: () =>
-      examineLayout(
-        {
-          source: 'bundle',
-          where: `referrers of ${digest}`,
-          find: async () => sortLikelyFirst(await finder.amongReferrers(subject, expected)),
-          ...common,
-        },
-        thorough,
+      examine('bundle', `referrers of ${digest}`, async () =>
+        sortLikelyFirst(await finder.amongReferrers(subject, expected)),
       ),
   }
+}
+
+/** The tags that the searches of `createCosignLayouts` read. */
+export function listSignatureTags(
+  { digest, tagPrefix }: ImageSubject,
+  predicateTypes: readonly string[] = [],
+): string[] {
+  const tag = signatureTag(digest, tagPrefix)
+  return predicateTypes.length > 0 ? [tag, attestationTag(digest, tagPrefix)] : [tag]
 }
 
 /**

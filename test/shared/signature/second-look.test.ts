@@ -4,8 +4,10 @@ import { deduplicateCalls } from '#shared/engine/host-calls/deduplicate.ts'
 import { parseReference } from '#shared/image/reference.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
+import { toRepository } from '#shared/registry/resolve.ts'
+import { createCosignKeyAttestor } from '#shared/signature/attestor.ts'
 import { createKmsKeys } from '#shared/signature/keys/kms.ts'
-import { signatureTag } from '#shared/signature/layouts/cosign.ts'
+import { attestationTag, signatureTag } from '#shared/signature/layouts/cosign.ts'
 import { NOTARY_TYPE } from '#shared/signature/notary/image.ts'
 import { lookEverywhere } from '#shared/signature/second-look.ts'
 import { createVerifier } from '#shared/signature/verify.ts'
@@ -15,11 +17,13 @@ import { mint } from '#test/fakes/pki.ts'
 import { signNotary } from '#test/fakes/publish.ts'
 import { admit, podWith, said } from '#test/fakes/world.ts'
 import {
+  attested,
   byNotary,
   image,
   only,
   policy,
   root,
+  SLSA,
   useWorld,
   VERIFIED,
   validity,
@@ -109,6 +113,19 @@ describe('an absence from before the manifest is not taken', () => {
     expect(await first.manifest(repository, tag)).toBeUndefined()
     await second.resolve(reference)
     expect(await lookEverywhere(second, repository).manifest(repository, tag)).toBeDefined()
+  })
+
+  test('of an attestation that counts as a signature', async () => {
+    const { pinned, descriptor } = await attested()
+    const { registry, verifier } = createLive(behind({ filled: 'on the first pull of an image' }))
+    const [session, reference] = [registry.session(never()), parseReference(pinned)]
+    const tag = attestationTag(descriptor.digest)
+    expect(await session.manifest(toRepository(reference), tag)).toBeUndefined()
+    const data = world.keys.release
+    const attestor = await createCosignKeyAttestor({ name: 'a', data, predicateTypes: [SLSA] })
+    const context = { cluster: 'prod', registry: session, signal: never() }
+    const verdict = await verifier.verifyImage(await session.resolve(reference), attestor, context)
+    expect(verdict.status).toBe('verified')
   })
 
   test("from another review's call that is still under way", async () => {

@@ -278,13 +278,6 @@ describe('attestations', () => {
     })
     expect((await stage.verify(image, attestor)).status).toBe('verified')
   })
-
-  test('under the .att tag are rejected as signatures, whatever the policy says', async () => {
-    const image = await stage.image()
-    await attest(stage.target, image, ours, { ...attested, layout: 'tag' })
-    const attestor = await keyAttestor({ predicateTypes: [PROVENANCE] })
-    expect((await stage.verify(image, attestor)).status).toBe('rejected')
-  })
 })
 
 describe('another place for signatures', () => {
