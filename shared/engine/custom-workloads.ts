@@ -1,7 +1,7 @@
 import type { AdmissionRequest } from '../admission/types.ts'
 import { equals } from '../cel/run/equality.ts'
 import { getPinScopeOf } from '../policy/pin-scope.ts'
-import { findPodTemplates, toPodRequest } from '../policy/pod-templates.ts'
+import { findPodTemplates, toPodRequest, type WorkloadParts } from '../policy/pod-templates.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import { createView, type RequestView } from '../policy/request-view.ts'
 import { policyId } from '../policy/types.ts'
@@ -28,7 +28,11 @@ export interface CustomWorkload {
   refused: readonly Finding[]
 }
 
-/** Takes a request apart as Kyverno's autogen does. Undefined if no policy applies to its templates. */
+/**
+ * Takes a request apart as Kyverno's autogen does. Undefined if no policy applies to its templates.
+ * Unlike in Kyverno, a workload that describes no Pod, such as a Rollout with `workloadRef`, is no
+ * error: the same policies evaluate its Pods.
+ */
 export async function readCustomWorkload(
   view: RequestView,
   run: EngineRun,
@@ -41,19 +45,21 @@ export async function readCustomWorkload(
   if (policies.length === 0) return undefined
   const isDelete = request.operation === 'DELETE'
   const before = findPodTemplates(request.oldObject)
-  const templates = isDelete ? before : findPodTemplates(request.object)
-  if (templates.size > 0 && templates.size <= MAX_POD_TEMPLATES) {
-    const pods = [...templates].map(
-      ([path, template]) =>
-        [path, toPodRequest(request, isDelete ? undefined : template, before.get(path))] as const,
-    )
+  const parts = isDelete ? before : findPodTemplates(request.object)
+  const reason = whyUnreadable(parts, request)
+  if (reason === undefined) {
+    const pods = [...parts.templates].map(([path, template]) => {
+      const old = before.templates.get(path)
+      return [path, toPodRequest(request, isDelete ? undefined : template, old)] as const
+    })
     return { call, pods: new Map(pods), refused: [] }
   }
   // A workload that is older than the policy must still be able to lose its finalizers.
-  const isSame = equals([...before], [...templates])
+  const list = ({ templates, unread }: WorkloadParts) => [...templates, ...unread]
+  const isSame = equals(list(before), list(parts))
   if (request.operation === 'UPDATE' && isSame && !call.forCommand?.evaluatesEveryUpdate)
     return undefined
-  const refused = await refuse(policies, view, run, describeCount(templates.size, request))
+  const refused = await refuse(policies, view, run, reason)
   return { call, pods: new Map(), refused }
 }
 
@@ -108,11 +114,17 @@ function placeFinding(found: Finding, path: string): Finding {
   return { ...found, message: atTemplate(message, path), summary: placed }
 }
 
-function describeCount(count: number, { kind }: AdmissionRequest): string {
+/** Why the workload cannot be evaluated by its templates; undefined when it can. */
+function whyUnreadable(
+  { templates, unread }: WorkloadParts,
+  { kind }: AdmissionRequest,
+): string | undefined {
   const workload = `${kind.group}/${kind.version}/${kind.kind}`
-  return count === 0
-    ? `extraction mode: no pod template found in ${workload}`
-    : `${workload} has ${count} pod templates; the limit is ${MAX_POD_TEMPLATES}`
+  if (templates.size > MAX_POD_TEMPLATES)
+    return `${workload} has ${templates.size} pod templates; the limit is ${MAX_POD_TEMPLATES}`
+  const [path] = unread.keys()
+  if (path === undefined) return undefined
+  return `extraction mode: no pod template found in ${workload} for ${path}: write a template below spec in which every container has a name and an image, or ask for this kind to be removed from the policy's autogen, so that only its Pods are evaluated`
 }
 
 /** An error for each policy that selects the namespace. Conditions are about Pods, so none runs. */

@@ -3,23 +3,51 @@ import type { AdmissionRequest } from '../admission/types.ts'
 import { fieldAt, objectAt } from '../json/fields.ts'
 import { getOwn, isJsonObject, type JsonObject, type JsonValue } from '../json.ts'
 
-/**
- * The Pod templates of a custom workload, by path (`spec.replicatedJobs[0].template.spec.template`).
- * As in Kyverno, a template is anything below `spec` that has the shape of one.
- */
-export function findPodTemplates(workload: JsonObject | null): Map<string, JsonObject> {
-  const found = new Map<string, JsonObject>()
-  const visit = (value: JsonValue | undefined, path: string): void => {
+/** What a custom workload says about Pods, by path (`spec.replicatedJobs[0].template.spec.template`). */
+export interface WorkloadParts {
+  /** As in Kyverno, a template is anything below `spec` that has the shape of one. */
+  templates: Map<string, JsonObject>
+  /**
+   * The fields outside those templates that may describe a Pod, but that no policy gets to see: the
+   * values of those about images, and `null` for a list of containers.
+   */
+  unread: Map<string, JsonValue>
+}
+
+const IMAGE_KEY = /image/i
+const CONTAINERS_KEY = /containers$/i
+const CONTAINER_IMAGE_PATH = /containers\[\d+\]\.image$/i
+
+/** Takes a custom workload apart. Its `metadata` and `status` describe no Pod. */
+export function findPodTemplates(workload: JsonObject | null): WorkloadParts {
+  const templates = new Map<string, JsonObject>()
+  const unread = new Map<string, JsonValue>()
+  const visit = (value: JsonValue, key: string, path: string, isInSpec: boolean): void => {
+    if (isEmpty(value)) return
+    if (isInSpec && isJsonObject(value) && isPodTemplate(value)) {
+      templates.set(path, value)
+      return
+    }
+    if (IMAGE_KEY.test(key)) unread.set(path, value)
+    else if (CONTAINERS_KEY.test(key)) unread.set(path, null)
     if (Array.isArray(value)) {
-      for (const [index, item] of value.entries()) visit(item, `${path}[${index}]`)
+      for (const [index, item] of value.entries()) visit(item, '', `${path}[${index}]`, isInSpec)
     } else if (isJsonObject(value)) {
-      if (isPodTemplate(value)) found.set(path, value)
-      else for (const [key, member] of Object.entries(value)) visit(member, joinPath(path, key))
+      for (const [name, member] of Object.entries(value))
+        visit(member, name, joinPath(path, name), isInSpec)
     }
   }
-  const spec = workload && getOwn(workload, 'spec')
-  if (isJsonObject(spec)) visit(spec, 'spec')
-  return found
+  for (const [key, value] of Object.entries(workload ?? {}))
+    if (key !== 'metadata' && key !== 'status') visit(value, key, key, key === 'spec')
+  if (templates.size === 0) return { templates, unread }
+  // Beside whole templates, workloads have settings about images and patches for containers.
+  const images = [...unread].filter(([path]) => CONTAINER_IMAGE_PATH.test(path))
+  return { templates, unread: new Map(images) }
+}
+
+/** A controller that is written in Go may store a template that it does not use with empty lists. */
+function isEmpty(value: JsonValue): boolean {
+  return value === null || value === '' || (Array.isArray(value) && value.length === 0)
 }
 
 /** Keys that could be mistaken for a path are quoted, so that no template hides another. */

@@ -139,7 +139,7 @@ export function listPodSpecs(request: AdmissionRequest): JsonObject[] {
   const object = request.operation === 'DELETE' ? request.oldObject : request.object
   const isPod = request.kind.group === '' && request.kind.kind === 'Pod'
   const pod = isPod ? object : getPodTemplate(request)
-  const pods = pod ? [pod] : [...findPodTemplates(object).values()]
+  const pods = pod ? [pod] : [...findPodTemplates(object).templates.values()]
   return pods.map(({ spec }) => spec).filter(isJsonObject)
 }
 

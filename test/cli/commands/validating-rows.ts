@@ -28,7 +28,7 @@ const WORKLOADS = {
   Pod: { apiVersion: 'v1', spec },
   Deployment: { apiVersion: 'apps/v1', spec: { template } },
   CronJob: { apiVersion: 'batch/v1', spec: { jobTemplate: { spec: { template } } } },
-  Rollout: { apiVersion: 'argoproj.io/v1alpha1', spec: { workloadRef: { name: 'web' } } },
+  Rollout: { apiVersion: 'argoproj.io/v1alpha1', spec: { image: 'registry.test/shop/web:1' } },
   JobSet: { apiVersion: 'jobset.x-k8s.io/v1alpha2', spec: { replicatedJobs: jobs } },
 }
 
@@ -160,12 +160,12 @@ export const VALIDATING_ROWS: readonly ValidatingRow[] = [
     needs119: true,
   },
   {
-    name: 'a custom workload without a template is an error',
+    name: 'a custom workload with an image but no template is an error',
     spec: { ...check('true'), ...controllers('rollouts.v1alpha1.argoproj.io') },
     workload: 'Rollout',
     result: 'error',
     message: 'error: extraction mode: no pod template found in argoproj.io/v1alpha1/Rollout',
-    ours: 'extraction mode: no pod template found in argoproj.io/v1alpha1/Rollout',
+    ours: "extraction mode: no pod template found in argoproj.io/v1alpha1/Rollout for spec.image: write a template below spec in which every container has a name and an image, or ask for this kind to be removed from the policy's autogen, so that only its Pods are evaluated",
     needs119: true,
   },
   {

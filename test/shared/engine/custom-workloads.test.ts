@@ -33,6 +33,13 @@ function jobSet(...templates: JsonObject[]): JsonObject {
   }
 }
 
+const nameless = (image: string) => ({ spec: { containers: [{ image }] } })
+const byReference = (spec: JsonObject = {}) => ({
+  ...jobSet(),
+  spec: { workloadRef: { kind: 'Deployment', name: 'web' }, ...spec },
+})
+
+const NO_TEMPLATE = 'no pod template found in jobset.x-k8s.io/v1alpha2/JobSet for'
 const SECOND = '(pod template at spec.replicatedJobs[1].template.spec.template)'
 
 describe('an image policy with autogen for a custom workload', () => {
@@ -65,10 +72,41 @@ describe('an image policy with autogen for a custom workload', () => {
       object: () => ({ ...jobSet(template(signed.pinned)), status: template(unsigned.pinned) }),
       says: 'admitted',
     },
+    { name: 'a workload without a template is admitted', object: byReference, says: 'admitted' },
     {
-      name: 'a workload without a template is denied',
-      object: () => jobSet(),
-      says: 'no pod template found in jobset.x-k8s.io/v1alpha2/JobSet',
+      name: 'so is one with an empty template, and with images in its metadata and status',
+      object: () => ({
+        ...withMetadata(byReference({ template: { spec: { containers: [] } } }), {
+          labels: { image: 'web' },
+        }),
+        status: template(unsigned.pinned),
+      }),
+      says: 'admitted',
+    },
+    {
+      name: 'a template whose container has no name is denied',
+      object: () => byReference({ template: nameless(signed.pinned) }),
+      says: `${NO_TEMPLATE} spec.template.spec.containers: write a template`,
+    },
+    {
+      name: 'a whole template does not hide such a template',
+      object: () => jobSet(template(signed.pinned), nameless(unsigned.pinned)),
+      says: `${NO_TEMPLATE} spec.replicatedJobs[1].template.spec.template.spec.containers[0].image`,
+    },
+    {
+      name: 'a patch without an image is admitted beside a whole template',
+      object: () => jobSet(template(signed.pinned), { containers: [{ imagePullPolicy: 'Never' }] }),
+      says: 'admitted',
+    },
+    {
+      name: 'an image without a template is denied',
+      object: () => byReference({ imageName: unsigned.pinned }),
+      says: `${NO_TEMPLATE} spec.imageName`,
+    },
+    {
+      name: 'a template outside spec is denied',
+      object: () => ({ ...byReference(), template: template(unsigned.pinned) }),
+      says: `${NO_TEMPLATE} template.spec.containers`,
     },
     {
       name: 'too many templates are denied',
@@ -107,10 +145,21 @@ describe('an image policy with autogen for a custom workload', () => {
     const engine = await world.engine([policy()])
     const old = jobSet(template(unsigned.pinned))
     expect((await write(engine, labelled(old), old)).said).toBe('admitted')
-    expect((await write(engine, labelled(jobSet()), jobSet())).said).toBe('admitted')
-    expect((await write(engine, jobSet(), old)).said).toContain('no pod template found')
     const grown = jobSet(template(unsigned.pinned), template(unsigned.pinned))
     expect((await write(engine, grown, old)).said).toContain(SECOND)
+  })
+
+  const readable = () => jobSet(template(unsigned.pinned))
+  const unreadable = (image = unsigned.pinned) => jobSet(nameless(image))
+
+  test.each<[string, () => JsonObject, () => JsonObject, string]>([
+    ['removes the template is admitted', readable, byReference, 'admitted'],
+    ['adds a template has it verified', byReference, readable, 'must be signed'],
+    ['adds an unreadable template is denied', byReference, unreadable, NO_TEMPLATE],
+    ['changes its image is denied', () => unreadable(signed.pinned), unreadable, NO_TEMPLATE],
+    ['leaves it as it is, is admitted', unreadable, () => labelled(unreadable()), 'admitted'],
+  ])('an update that %s', async (_, old, object, says) => {
+    expect((await write(await world.engine([policy()]), object(), old())).said).toContain(says)
   })
 
   test('a deletion is judged by the old templates', async () => {

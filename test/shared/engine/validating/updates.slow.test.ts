@@ -266,6 +266,8 @@ describe('an update of an object that fails a policy', () => {
     test.each<[string, object, JsonObject, boolean]>([
       ['passes if it only removes a finalizer', USER, rollout(RELEASED), true],
       ['passes if it is scaled', STATE, rollout({}, pod(), 2), true],
+      ['passes if it removes its template', STATE, rollout({}, {}), true],
+      ['is denied with an image in no template', STATE, rollout({}, { image: 'b' }), false],
       ['passes with an image that is not read', STATE, rollout({}, pod({}, IMAGE)), true],
       ['is denied with a field that is read', STATE, rollout({}, pod({}, { priority: 2 })), false],
       ['is denied if a policy reads the user', USER, rollout({}, pod(), 2), false],

@@ -155,10 +155,16 @@ const TABLES: Record<string, Row[]> = {
       { object: ROLLOUT },
     ],
     [
-      'a custom workload without a template fails',
+      'a custom workload with an image but no template fails',
       [checking(OURS, FOR_ROLLOUTS), ROLLOUTS],
       'fail autogen',
-      { object: { ...ROLLOUT, spec: {} } },
+      { object: { ...ROLLOUT, spec: { image: GOOD } } },
+    ],
+    [
+      'a custom workload with neither is skipped',
+      [checking(OURS, FOR_ROLLOUTS), ROLLOUTS],
+      'skip',
+      { object: { ...ROLLOUT, spec: { workloadRef: { name: 'web' } } } },
     ],
     ['JSON mode is skipped', [checking('false', { evaluation: { mode: 'JSON' } })], 'skip'],
   ],

@@ -123,6 +123,8 @@ function listRequests(image: string): Record<string, JsonObject[]> {
     'empty-replica-set': [replicaSet({}, 0)],
     'scaled-down': [replicaSet({}, 1), replicaSet({}, 2)],
     rollout: [running('Rollout', image)],
+    'referring-rollout': [{ ...running('Rollout', image), spec: { workloadRef: { name: 'web' } } }],
+    'bare-rollout': [{ ...running('Rollout', image), spec: { image } }],
     'mirror-rollout': [running('Rollout', image, MIRROR)],
   }
 }
