@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { packageBuild, packageVersion } from '#cli/common/package.ts'
+import { getUrlHashes } from '#cli/common/webhooks/url-hashes.ts'
 import { DRY_RUN_POD } from '#shared/admission/dry-run/pod.ts'
 import { listFunctionReports } from '#shared/admission/dry-run/report.ts'
 import { applyPatch } from '#shared/admission/patch.ts'
@@ -8,7 +9,7 @@ import type { JsonObject } from '#shared/json.ts'
 import { readAcceptedResponse } from '#shared/tools/apiserver/webhooks/accepted.ts'
 import { pod, review, UID } from '#test/fakes/review.ts'
 import { TOKEN } from './deploy.ts'
-import { type Answer, formatHashes, opened, type Sent, STAGE, type Target } from './targets.ts'
+import { type Answer, opened, type Sent, STAGE, type Target } from './targets.ts'
 import { BEARER, type World } from './world.ts'
 
 const PHASES = ['mutate', 'validate'] as const
@@ -28,7 +29,7 @@ export function contract(
       target().send(phase, at(phase, rest), { body })
     const postReview = (phase: Phase, request: Record<string, unknown>, rest = '') =>
       post(phase, JSON.stringify(review(request)), rest)
-    const naming = (names: string) => `${names}/${formatHashes(getWorld().deployment)}`
+    const naming = async (names: string) => `${names}/${await getUrlHashes(getWorld().deployment)}`
     const podOf = (...images: string[]) => ({ object: pod(...images) })
 
     describe('probes', () => {
@@ -223,21 +224,18 @@ export function contract(
       test('are decided by what is attested about an image, sealed by mutate or not', async () => {
         const { images } = getWorld()
         const object = pod(images.built) as JsonObject
-        const mutated = verified(await postReview('mutate', { object }, naming('/built')), 'mutate')
+        const built = await naming('/built')
+        const mutated = verified(await postReview('mutate', { object }, built), 'mutate')
         const sealed = applyPatch(object, mutated.patch)
         for (const each of [sealed, object]) {
-          const decided = await postReview('validate', { object: each }, naming('/built'))
+          const decided = await postReview('validate', { object: each }, built)
           expect(verified(decided, 'validate')).toMatchObject({ allowed: true })
         }
-        const homemade = await postReview('validate', podOf(images.homemade), naming('/built'))
+        const homemade = await postReview('validate', podOf(images.homemade), built)
         expectDenial(homemade, 'validate', 403)
         expect(homemade.text).toContain('it is homemade')
         const unsigned = images.unsigned.replace('/unsigned', '/built')
-        expectDenial(
-          await postReview('validate', podOf(unsigned), naming('/built')),
-          'validate',
-          403,
-        )
+        expectDenial(await postReview('validate', podOf(unsigned), built), 'validate', 403)
       })
 
       test('with a huge seal that nobody made are verified live', async () => {
@@ -266,7 +264,7 @@ export function contract(
 
       test('that name loaded policies, or none between slashes, are evaluated', async () => {
         const { images } = getWorld()
-        for (const rest of [naming('/signed'), naming('//signed/'), '/', '//']) {
+        for (const rest of [await naming('/signed'), await naming('//signed/'), '/', '//']) {
           const answer = await postReview('validate', podOf(images.unsigned), rest)
           expect(answer.text).toContain('not signed by the release key')
         }

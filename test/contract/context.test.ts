@@ -148,11 +148,14 @@ describe('a cluster with an authority of its own', () => {
     })
     try {
       for (const [policy, said] of SAID) {
-        const response = await fetch(`${lambda.url}${validateUrl(served.deployment, policy)}`, {
-          method: 'POST',
-          headers: { 'content-type': 'application/json' },
-          body,
-        })
+        const response = await fetch(
+          `${lambda.url}${await validateUrl(served.deployment, policy)}`,
+          {
+            method: 'POST',
+            headers: { 'content-type': 'application/json' },
+            body,
+          },
+        )
         expect(saidIn(await response.text())).toBe(said)
       }
       expect(lambda.lines.join('\n')).not.toContain(api.token)
@@ -187,7 +190,7 @@ describe('a cluster with an authority of its own', () => {
       maxBodyBytes: MAX_BODY_BYTES,
     }
     const app = createApp(deployment, { ...platform, ...changes }, ALL_PHASES)
-    const response = await ask(app, validateUrl(deployment, 'reads'), {
+    const response = await ask(app, await validateUrl(deployment, 'reads'), {
       method: 'POST',
       headers: { 'content-type': 'application/json' },
       body,

@@ -1,16 +1,16 @@
 import http from 'node:http'
 import https from 'node:https'
 import { afterAll, beforeAll } from 'vitest'
+import { getUrlHashes } from '#cli/common/webhooks/url-hashes.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { createApp } from '#functions/app.ts'
 import { STAGE_VARIABLE } from '#functions/middleware/metrics.ts'
 import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
 import { startNodeServer } from '#functions/runtimes/node.ts'
-import { type Deployment, getClusterPolicies } from '#shared/deployment/deployment.ts'
+import type { Deployment } from '#shared/deployment/deployment.ts'
 import type { ReviewPhase } from '#shared/engine/types.ts'
 import { LAMBDA_MAX_BODY_BYTES, MAX_BODY_BYTES } from '#shared/limits/review.ts'
-import { formatUrlHashes } from '#shared/policy/url-hashes.ts'
 import { review } from '#test/fakes/review.ts'
 import { ENV, type Served, TOKEN } from './deploy.ts'
 import { awsClient, USES_AWS_CLIENT } from './runtimes/aws-client.ts'
@@ -63,20 +63,14 @@ export function opened(open: () => Promise<Target>): () => Target {
   return () => target
 }
 
-/** The end of a URL that names policies. Without it the webhook is stale, and gets all policies evaluated. */
-export function formatHashes(deployment: Deployment): string {
-  const cluster = deployment.config.clusters.find(({ name }) => name === 'prod') ?? {}
-  const { policySet } = getClusterPolicies(deployment, cluster, nodeHash)
-  return formatUrlHashes({ policySet, selector: '', labelWebhooks: '' })
-}
-
-export const validateUrl = (deployment: Deployment, policy: string) =>
-  `/v1/prod/${TOKEN}/ivpol/validate/${policy}/${formatHashes(deployment)}`
+export const validateUrl = async (deployment: Deployment, policy: string) =>
+  `/v1/prod/${TOKEN}/ivpol/validate/${policy}/${await getUrlHashes(deployment)}`
 
 /** What the validate phase says of an object for one policy: `admitted`, or why it is not. */
 export async function validate(target: Target, policy: string, object: object): Promise<string> {
   const body = JSON.stringify(review({ object }))
-  const { text } = await target.send('validate', validateUrl(target.deployment, policy), { body })
+  const url = await validateUrl(target.deployment, policy)
+  const { text } = await target.send('validate', url, { body })
   return saidIn(text)
 }
 

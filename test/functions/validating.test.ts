@@ -1,7 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { nodeHash } from '#functions/adapters/hash-node.ts'
-import { getClusterPolicies } from '#shared/deployment/deployment.ts'
-import { formatUrlHashes } from '#shared/policy/url-hashes.ts'
+import { getUrlHashes } from '#cli/common/webhooks/url-hashes.ts'
 import { validatingDocument } from '#test/shared/policy/documents.ts'
 import { createRelease } from './stale-webhooks-setup.ts'
 import { documents, ONE, post, signed, unsigned, useImages, world } from './validating-setup.ts'
@@ -14,8 +12,7 @@ const NOT_SIGNED = 'Policy rule failed: not signed by release'
 describe('an image policy and a ValidatingPolicy of the same name', () => {
   test('answer on their own routes, and mutate has none for the latter', async () => {
     const release = await createRelease(world, documents())
-    const { policySet } = getClusterPolicies(release.deployment, {}, nodeHash)
-    const rule = `rule/${formatUrlHashes({ policySet, selector: '', labelWebhooks: '' })}`
+    const rule = `rule/${await getUrlHashes(release.deployment)}`
     expect(await post(release, `vpol/validate/${rule}`, unsigned, unsigned)).toBe(NOT_ONE)
     expect(await post(release, 'vpol/validate', unsigned)).toBe('admitted')
     expect(await post(release, `ivpol/validate/${rule}`, unsigned, unsigned)).toBe(NOT_SIGNED)

@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest'
+import { getUrlHashes } from '#cli/common/webhooks/url-hashes.ts'
 import { admitted, denied } from '#shared/admission/response.ts'
 import type { EngineCall } from '#shared/engine/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { formatUrlHashes } from '#shared/policy/url-hashes.ts'
 import type { AppOptions } from '#test/fakes/app.ts'
 import { hashOf, UID } from '#test/fakes/review.ts'
-import { at, BEARER, fakeEngine, SET, setUp } from './webhooks-setup.ts'
+import { at, BEARER, fakeEngine, policies, SET, setUp } from './webhooks-setup.ts'
 
 describe('time', () => {
   /** A schedule whose clock never runs by itself. */
@@ -163,8 +163,7 @@ describe('the log', () => {
     })
     const { post, lines } = setUp({ engine })
     const trace = '4bf92f3577b34da6a3ce929d0e0e4736'
-    const policySet = SET['image-policy-set']
-    const hashes = formatUrlHashes({ policySet, selector: '', labelWebhooks: '' })
+    const hashes = await getUrlHashes({ policies })
     await post(at('prod', `ivpol/validate/signed/${hashes}?timeout=5s`), {
       headers: {
         traceparent: `00-${trace}-00f067aa0ba902b7-01`,

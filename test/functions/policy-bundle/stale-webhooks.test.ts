@@ -1,13 +1,11 @@
 import { expect, test } from 'vitest'
-import { formatUrlHashes } from '#shared/policy/url-hashes.ts'
+import { getUrlHashes } from '#cli/common/webhooks/url-hashes.ts'
 import { denied, instance, useStore } from './refresher-setup.ts'
 
 useStore()
 
 const UNAVAILABLE = expect.stringContaining('the policy bundle is not available')
-const pathOf = (name: string, policySet: string) =>
-  `validate/${name}/${formatUrlHashes({ policySet, selector: '', labelWebhooks: '' })}`
-const FOREIGN = pathOf('tags', '0'.repeat(12))
+const FOREIGN = `validate/tags/${await getUrlHashes({ policies: [] })}`
 
 test('a stale webhook is judged by the policies of the bundle', async () => {
   const { ask, put } = await instance()
@@ -27,8 +25,8 @@ test.each([
 })
 
 test('embedded policies answer their own webhooks, and those without hashes', async () => {
-  const { ask } = await instance()
-  for (const path of [pathOf('tags', (await ask('fine')).set), 'validate/tags']) {
+  const { ask, deployment } = await instance()
+  for (const path of [`validate/tags/${await getUrlHashes(deployment)}`, 'validate/tags']) {
     expect((await ask('fine', path)).said).toBe('admitted')
     expect((await ask('built', path)).said).toEqual(denied('built'))
   }

@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, beforeEach, expect } from 'vitest'
+import { getUrlHashes } from '#cli/common/webhooks/url-hashes.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { handleRequest } from '#functions/runtimes/web.ts'
 import type { AdmissionRequest, JsonPatchOperation } from '#shared/admission/types.ts'
 import { sha256, toHex, utf8 } from '#shared/bytes.ts'
-import { getClusterPolicies } from '#shared/deployment/deployment.ts'
 import type { JsonObject } from '#shared/json.ts'
-import { formatUrlHashes } from '#shared/policy/url-hashes.ts'
+import { policyKey } from '#shared/policy/types.ts'
 import { appWithEngine } from '#test/fakes/app.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
 import { createWorld, type PushedImage, policyText, type World } from '#test/fakes/world.ts'
@@ -55,8 +55,9 @@ export async function setUp(texts: readonly string[], options: Options = {}, gra
     now: () => world.clock.now,
     log: () => undefined,
   })
-  const { policySet } = getClusterPolicies({ policies }, cluster, nodeHash)
-  const hashes = formatUrlHashes({ policySet, selector: '', labelWebhooks: '' })
+  const hashes = await getUrlHashes({
+    policies: policies.filter((each) => granted?.includes(policyKey(each)) ?? true),
+  })
   return async (route: string, request: AdmissionRequest) => {
     const body = JSON.stringify({
       apiVersion: 'admission.k8s.io/v1',
