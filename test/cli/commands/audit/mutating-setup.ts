@@ -1,6 +1,5 @@
-import { applying, labelling, rewriting } from '#test/fakes/pod-mutations.ts'
+import { labelling, rewriting } from '#test/fakes/pod-mutations.ts'
 import { runningPod, storedMetadata } from '#test/fakes/running.ts'
-import { requireTeam } from '#test/fakes/validating.ts'
 import { type PushedImage, policyText } from '#test/fakes/world.ts'
 import { runs, startAudits } from './setup.ts'
 
@@ -28,8 +27,6 @@ export async function startMutatedAudits() {
     runningPod('web-1', [runs(image)], { owner: ['batch/v1', 'Job', 'web'], labels }),
   ]
 
-  const operated = (image: PushedImage, name = 'web-0', labels = {}) =>
-    runningPod(name, [runs(image)], { owner: ['example.com/v1', 'Database', 'web'], labels })
   const sidecar = await world.push('sidecar', ['release'])
   const injected = [
     job(signed),
@@ -37,38 +34,15 @@ export async function startMutatedAudits() {
   ]
 
   const verify = policyText(world.keys)
-  const team = requireTeam('team', ['pods'], {
-    spec: { autogen: { podControllers: { controllers: [] } } },
-  })
-  const JOBS = {
-    resourceRules: [
-      { apiGroups: ['batch'], apiVersions: ['v1'], operations: ['CREATE'], resources: ['jobs'] },
-    ],
-  }
-  const teamOfJobs = requireTeam('team', ['jobs'], { spec: { matchConstraints: JOBS } })
   const fix = rewriting(unsigned.tagged, signed.tagged)
   const spoil = rewriting(signed.tagged, unsigned.tagged)
   const spoilSidecar = rewriting(sidecar.tagged, unsigned.tagged)
-  const spoilReplicas = {
-    ...spoil,
-    spec: {
-      ...spoil.spec,
-      matchConditions: [{ name: 'role', expression: 'has(object.metadata.labels.replica)' }],
-    },
-  }
-  const addSidecar = ({ tagged }: PushedImage) =>
-    applying(
-      'add',
-      `Object{spec: Object.spec{containers: [Object.spec.containers{name: 'c1', image: '${tagged}'}]}}`,
-    )
   const verifyOnly = policyText(world.keys, {
     spec: `  matchImageReferences: [{glob: '${signed.reference}*'}]`,
   })
   const moveOut = rewriting(signed.reference, 'cache.example.com/app')
-  const addTeam = labelling('shop/add', 'team', "'a'")
   const broken = (spec = {}) =>
     labelling('broken', 'a', "object.metadata.labels.absent.matches('a+')", spec)
-  const onServices = applying('services', 'Object{}', {}, { resources: ['services'] })
 
   return {
     signed,
@@ -77,22 +51,14 @@ export async function startMutatedAudits() {
     cronJob,
     idle,
     running,
-    operated,
     sidecar,
     injected,
     verify,
-    team,
-    JOBS,
-    teamOfJobs,
     fix,
     spoil,
     spoilSidecar,
-    spoilReplicas,
-    addSidecar,
     verifyOnly,
     moveOut,
-    addTeam,
     broken,
-    onServices,
   }
 }

@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest'
-import { labelling, rewriting } from '#test/fakes/pod-mutations.ts'
+import { applying, labelling, rewriting } from '#test/fakes/pod-mutations.ts'
 import { runningPod } from '#test/fakes/running.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
 import { ownedPod, storedRun } from '#test/fakes/workloads.ts'
+import type { PushedImage } from '#test/fakes/world.ts'
 import { startMutatedAudits } from './mutating-setup.ts'
 import { runs, type Setup } from './setup.ts'
 
@@ -13,24 +14,42 @@ const {
   cronJob,
   idle,
   running,
-  operated,
   sidecar,
   injected,
   verify,
-  team,
-  JOBS,
-  teamOfJobs,
   fix,
   spoil,
   spoilSidecar,
-  spoilReplicas,
-  addSidecar,
   verifyOnly,
   moveOut,
-  addTeam,
   broken,
-  onServices,
 } = await startMutatedAudits()
+
+const operated = (image: PushedImage, name = 'web-0', labels = {}) =>
+  runningPod(name, [runs(image)], { owner: ['example.com/v1', 'Database', 'web'], labels })
+const team = requireTeam('team', ['pods'], {
+  spec: { autogen: { podControllers: { controllers: [] } } },
+})
+const JOBS = {
+  resourceRules: [
+    { apiGroups: ['batch'], apiVersions: ['v1'], operations: ['CREATE'], resources: ['jobs'] },
+  ],
+}
+const teamOfJobs = requireTeam('team', ['jobs'], { spec: { matchConstraints: JOBS } })
+const spoilReplicas = {
+  ...spoil,
+  spec: {
+    ...spoil.spec,
+    matchConditions: [{ name: 'role', expression: 'has(object.metadata.labels.replica)' }],
+  },
+}
+const addSidecar = ({ tagged }: PushedImage) =>
+  applying(
+    'add',
+    `Object{spec: Object.spec{containers: [Object.spec.containers{name: 'c1', image: '${tagged}'}]}}`,
+  )
+const addTeam = labelling('shop/add', 'team', "'a'")
+const onServices = applying('services', 'Object{}', {}, { resources: ['services'] })
 
 test.each<[string, object[], Setup, (string | number)[]]>([
   ['the next Pod is verified under its new name', idle(unsigned), { policies: [verify, fix] }, [0]],

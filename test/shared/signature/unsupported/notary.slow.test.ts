@@ -1,28 +1,9 @@
 import { expect, test } from 'vitest'
 import { mint } from '#test/fakes/pki.ts'
-import { attach, attestor, type Form, REJECTED, WITH_PLUGIN } from './notary-fixtures.ts'
-import {
-  leaf,
-  notSupported,
-  otherLeaf,
-  otherRoot,
-  root,
-  stage,
-  useRegistry,
-  validity,
-} from './setup.ts'
+import { attach, attestor, REJECTED, WITH_PLUGIN } from './notary-fixtures.ts'
+import { notSupported, otherLeaf, otherRoot, root, stage, useRegistry, validity } from './setup.ts'
 
 useRegistry()
-
-test.each<Form & { name: string; says: string }>([
-  { name: 'a manifest with two layers', says: 'exactly one layer', layers: (one) => [one, one] },
-])('$name is inconclusive only if its manifest names the CA', async ({ says, ...form }) => {
-  const image = await stage.image()
-  await attach(image, [otherLeaf, otherRoot], form)
-  expect(await stage.verify(image, attestor)).toMatchObject(REJECTED)
-  await attach(image, [leaf, root], form)
-  expect(await stage.verify(image, attestor)).toMatchObject(notSupported(says))
-})
 
 test.each([
   { name: 'a short key', options: { spec: 'RSA 1024' }, says: 'an RSA key of 1024 bits' },

@@ -55,6 +55,7 @@ test.each<Form & { name: string; says: string }>([
     says: 'the envelope is "application/pkcs7-signature"',
     layers: () => [{ mediaType: 'application/pkcs7-signature', bytes: Buffer.from('0...') }],
   },
+  { name: 'a manifest with two layers', says: 'exactly one layer', layers: (one) => [one, one] },
 ])('$name is inconclusive only if its manifest names the CA', async ({ says, ...form }) => {
   const image = await stage.image()
   await attach(image, [otherLeaf, otherRoot], form)

@@ -19,6 +19,7 @@ const long = (more: PolicyText = {}) =>
 
 describe('a URL has a short name', () => {
   test.each<[string, PolicyText[], Partial<WebhookOptions>, boolean]>([
+    ['for six', many(6), SHORT, true],
     ['not for five policies', many(5), SHORT, false],
     [
       'not for ValidatingPolicies whose names fit',

@@ -1,21 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
-import { findShortName } from '#shared/policy/url-short-name.ts'
-import type { WebhookOptions } from '#shared/tools/webhook/types.ts'
-import { compiled, type PolicyText, policyDocument } from './policies.ts'
-import { documents, isKnown, listUrls, many, name, SHORT } from './short-names-fixtures.ts'
-
-describe('a URL has a short name', () => {
-  test.each<[string, PolicyText[], Partial<WebhookOptions>, boolean]>([
-    ['for six', many(6), SHORT, true],
-  ])('%s', async (_, documents, options, isShort) => {
-    const { urls } = await listUrls(await compiled(...documents), options)
-    expect(new Set(urls.map((each) => findShortName(each) !== undefined))).toEqual(
-      new Set([isShort]),
-    )
-  })
-})
+import { type PolicyText, policyDocument } from './policies.ts'
+import { documents, isKnown, name } from './short-names-fixtures.ts'
 
 describe('a short name stays unknown', () => {
   test('unless its policies are there', async () => {

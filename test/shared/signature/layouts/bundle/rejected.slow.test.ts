@@ -8,7 +8,7 @@ import {
 import { OCI_MANIFEST, pushBlob, pushManifest, pushReferrer } from '#cli/emulators/publish/push.ts'
 import { BUNDLE_V03 } from '#shared/signature/layouts/bundle.ts'
 import { detailsOf } from '../../setup.ts'
-import { dsse, list, NOT_OURS, onlyAttested } from './rejected-fixtures.ts'
+import { dsse, list, NOT_OURS, onlyAttested, testRejections } from './rejected-fixtures.ts'
 import {
   attestor,
   type Bundle,
@@ -29,11 +29,7 @@ const OTHER = `sha256:${'b'.repeat(64)}`
 
 describe('a Sigstore bundle does not count when', () => {
   const base64 = 'DSSE payload is not strict base64'
-  test.each<{
-    name: string
-    bundle: (image: Image) => Promise<object>
-    detail: string | ((image: Image) => string)
-  }>([
+  testRejections([
     {
       name: 'its statement has no subject',
       bundle: statement({ subject: [] }),
@@ -134,20 +130,7 @@ describe('a Sigstore bundle does not count when', () => {
       bundle: async () => [],
       detail: 'bundle media type is nothing, expected versions 0.1 to 0.3',
     },
-  ])('$name', async ({ bundle, detail }) => {
-    const image = await stage.image()
-    const pushed = await push(stage, image, await bundle(image))
-    const verification = await stage.verify(image, attestor)
-    expect(verification.status).toBe('rejected')
-    expect(verification.candidates).toEqual([
-      {
-        source: 'bundle',
-        location: pushed.digest,
-        verified: false,
-        detail: typeof detail === 'function' ? detail(image) : detail,
-      },
-    ])
-  })
+  ])
 
   test('its bytes are not JSON', async () => {
     const image = await stage.image()

@@ -8,14 +8,13 @@ import {
 } from '#cli/emulators/publish/formats.ts'
 import { signImage } from '#cli/emulators/publish/sign.ts'
 import { derOf, detailsOf, keyPair } from '../../setup.ts'
-import { dsse, list, NOT_OURS, onlyAttested } from './rejected-fixtures.ts'
+import { dsse, list, NOT_OURS, onlyAttested, testRejections } from './rejected-fixtures.ts'
 import {
   attestor,
   type Bundle,
   bytesOf,
   fallback,
   hexOf,
-  type Image,
   message,
   OTHER_HEX,
   ours,
@@ -29,11 +28,7 @@ useRegistries()
 
 const theirs = localSigner(keyPair('P-256', 'theirs').privateKey)
 describe('a Sigstore bundle does not count when', () => {
-  test.each<{
-    name: string
-    bundle: (image: Image) => Promise<object>
-    detail: string | ((image: Image) => string)
-  }>([
+  testRejections([
     {
       name: 'another key made its DSSE signature',
       bundle: (image) => dsseBundle(image, theirs),
@@ -122,20 +117,7 @@ describe('a Sigstore bundle does not count when', () => {
       }),
       detail: NOT_OURS,
     },
-  ])('$name', async ({ bundle, detail }) => {
-    const image = await stage.image()
-    const pushed = await push(stage, image, await bundle(image))
-    const verification = await stage.verify(image, attestor)
-    expect(verification.status).toBe('rejected')
-    expect(verification.candidates).toEqual([
-      {
-        source: 'bundle',
-        location: pushed.digest,
-        verified: false,
-        detail: typeof detail === 'function' ? detail(image) : detail,
-      },
-    ])
-  })
+  ])
 
   test('the registry gives other bytes for its manifest or for its content', async () => {
     for (const on of ['manifests', 'blobs']) {

@@ -19,7 +19,6 @@ import { useHeldTimers } from '#test/fakes/timers.ts'
 import { toSpec } from '#test/fakes/workloads.ts'
 import { createWorld } from '#test/fakes/world.ts'
 import { Random } from '#test/generator/random.ts'
-import { IS_FULL } from '#test/runner/full.ts'
 import { listSeeds, scale } from '#test/runner/random.ts'
 import { createChain, DOWN, drawCluster, dropOpenWebhooks } from './invariant-cluster.ts'
 import { drawDocuments } from './invariant-draw.ts'
@@ -44,7 +43,7 @@ const MAPS = ['honest', 'stale', 'hostile'] as const
 const OUTAGES = ['none', 'mutate', 'registry', 'all'] as const
 
 /** How many Pods of each cluster are sent. */
-const PODS = IS_FULL ? 5 : 3
+const PODS = 5
 
 useHeldTimers((ms) => ms > 1000)
 afterAll(() => world.close())

@@ -13,7 +13,6 @@ import { storedNamespace } from '#test/fakes/running.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
 import { createWorld } from '#test/fakes/world.ts'
 import { Random } from '#test/generator/random.ts'
-import { IS_FULL } from '#test/runner/full.ts'
 import { listSeeds, scale } from '#test/runner/random.ts'
 import { createChain, DOWN, drawCluster } from './invariant-cluster.ts'
 import {
@@ -36,11 +35,6 @@ const LIMIT = { timeout: scale(180_000) }
 
 useHeldTimers((ms) => ms > 1000)
 afterAll(() => world.close())
-
-/** An ordinary run takes every other one of these cases, and a full run all. */
-function thinOut<T>(cases: T[]): T[] {
-  return cases.filter((_, at) => IS_FULL || at % 2 === 0)
-}
 
 /** Those with the most doubtful images come first. */
 function sortByDoubt(pods: readonly JsonObject[]): JsonObject[] {
@@ -92,7 +86,7 @@ const create = (object: JsonObject): Submission => ({ operation: 'CREATE', objec
 
 test('while the functions answer, the list changes no verdict and no image', LIMIT, async () => {
   const seen = { skipped: new Map<string, number>(), denied: 0, pinned: 0 }
-  const rare = thinOut(listRareDocuments(supply))
+  const rare = listRareDocuments(supply)
   for (const [at, seed] of listSeeds(rare.length + 12, rare.length + 1).entries()) {
     const random = new Random(seed)
     const { pods, list, deploy, play } = drawCluster(random, supply)

@@ -3,7 +3,9 @@ import { formatField } from '#shared/tools/scan/names.ts'
 import { deployment, object, pod, reported } from '../objects.ts'
 import { about, binding, policy, scanned, yamlOf } from '../scanned.ts'
 import { SERVER_MADE } from './rows.ts'
-import { actions, POD } from './verdicts-fixtures.ts'
+
+const POD = yamlOf(pod())
+const actions = (...validationActions: string[]) => binding('p', { validationActions })
 
 describe('policies judge the object that the API server makes', () => {
   test.each(SERVER_MADE)('$name', async ({ manifest, check, isAdmitted }) => {
@@ -15,6 +17,8 @@ describe('policies judge the object that the API server makes', () => {
 describe('verdicts', () => {
   const broken = 'object.spec.absent == 1'
   test.each([
+    ['a check that holds', 'pass', 0, [policy('p', 'true'), actions('Deny')]],
+    ['a false check under Deny', 'fail', 1, [policy('p', 'false'), actions('Deny')]],
     ['a false check under Warn', 'warn', 0, [policy('p', 'false'), actions('Warn')]],
     ['a false check under Audit', 'warn', 0, [policy('p', 'false'), actions('Audit')]],
     [

@@ -1,20 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { object } from '../objects.ts'
 import { policy, scanned, yamlOf } from '../scanned.ts'
-import { actions, POD } from './verdicts-fixtures.ts'
 
 describe('verdicts', () => {
-  test.each([
-    ['a check that holds', 'pass', 0, [policy('p', 'true'), actions('Deny')]],
-    ['a false check under Deny', 'fail', 1, [policy('p', 'false'), actions('Deny')]],
-  ])('%s is a %s, with exit code %i', async (_, verdict, exitCode, policies) => {
-    expect(await scanned(POD, policies)).toMatchObject({
-      exitCode,
-      objects: [{ verdict }],
-      counts: { [verdict]: 1 },
-    })
-  })
-
   test.each([
     ['a message', { stringData: { key: 'hunter2-hunter2' } }, "'found ' + object.data.key"],
     ['a decoding error', { data: { key: 73_104_955 } }, "'none'"],

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
 import { parse } from 'yaml'
-import { REPORT_FORMATS } from '#shared/tools/scan/reports/formats.ts'
-import { container, each, NO_LITERAL, object } from './excerpt-fixtures.ts'
-import { BROKEN, check, NO_PRIVILEGE, PRIVILEGED, pod, rendered, sample } from './samples.ts'
+import { container, each, expectHidden, NO_LITERAL, object } from './excerpt-fixtures.ts'
+import { check, NO_PRIVILEGE, PRIVILEGED, pod, rendered, sample } from './samples.ts'
 
 const WEB = pod('web', PRIVILEGED)
 test.each([
+  ['flow style', container('securityContext: {privileged: true}'), 'privileged: true'],
   ['CRLF and a byte order mark', `\ufeff${WEB.replaceAll('\n', '\r\n')}`, 'privileged: true'],
   ['CR alone', WEB.replaceAll('\n', '\r'), 'privileged: true'],
   ['JSON with tabs', JSON.stringify(parse(WEB), null, '\t'), '"privileged": true'],
@@ -65,20 +65,4 @@ test.each([
     container('workingDir: &a hunter2\nenv:\n- {name: A, value: *a}'),
     NO_LITERAL,
   ],
-])('no format shows %s', async (_, text, expression) => {
-  const scan = await sample(text, [check('p', expression, 'no', '*')])
-  expect(scan.report.exitCode).toBe(text === BROKEN ? 2 : 1)
-  for (const format of REPORT_FORMATS) {
-    expect(await rendered(format, scan, { detail: 'verbose' }), format).not.toContain('hunter2')
-  }
-})
-
-test.each([['no-folders', 'workingDir: hunter2']])(
-  'the policy %s shows "%s"',
-  async (name, shown) => {
-    const scan = await sample(container('workingDir: hunter2'), [
-      check(name, each('!has(c.workingDir)'), 'no'),
-    ])
-    expect(await rendered('text', scan)).toContain(shown)
-  },
-)
+])('no format shows %s', (_, text, expression) => expectHidden(text, expression))
