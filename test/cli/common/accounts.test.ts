@@ -1,5 +1,8 @@
 import { expect, test } from 'vitest'
+import { findFlaw } from '#cli/commands/verify/policy/pattern.ts'
 import { leavesAccountOpen, listChoices } from '#cli/common/identities/accounts.ts'
+import { explainMissingAnchor, explainWideIssuer } from '#cli/common/identities/mistakes.ts'
+import { GITHUB_ISSUER } from '#cli/common/sample-policies/init.ts'
 
 const PIPELINE = 'https://ci.example/acme/release'
 const ADDRESS = 'ci@acme.example'
@@ -22,4 +25,20 @@ test.each([
 ])("a pattern %s the issuer's other customers: %s, where the vendor is %s", (effect, pattern, identity) => {
   const isOpen = listChoices(pattern).some((choice) => leavesAccountOpen(choice, identity))
   expect(isOpen ? 'admits' : 'keeps out').toBe(effect)
+})
+
+// biome-ignore format: one row per line
+test.each([
+  ['any owner on GitHub', '^https://github.com/.*$', GITHUB_ISSUER, 'https://github.com/acme/shop/.github/workflows/a.yml@refs/heads/main'],
+  ['any mail domain', '^ci@.*$', 'https://accounts.google.com', ADDRESS],
+  ['a domain that looks alike', '^ci@eu.acme.example$', 'https://ci.example', 'ci@eu.acme.example'],
+  ['longer names', PIPELINE, 'https://ci.example', PIPELINE],
+])('no policy is printed for a pattern that matches %s', (_, pattern, issuer, identity) => {
+  const signed = { identity, issuer, hasRepository: false, hasOwnRoots: false }
+  expect(findFlaw(pattern, signed)).toContain('strangers')
+})
+
+test('a pattern for every issuer, and one without anchors, are mistakes', () => {
+  expect(explainWideIssuer('^https://.*$')).toContain('matches every issuer')
+  expect(explainMissingAnchor(PIPELINE)).toContain('trusts longer names')
 })

@@ -59,3 +59,10 @@ test.each([
   expect((await admit(podWith([built.tagged]))).denial).toBeUndefined()
   expect((await admit(podWith([unsigned.tagged]))).isAdmitted).toBe(false)
 })
+
+test('an exception does not let a signer vouch for a tag that nothing pins', async () => {
+  const shop = shopWith([BOTH], { validationConfigurations: { mutateDigest: false } })
+  const { admit } = await start(world, [shop, exception(['shop']), defaultDeny()])
+  expect((await admit(podWith([approved.pinned]))).denial).toBeUndefined()
+  expect((await admit(podWith([approved.tagged]))).denial).toMatch(/^Policy default-deny failed: /)
+})

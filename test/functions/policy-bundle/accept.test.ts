@@ -182,6 +182,22 @@ describe('a bundle is refused whose policies say otherwise than by this version'
   })
 })
 
+// biome-ignore format: one row per line
+test.each<[string, (payload: { audience: object; policies: object[] }) => object, RegExp]>([
+  ['is for another endpoint', ({ audience }) => ({ audience: { ...audience, endpoints: ['https://other.example.com'] } }), /this function is at/],
+  ['is for another cluster', ({ audience }) => ({ audience: { ...audience, clusters: ['staging'] } }), /not for prod/],
+  ['has expired', () => ({ expiresAt: new Date(NOW) }), /it expired/],
+  ['is from the future', () => ({ issuedAt: new Date(NOW + 3_600_000) }), /in the future/],
+  ['has another format', () => ({ format: 1000 }), /reads format/],
+  ['has a field that nobody knows', () => ({ unless: [] }), /unknown fields: unless/],
+  ['holds no policy', () => ({ policies: [] }), /contains no policies/],
+  ['holds a policy twice', ({ policies }) => ({ policies: [...policies, ...policies] }), /appears twice/],
+])('a bundle is refused that %s', async (_, change, message) => {
+  const valid = JSON.parse(fromUtf8(await payload([forbids('latest')], plain)))
+  const changed = utf8(JSON.stringify({ ...valid, ...change(valid) }))
+  expect(await refusal(acceptPayload(changed, plain, undefined, NOW))).toMatch(message)
+})
+
 describe('a valid bundle', () => {
   let bytes: Bytes
   beforeAll(async () => {

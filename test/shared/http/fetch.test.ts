@@ -99,6 +99,13 @@ describe("a failed call has its caller's code, and its cause as fields", () => {
       error: { code: 'CLUSTER_REFUSED', status: 307, reason: 'redirect' },
     },
     {
+      name: 'a redirect of a token request',
+      fetch: async (url) =>
+        url.endsWith('/moved') ? new Response() : Response.redirect(`https://${HOST}/moved`, 307),
+      request: { post: new URLSearchParams({ refresh_token: 'secret' }) },
+      error: { code: 'KMS_UNAVAILABLE', status: 307, reason: 'redirect' },
+    },
+    {
       name: 'a redirect to a private host',
       fetch: answer(302, { location: 'https://db.internal/' }),
       error: { code: 'HTTP_REFUSED', host: 'db.internal', reason: 'forbidden-address' },

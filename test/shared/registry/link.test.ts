@@ -1,5 +1,7 @@
 import { describe, expect, test } from 'vitest'
+import { OCI_INDEX } from '#shared/registry/manifest.ts'
 import { nextPage } from '#shared/registry/referrers.ts'
+import { client, never } from './setup.ts'
 
 const page = new URL('https://registry.example.com/v2/app/referrers/sha256:0')
 const next = 'https://registry.example.com/v2/app/referrers/sha256:0?n=2'
@@ -49,4 +51,18 @@ describe('the next page', () => {
     // A quadratic search would not end within the test's timeout.
     expect(nextPage(header, page)?.search).toBe(search)
   })
+})
+
+test('a list does not continue on another host, which would get the login', async () => {
+  const hosts = new Set<string>()
+  const headers = { 'content-type': OCI_INDEX, link: '<https://other.example.com/>; rel=next' }
+  const fetch = async (url: string) => {
+    hosts.add(new URL(url).host)
+    return Response.json({ schemaVersion: 2, manifests: [], tags: [] }, { headers })
+  }
+  const session = client([], { fetch }).session(never())
+  const app = { host: page.host, repository: 'app' }
+  await expect(session.referrers(app, `sha256:${'1'.repeat(64)}`)).rejects.toThrow('another origin')
+  await expect(session.tags(app)).rejects.toThrow('another host')
+  expect([...hosts]).toEqual([page.host])
 })

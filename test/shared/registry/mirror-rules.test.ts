@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { parseReference } from '#shared/image/reference.ts'
+import { Fallback } from '#shared/registry/mirrors/fallback.ts'
 import { createRouteFinder } from '#shared/registry/mirrors/rules.ts'
 import { toRepository } from '#shared/registry/resolve.ts'
 import { formatRepository } from '#shared/registry/types.ts'
@@ -24,4 +25,13 @@ test.each([
 ])('%s has the mirrors %j', (image, mirrors) => {
   const route = findRoute(toRepository(parseReference(image)))
   expect(route?.mirrors.map(formatRepository)).toEqual(mirrors)
+})
+
+test('with askOrigin: false, the origin is not asked for what the mirror fails to give', async () => {
+  const route = { ...findRoute({ host: 'ghcr.io', repository: 'app' })!, askOrigin: false }
+  const answer = new Fallback({ onFailure: () => undefined }).ask(route, {
+    atMirror: () => Promise.reject(new Error('down')),
+    atOrigin: async () => 'asked',
+  })
+  await expect(answer).rejects.toThrow('was not asked')
 })

@@ -47,18 +47,10 @@ describeVariants(['verify', 'deny'] as const)('under onMissing: %s', (onMissing)
     ['only the index is attested', [{}, {}], /failed: no provenance/, GOOD],
     ['a second image has the same platform', [GOOD, { architecture: 'amd64' }], /amd64" no. 2/],
     ['an entry names no platform', [GOOD, { members: { platform: undefined } }], /no provenance/],
-    ['no entry can run', [BUILDKIT], /failed: .*lists no platform/, GOOD],
-    ['an entry is an index', [{ ...GOOD, isNested: true }], /failed: .*lists another index/],
     [
       'an index is listed as an image',
       [{ ...GOOD, isNested: true, members: { mediaType: OCI_MANIFEST } }],
       /failed: .*lists another index/,
-    ],
-    [
-      'the index has a second list',
-      [GOOD],
-      /failed: .*unknown member/,
-      { members: { Manifests: [] } },
     ],
     ['there are too many platforms', Array(33).fill({}), /error: .*at most 32/],
   ])('%s', async (_, entries, expected, own) => {

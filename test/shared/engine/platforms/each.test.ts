@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { admit, podWith, said } from '#test/fakes/world.ts'
 import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
 import { useWorld, world } from '../attestations/setup.ts'
-import { type Entry, failOn, GOOD, perPlatform, pushIndex } from './setup.ts'
+import { BUILDKIT, type Entry, failOn, GOOD, perPlatform, pushIndex } from './setup.ts'
 
 useWorld()
 
@@ -18,6 +18,9 @@ test.each<[string, Entry[], Entry, RegExp]>([
     GOOD,
     /failed: no provenance \(platform "linux.arm64"\)/,
   ],
+  ['denies an index in which no entry can run', [BUILDKIT], GOOD, /failed: .*lists no platform/],
+  ['denies a nested index', [{ ...GOOD, isNested: true }], {}, /failed: .*lists another index/],
+  ['denies a second list', [GOOD], { members: { Manifests: [] } }, /failed: .*unknown member/],
 ])('a policy with countersign.dev/platforms %s', async (_, entries, own, expected) => {
   expect(await decide(await pushIndex(entries, own))).toMatch(expected)
 })

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import type { EnvelopeOptions } from '#test/fakes/notary.ts'
 import { mint, mintRoot, NOTARY_NAME } from '#test/fakes/pki.ts'
 import { intermediate, leaf, type Rules, root, verdict, verify } from './setup.ts'
 
@@ -74,4 +75,14 @@ test("with an untrusted chain is rejected before the chain's signatures are chec
     reason: detail,
     outcomes: [{ check: 'authenticity', action: 'enforce', passed: false, detail }],
   })
+})
+
+// biome-ignore format: one row per line
+test.each<[string, Partial<EnvelopeOptions>, RegExp]>([
+  ["an algorithm that is not its key's", { signed: { alg: 'ES384' } }, /^rejected: the algorithm is/],
+  ['an expiry that is not critical', { signed: { 'io.cncf.notary.expiry': { time: '2027-01-01T00:00:00Z' } } }, /^inconclusive: .*not marked critical/],
+  ['an unprotected algorithm in JWS', { header: { alg: 'ES256' } }, /^inconclusive: .*must be protected/],
+  ['an unprotected algorithm in COSE', { header: { alg: 'ES256' }, format: 'COSE' }, /^inconclusive: .*must be protected/],
+])('an envelope with %s is not verified', async (_, options, expected) => {
+  expect(verdict(await verify(options))).toMatch(expected)
 })

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { HOUR_MS } from '#shared/tools/fleet/verified-list/role.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
-import { AGE, useScannedProject } from './time-setup.ts'
+import { AGE, IS_RECENT, useScannedProject } from './time-setup.ts'
 
 const project = await useScannedProject()
 const { world, host, shop, defaultDeny, openCluster, pod, web, scannedPod } = project
@@ -22,9 +22,12 @@ test(
   },
 )
 
-test('with the time added twice, a scan passes and is not listed', async () => {
-  const documents = project.requiring(`(${AGE}) + (${AGE}) < duration('96h')`)
-  const { run, comeBack } = await openCluster([await scannedPod(1)]).deploy(documents)
+test.each([
+  ['with the time added twice', `(${AGE}) + (${AGE}) < duration('96h')`, 1],
+  ['if it gets too old before its entry expires', IS_RECENT, 40],
+])('%s, a scan passes and is not listed', async (_, check, hours) => {
+  const documents = project.requiring(check)
+  const { run, comeBack } = await openCluster([await scannedPod(hours)]).deploy(documents)
   expect([await run(), await comeBack()]).toEqual([[true], [false]])
 })
 
