@@ -13,6 +13,7 @@ import type { Deployment } from '#shared/deployment/deployment.ts'
 import { AdmissionError, type Diagnostic, toAdmissionError } from '#shared/errors.ts'
 import {
   type CompiledPolicy,
+  type LeftOutException,
   type LoadedPolicies,
   policyKey,
   type SkippedPolicy,
@@ -33,6 +34,7 @@ export interface DeploymentFiles {
   skipped: readonly SkippedPolicy[]
   /** The keys of the unexpired exceptions that the config leaves out. */
   ignoredExceptions: readonly string[]
+  leftOut: readonly LeftOutException[]
 }
 
 interface ReadOptions {
@@ -57,8 +59,13 @@ export async function readDeployment(
       (note) => notes.push(toDiagnostic(note)),
       options,
     )
-    const deployment = await withRelativeSources(files.deployment, path.dirname(configFile))
-    return { ...files, deployment, warnings: [...notes, ...files.warnings] }
+    const folder = path.dirname(configFile)
+    const deployment = await withRelativeSources(files.deployment, folder)
+    const leftOut = files.leftOut.map(({ policy, exception }) => ({
+      policy,
+      exception: withRelativeSource(exception, folder),
+    }))
+    return { ...files, deployment, leftOut, warnings: [...notes, ...files.warnings] }
   } catch (thrown) {
     if (!(thrown instanceof AdmissionError) || notes.length === 0) throw thrown
     const errors = [...thrown.errors, ...notes]
@@ -75,13 +82,9 @@ function withRelativeSources(
   { config, policies, background = [] }: Deployment,
   folder: string,
 ): Promise<Deployment> {
-  const fromFolder = <T extends { source: string }>(each: T): T => ({
-    ...each,
-    source: path.relative(folder, each.source).replaceAll(path.sep, '/'),
-  })
   const move = (policy: CompiledPolicy) => ({
-    ...fromFolder(policy),
-    exceptions: policy.exceptions.map(fromFolder),
+    ...withRelativeSource(policy, folder),
+    exceptions: policy.exceptions.map((each) => withRelativeSource(each, folder)),
   })
   const isNeeded = (policy: CompiledPolicy) =>
     config.clusters.some(
@@ -91,6 +94,10 @@ function withRelativeSources(
         policy.exceptions.some(({ name }) => cluster.exceptions?.includes(name)),
     )
   return hashDeployment(config, policies.map(move), background.filter(isNeeded).map(move))
+}
+
+function withRelativeSource<T extends { source: string }>(value: T, folder: string): T {
+  return { ...value, source: path.relative(folder, value.source).replaceAll(path.sep, '/') }
 }
 
 /** Prints a command's warnings about files on standard error, where they spoil no piped output. */
@@ -124,7 +131,7 @@ export async function loadDeployment(
   const deployment = await buildDeployment(config, loaded, configFile)
   const warnings = [...loaded.warnings.map(toDiagnostic), ...trust.notes()]
   const trustedRoots = (config.trust ?? []).map((entry) => resolveFrom(folder, entry.trustedRoot))
-  const { skipped = [], ignoredExceptions = [] } = loaded
+  const { skipped = [], ignoredExceptions = [], leftOut = [] } = loaded
   return {
     deployment,
     policies,
@@ -133,6 +140,7 @@ export async function loadDeployment(
     rootWarnings: rootWarnings(),
     skipped,
     ignoredExceptions,
+    leftOut,
   }
 }
 

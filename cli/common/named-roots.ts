@@ -1,6 +1,6 @@
-import { normalizeMirror, PUBLIC_GOOD } from '#cli/config/trust/mirror.ts'
 import type { Config } from '#shared/deployment/config.ts'
 import type { TrustSources } from '#shared/policy/compile/cosign.ts'
+import { normalizeMirror, PUBLIC_GOOD } from '#shared/signature/sigstore/mirror.ts'
 import type { NamedRoot } from '#shared/tools/fleet/signers/trust.ts'
 
 /** The root of the public-good instance and those of the config, whether or not a policy uses them. */

@@ -48,7 +48,7 @@ export async function readConfig(file: string, now: number = Date.now()): Promis
       ...checked,
       clusters,
       registries,
-      ...(policyBundle !== undefined && { policyBundle }),
+      ...(policyBundle && { policyBundle: { ...policyBundle, roots: trust.listRoots() } }),
     }
     // The file has the key `exceptions` even if that holds only `maxDays`, so advice must not add it.
     const withKey = exceptionLimit.maxExceptionDays !== undefined && { exceptions: {} }

@@ -14,7 +14,11 @@ export interface PolicySettings {
 }
 
 /** The options for loading policies under this config and its trusted roots. */
-export function getPolicyOptions(config: Config, trust: TrustStore, now: number): LoadOptions {
+export function getPolicyOptions(
+  config: Config,
+  trust: Pick<TrustStore, 'options'>,
+  now: number,
+): LoadOptions {
   const { region, endpoints, vault } = config.kms
   return {
     ...(region !== undefined && { kmsRegion: region }),

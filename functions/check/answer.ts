@@ -3,7 +3,7 @@ import { createKms, getFetch, type Platform } from '#functions/adapters/ports.ts
 import { withSecrets } from '#functions/adapters/variables.ts'
 import type { CreatePhase } from '#functions/middleware/check.ts'
 import type { ReviewContext } from '#functions/middleware/decision.ts'
-import { jsonReply, respond } from '#functions/middleware/http.ts'
+import { type Bindings, jsonReply, respond } from '#functions/middleware/http.ts'
 import {
   type CheckQuestion,
   formatCheckResults,
@@ -108,7 +108,15 @@ async function runCheck(
   const others = listOtherSigners(deployment.policies, used, call)
   const results = (await Promise.all([evaluatePod(used, others, create, check), ...tried])).flat()
   await close(deadline.signal)
-  return limit.isMet === false ? limited : [{ type: 'call', name: '', state: 'ok' }, ...results]
+  if (limit.isMet === false) return limited
+  return [{ type: 'call', name: '', state: 'ok' }, ...describeBundle(c.env), ...results]
+}
+
+/** Says whether the policies are from a bundle. The reason names policies and keys, so only `deploy` gets it. */
+function describeBundle({ sequence, isFallback, bundleError, trustedCaller }: Bindings): Result[] {
+  if (!isFallback) return sequence === undefined ? [] : [{ type: 'bundle', name: '', state: 'ok' }]
+  const { code = 'POLICY_BUNDLE_UNAVAILABLE', message } = bundleError ?? {}
+  return [{ type: 'bundle', name: '', state: 'error', code, ...(trustedCaller && { message }) }]
 }
 
 async function evaluatePod(

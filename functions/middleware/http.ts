@@ -47,6 +47,8 @@ export interface Bindings {
   refused?: AdmissionError | undefined
   /** Set if no policy bundle has been loaded, so that the embedded policies stand in for it. */
   isFallback?: boolean | undefined
+  /** Why the latest attempt to load a policy bundle has failed. */
+  bundleError?: AdmissionError | undefined
   /** The sequence of the policy bundle whose policies answer this request. */
   sequence?: number | undefined
   /** When that bundle expires, epoch milliseconds. */

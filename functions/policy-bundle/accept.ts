@@ -7,6 +7,7 @@ import { createPolicyIndex } from '#shared/policy/analysis/create-index.ts'
 import { loadRuntime, preparePolicy } from '#shared/policy/prepare.ts'
 import { type CompiledPolicy, getDraft, policyId, policyKey } from '#shared/policy/types.ts'
 import { resolveKeyReference } from '#shared/signature/keys/kms-reference.ts'
+import { applyConfig, type Built } from './config/apply.ts'
 import { refused } from './errors.ts'
 import { type Audience, getAudience, type PolicyPayload, readPayload } from './payload.ts'
 
@@ -33,36 +34,45 @@ export type BundleIdentity = Pick<Accepted, 'hash'> & { payload: Pick<PolicyPayl
  * future-dated, or contains a policy that cannot run here.
  *
  * @param now epoch milliseconds
+ * @param built the policies that were deployed with the config
  */
 export async function acceptPayload(
   bytes: Uint8Array,
   config: Config,
   inUse: BundleIdentity | undefined,
   now: number,
+  built: Built = { policies: [] },
 ): Promise<Accepted | undefined> {
   const payload = readPayload(bytes)
   const hash = toHex(await sha256(bytes))
   checkAudience(payload.audience, getAudience(config))
   const isInUse = !isNewer({ payload, hash }, inUse)
   checkTimes(payload, config, now)
-  return isInUse ? undefined : prepare(payload, hash, config)
+  return isInUse ? undefined : prepare(payload, hash, config, built)
 }
 
 /**
  * Like `acceptPayload`, for a payload that another process of this server has accepted. Its
  * validity period was checked then, and is not checked again, so that all processes agree.
  */
-export async function adoptPayload(bytes: Uint8Array, config: Config): Promise<Accepted> {
+export async function adoptPayload(bytes: Uint8Array, built: Deployment): Promise<Accepted> {
+  const { config } = built
   const payload = readPayload(bytes)
   checkAudience(payload.audience, getAudience(config))
-  return prepare(payload, toHex(await sha256(bytes)), config)
+  return prepare(payload, toHex(await sha256(bytes)), config, built)
 }
 
-async function prepare(payload: PolicyPayload, hash: string, config: Config): Promise<Accepted> {
-  const { pinned, policies } = payload
-  checkPolicies(config, policies)
+async function prepare(
+  payload: PolicyPayload,
+  hash: string,
+  config: Config,
+  built: Built,
+): Promise<Accepted> {
+  const { pinned } = payload
+  checkPolicies(config, payload.policies)
   const own = pinned === undefined ? config : { ...config, kms: { ...config.kms, pinned } }
-  const deployment = await toDeployment(own, payload)
+  const deployment = await toDeployment(own, payload, built)
+  const { policies } = deployment
   const checked = new Set<unknown>()
   for (const [index, policy] of policies.entries()) {
     if (index % BATCH === BATCH - 1) await yieldToEventLoop()
@@ -134,8 +144,11 @@ function checkPolicies(config: Config, policies: readonly CompiledPolicy[]): voi
     seen.add(name)
     for (const reference of getReferences(policy)) checkReference(reference, name, config)
     const { secrets: known = [], credentials } = config.registries
+    const ofSources = policy.attestors
+      .map(getDraft)
+      .flatMap((draft) => (draft.kind === 'notary' ? [] : (draft.source?.pullSecrets ?? [])))
     const unknown = [
-      ...(policy.credentials?.secrets ?? []).filter(
+      ...[...(policy.credentials?.secrets ?? []), ...ofSources].filter(
         (secret) => !known.some((each) => each.name === secret),
       ),
       ...(policy.credentials?.providers ?? []).filter(
@@ -169,11 +182,15 @@ function checkReference(reference: string, name: string, { kms }: Config): void 
 
 async function toDeployment(
   config: Config,
-  { policies, background }: PolicyPayload,
+  payload: PolicyPayload,
+  built: Built,
 ): Promise<Deployment> {
   try {
+    const { policies, background } = await applyConfig(payload, config, built)
     return await createDeployment(config, policies, background)
   } catch (thrown) {
+    // The check of a policy's shape does not look inside of its exceptions.
+    if (thrown instanceof TypeError) throw refused('it contains an invalid policy')
     if (!(thrown instanceof AdmissionError)) throw thrown
     throw refused(thrown.message)
   }

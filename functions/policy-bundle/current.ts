@@ -24,7 +24,8 @@ export function createPolicyReader(deployment: Deployment, platform: Platform): 
   const read = async (signal: AbortSignal) => {
     const fetched = await fetchBundle(policyBundle, undefined, { config, platform, signal })
     const payload = fetched.status === 'found' && (await openBundle(fetched.file, key, signal))
-    const accepted = payload && ((await acceptPayload(payload, config, newest, now())) ?? newest)
+    const accepted =
+      payload && ((await acceptPayload(payload, config, newest, now(), deployment)) ?? newest)
     if (!accepted) throw unavailable('there is no body')
     // Another run may have read a newer one meanwhile.
     if (isNewer(accepted, newest)) newest = accepted

@@ -3,7 +3,7 @@ import { expandEndpoint } from '#shared/deployment/endpoints.ts'
 import { type PackedPolicies, unpackPolicies } from '#shared/deployment/unpacking.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { decodeJson, isJsonObject, type JsonValue } from '#shared/json.ts'
-import type { CompiledPolicy } from '#shared/policy/types.ts'
+import type { CompiledPolicy, LeftOutException } from '#shared/policy/types.ts'
 import { refused } from './errors.ts'
 import { areCloudKeys, findShapeError } from './shape.ts'
 
@@ -39,6 +39,8 @@ export interface PolicyPayload {
   policies: readonly CompiledPolicy[]
   /** The policies that only an audit evaluates. */
   background?: readonly CompiledPolicy[]
+  /** The exceptions that the config of the bundle's signer did not attach. */
+  leftOut?: readonly LeftOutException[]
 }
 
 export function getAudience({
@@ -75,6 +77,7 @@ export function readPayload(bytes: Uint8Array): PolicyPayload {
     ...(pinned !== undefined && { pinned: readPinned(pinned) }),
     policies: readPolicies(policies, roots),
     ...(value.background !== undefined && { background: readBackground(value.background) }),
+    ...(value.leftOut !== undefined && { leftOut: readLeftOut(value.leftOut) }),
   }
 }
 
@@ -88,6 +91,7 @@ const MEMBERS = [
   'policies',
   'roots',
   'background',
+  'leftOut',
 ]
 
 function json(bytes: Uint8Array): { [key: string]: JsonValue } {
@@ -153,6 +157,14 @@ function readBackground(list: JsonValue): readonly CompiledPolicy[] {
   }
   // Every field was checked above.
   return list as unknown as CompiledPolicy[]
+}
+
+function readLeftOut(list: JsonValue): readonly LeftOutException[] {
+  const isEntry = (each: JsonValue) =>
+    isJsonObject(each) && typeof each.policy === 'string' && isJsonObject(each.exception)
+  if (!Array.isArray(list) || !list.every(isEntry)) throw refused('its leftOut is invalid')
+  // As with the exceptions of a policy, their expressions are checked when they are planned.
+  return list as unknown as LeftOutException[]
 }
 
 /** Unpacking precedes the shape check and throws TypeError on missing or malformed attestors. */

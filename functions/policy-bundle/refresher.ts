@@ -76,6 +76,8 @@ class PolicyRefresher implements RefreshableApp {
   readonly #now: () => number
   readonly #catchUp: CatchUp | undefined
   #inUse: InUse | undefined
+  /** Why the latest refresh has failed, if it has. */
+  #error: AdmissionError | undefined
   /** The time of the last successful refresh, or of the refresher's creation. */
   #confirmedAt: number
   readonly #schedule = new RefreshSchedule()
@@ -123,7 +125,7 @@ class PolicyRefresher implements RefreshableApp {
     const waitedMs = this.#now() - arrivedAt
     const isStrict = this.#settings.onUnavailable === 'deny'
     const isUnavailable = isBehind || (isStrict && this.#lacksPolicies(this.#now()))
-    const refused = isUnavailable ? policiesUnavailable() : undefined
+    const refused = isUnavailable ? policiesUnavailable(bindings, this.#error) : undefined
     // A refusal must not carry the policy set hash of an expired policy bundle.
     const app = refused === undefined ? this.#app() : this.#embedded
     const isFallback = app === this.#embedded
@@ -133,6 +135,7 @@ class PolicyRefresher implements RefreshableApp {
       waitedMs,
       refused,
       isFallback,
+      bundleError: this.#error,
       sequence,
       expiresAt,
     })
@@ -218,7 +221,7 @@ class PolicyRefresher implements RefreshableApp {
       `policy bundle ${sequence} of this server`,
       async (signal) => {
         const payload = await openBundle(utf8(file), this.#key, signal)
-        const accepted = await adoptPayload(payload, deployment.config)
+        const accepted = await adoptPayload(payload, deployment)
         return { accepted, app: build(accepted.deployment), etag: undefined }
       },
     )
@@ -233,9 +236,11 @@ class PolicyRefresher implements RefreshableApp {
     try {
       const found = await readInTime(signal, where, find)
       const isSwapped = found !== undefined && this.#swap(found)
+      this.#error = undefined
       return { kind: isSwapped ? 'swapped' : 'current', accepted: this.#inUse?.accepted }
     } catch (thrown) {
-      return toRefreshResult(asBundleError(thrown, where), this.#inUse?.accepted)
+      this.#error = asBundleError(thrown, where)
+      return toRefreshResult(this.#error, this.#inUse?.accepted)
     }
   }
 
@@ -251,7 +256,7 @@ class PolicyRefresher implements RefreshableApp {
       return undefined
     }
     const payload = await openBundle(fetched.file, this.#key, signal)
-    const accepted = await acceptPayload(payload, config, known?.accepted, this.#now())
+    const accepted = await acceptPayload(payload, config, known?.accepted, this.#now(), deployment)
     if (accepted === undefined) {
       // The same payload was uploaded again.
       if (known !== undefined) known.etag = fetched.etag
@@ -296,9 +301,11 @@ class PolicyRefresher implements RefreshableApp {
   }
 }
 
-function policiesUnavailable(): AdmissionError {
+/** Only the check of `deploy` is told why a bundle was refused, since that names policies and keys. */
+function policiesUnavailable({ trustedCaller }: Bindings, error?: AdmissionError): AdmissionError {
+  const isTold = trustedCaller && error?.code === 'POLICY_BUNDLE_REFUSED'
   return new AdmissionError(
     'POLICY_BUNDLE_UNAVAILABLE',
-    'the policies are not available; see the function log',
+    isTold ? error.message : 'the policies are not available; see the function log',
   )
 }

@@ -10,7 +10,7 @@ import type { RevocationMode } from '../signature/revocation/types.ts'
 /** The validated `countersign.yaml`. It only names secrets, so function bundles can embed it. */
 export interface Config {
   policies: string
-  /** This and `exceptions` are used only when policies are loaded. */
+  /** This is used only when policy files are loaded. */
   ignoreOtherKinds?: boolean
   exceptions?: ExceptionOptions
   /** What `deploy` does if the new version fails its check. `stop` when absent. */
@@ -390,6 +390,15 @@ export interface PolicyBundleConfig {
   maxAgeSeconds: number
   minSequence?: number
   onUnavailable: 'embedded' | 'deny'
+  /** The roots of `trust` and the packaged one, once read. They replace those in a bundle. */
+  roots?: readonly MirrorRoot[]
+}
+
+/** The trusted root of a mirror as JSON, and the SHA-256 hex of the TUF roots that it descends from. */
+export interface MirrorRoot {
+  mirror: string
+  text: string
+  rootHashes: readonly string[]
 }
 
 export type BundleSource =

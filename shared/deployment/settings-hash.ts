@@ -6,7 +6,7 @@ import type { ClusterConfig, Config } from './config.ts'
 /** The keys that `hashSettings` leaves out. Every other key is compared, a new one too. */
 const UNCOMPARED: ReadonlySet<string> = new Set([
   // These are covered by the policy set's hash and the mode, which the functions report too.
-  ...['policies', 'ignoreOtherKinds', 'exceptions', 'trust'],
+  ...['policies', 'ignoreOtherKinds', 'exceptions', 'trust', 'policyBundle.roots'],
   ...['clusters.policies', 'clusters.exceptions', 'clusters.mode'],
   // These tell commands how to reach a cluster, and what to write into it.
   ...[

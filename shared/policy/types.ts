@@ -276,7 +276,23 @@ export function mayApplyIn({ onlyIn }: CompiledException, namespace: string | un
 }
 
 /** An attestor of a policy: literal, or with fields that expressions compute. */
-export type PolicyAttestor = Attestor | UnresolvedAttestor
+export type PolicyAttestor = (Attestor | UnresolvedAttestor) & { fromConfig?: FromConfig }
+
+/**
+ * What the config has supplied to an attestor, so that a function can put its own config in that
+ * place. It is empty if the policy sets its own mode or root, and stored bundles may lack it. No
+ * hash of a policy or an attestor covers it.
+ */
+export interface FromConfig {
+  /** The attestor has the mode of `revocation.mode`. */
+  revocation?: true
+  /** The attestor has the trusted root of this mirror. */
+  mirror?: string
+  /** SHA-256 hex of the TUF root that the policy demands of that mirror. */
+  tufRoot?: string
+  /** The key to which the KMS reference was resolved, which the policy's hash covers. */
+  key?: string
+}
 
 /** An attestor whose keys, certificates or names are computed by expressions in each request. */
 export interface UnresolvedAttestor {
@@ -341,6 +357,15 @@ export interface LoadedPolicies {
   wideExceptions?: readonly WideException[]
   /** The keys of the unexpired exceptions that `exceptions.namespaces` leaves out, if there are any. */
   ignoredExceptions?: readonly string[]
+  /** What other settings for exceptions would attach, if anything. A policy bundle holds them too. */
+  leftOut?: readonly LeftOutException[]
+}
+
+/** An exception that `exceptions.namespaces` or `exceptions.crossNamespace` keeps from a policy. */
+export interface LeftOutException {
+  /** The `policyId`. */
+  policy: string
+  exception: CompiledException
 }
 
 export interface WideException {

@@ -4,6 +4,7 @@ import { fileReason } from '#cli/files/file-reason.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import type { Platform } from '#functions/adapters/ports.ts'
 import { acceptPayload } from '#functions/policy-bundle/accept.ts'
+import type { Built } from '#functions/policy-bundle/config/apply.ts'
 import { openBundle } from '#functions/policy-bundle/envelope.ts'
 import { createBundleKey } from '#functions/policy-bundle/key.ts'
 import { type PolicyPayload, readPayload } from '#functions/policy-bundle/payload.ts'
@@ -82,7 +83,12 @@ async function readAtMost(file: string, bytes: number): Promise<Uint8Array> {
 export async function verifyBundle(
   file: string,
   content: Uint8Array,
-  { config, platform, now }: { config: Config; platform: Platform; now: number },
+  {
+    config,
+    built,
+    platform,
+    now,
+  }: { config: Config; built?: Built; platform: Platform; now: number },
 ): Promise<PolicyBundleVerdict> {
   const { policyBundle } = config
   if (policyBundle === undefined) throw new TypeError('the config has no policyBundle')
@@ -91,7 +97,7 @@ export async function verifyBundle(
     const key = createBundleKey(policyBundle, config, platform)
     const payload = await openBundle(content, key, abortAfter(CHECK_MS))
     summary = await summarize({ file, content, payload, now })
-    const accepted = await acceptPayload(payload, config, undefined, now)
+    const accepted = await acceptPayload(payload, config, undefined, now, built)
     if (accepted === undefined) throw new TypeError('the bundle was not accepted')
     const { deployment } = accepted
     const sets = config.clusters.map((cluster) => [

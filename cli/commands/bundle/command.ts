@@ -71,6 +71,7 @@ async function make(io: Io, options: BundleOptions, now: number): Promise<ExitCo
   const {
     deployment: read,
     policies,
+    leftOut,
     warnings: ofFiles,
   } = await readDeployment(options.config, { checksMaxDays: true })
   const settings = getSettings(read.config, options.config)
@@ -79,7 +80,7 @@ async function make(io: Io, options: BundleOptions, now: number): Promise<ExitCo
   const deployment = pinKeys ? await withKeys(io, read, now) : read
   const warnings = [...ofFiles, ...(await checkDefaultDeny(deployment))]
   if (warnings.length > 0) io.err(`notes on ${policies}:\n${listWarnings(warnings)}`)
-  const text = await signBundle(createPayload(deployment, times), signer)
+  const text = await signBundle(createPayload(deployment, times, leftOut), signer)
   const context = { config: read.config, platform: createPlatform(io, read.config), now }
   const verdict = await verifyBundle(out, utf8(text), context)
   // Never write a policy bundle that the functions would refuse.
@@ -101,8 +102,13 @@ async function inspect(
 ): Promise<ExitCode> {
   const { config } = await readConfig(options.config)
   getSettings(config, options.config)
+  // Files that do not load must not keep anybody from inspecting a bundle.
+  const files = await readDeployment(options.config).catch((thrown: unknown) => {
+    if (!(thrown instanceof AdmissionError)) throw thrown
+  })
   const verdict = await getVerdict(options.inspect, {
     config,
+    ...(files && { built: files.deployment }),
     platform: createPlatform(io, config),
     now,
   })

@@ -11,7 +11,7 @@ import { packSimilarPolicies } from '#shared/deployment/packing.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { type JsonValue, stringifyJson } from '#shared/json.ts'
 import { MAX_POLICY_BUNDLE_POLICIES } from '#shared/limits/policy-bundle.ts'
-import { policyKeys } from '#shared/policy/types.ts'
+import { type LeftOutException, policyKeys } from '#shared/policy/types.ts'
 import { preAuthenticationEncoding } from '#shared/signature/dsse.ts'
 import { resolveKeyReference, resolveKmsKey } from '#shared/signature/keys/kms-reference.ts'
 
@@ -36,6 +36,7 @@ export interface BundleSigner {
 export function createPayload(
   { config, policies, background }: Deployment,
   { sequence, issuedAt, expiresAt }: BundleTimes,
+  leftOut: readonly LeftOutException[] = [],
 ): Bytes {
   const count = policyKeys(policies).length
   if (count > MAX_POLICY_BUNDLE_POLICIES) {
@@ -53,6 +54,7 @@ export function createPayload(
     ...(pinned !== undefined && { pinned }),
     ...packSimilarPolicies(policies),
     ...(background !== undefined && { background }),
+    ...(leftOut.length > 0 && { leftOut }),
   }
   // JSON by construction; interfaces just have no index signature.
   return utf8(stringifyJson(payload as unknown as JsonValue))

@@ -15,7 +15,6 @@ import {
   type RepositoryState,
   readState,
 } from '#cli/config/trust/metadata.ts'
-import { PUBLIC_GOOD } from '#cli/config/trust/mirror.ts'
 import { type Refreshed, refresh } from '#cli/config/trust/refresh.ts'
 import { loadPublicGoodSeed, TRUSTED_ROOT } from '#cli/config/trust/seed.ts'
 import { getRootWarnings } from '#cli/config/trust/store.ts'
@@ -23,6 +22,7 @@ import { readBytesIfThere } from '#cli/files/read.ts'
 import { writeWhole } from '#cli/files/write.ts'
 import { equal } from '#shared/bytes.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
+import { PUBLIC_GOOD } from '#shared/signature/sigstore/mirror.ts'
 import { loadTrustedRoots } from '#shared/signature/sigstore/trusted-root.ts'
 import { addToConfig, getTargets, isSameFile, type Target, type TargetOptions } from './targets.ts'
 import { formatTrustReport, type TrustReport } from './text.ts'

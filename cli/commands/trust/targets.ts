@@ -5,13 +5,13 @@ import { saveConfig } from '#cli/config/edit.ts'
 import { checkConfig } from '#cli/config/files.ts'
 import { readPolicyFolder } from '#cli/config/policy-files.ts'
 import { getPolicyOptions } from '#cli/config/policy-settings.ts'
-import { checkMirror, normalizeMirror, PUBLIC_GOOD } from '#cli/config/trust/mirror.ts'
 import { loadPublicGoodSeed, TRUSTED_ROOT } from '#cli/config/trust/seed.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
 import { readYaml } from '#cli/files/yaml.ts'
 import { fromUtf8 } from '#shared/bytes.ts'
 import type { Config } from '#shared/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
+import { checkMirror, normalizeMirror, PUBLIC_GOOD } from '#shared/signature/sigstore/mirror.ts'
 
 export interface TargetOptions {
   config?: string
@@ -84,11 +84,7 @@ async function usesPublicGood(config: Config, folder: string): Promise<boolean> 
   try {
     // Every file counts, so that a folder which is refused for now still gets its root.
     const { files } = await readPolicyFolder(resolveFrom(folder, config.policies))
-    await compileFiles(
-      files,
-      [],
-      getPolicyOptions(config, { options, notes: () => [] }, Date.now()),
-    )
+    await compileFiles(files, [], getPolicyOptions(config, { options }, Date.now()))
   } catch (thrown) {
     // Policies that cannot be read are reported by `lint`, and must not hold up a refresh.
     if (!(thrown instanceof AdmissionError)) throw thrown

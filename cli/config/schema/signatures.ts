@@ -1,5 +1,5 @@
 import * as z from 'zod'
-import { isMirror, normalizeMirror } from '../trust/mirror.ts'
+import { isMirror, normalizeMirror } from '#shared/signature/sigstore/mirror.ts'
 import { checkList, file, formatted, HOST, type Issue, set } from './values.ts'
 
 const MIRROR = formatted(

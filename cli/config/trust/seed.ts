@@ -2,7 +2,7 @@ import seeds from '@sigstore/tuf/seeds.json' with { type: 'json' }
 import { type Bytes, fromBase64 } from '#shared/bytes.ts'
 import { fieldAt } from '#shared/json/fields.ts'
 import type { JsonValue } from '#shared/json.ts'
-import { PUBLIC_GOOD } from './mirror.ts'
+import { PUBLIC_GOOD } from '#shared/signature/sigstore/mirror.ts'
 
 /** The target of a Sigstore TUF repository that holds its trusted root. */
 export const TRUSTED_ROOT = 'trusted_root.json'

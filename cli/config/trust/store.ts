@@ -2,10 +2,11 @@ import { createHash } from 'node:crypto'
 import { readFile, stat } from 'node:fs/promises'
 import { resolveFrom } from '#cli/files/resolve.ts'
 import { type Bytes, fromUtf8 } from '#shared/bytes.ts'
-import type { TrustEntry } from '#shared/deployment/config.ts'
+import type { MirrorRoot, TrustEntry } from '#shared/deployment/config.ts'
 import { AdmissionError, type Diagnostic, toAdmissionError } from '#shared/errors.ts'
 import { MAX_TRUSTED_ROOT_BYTES } from '#shared/limits/signature.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
+import { normalizeMirror, PUBLIC_GOOD } from '#shared/signature/sigstore/mirror.ts'
 import { loadTrustedRoots } from '#shared/signature/sigstore/trusted-root.ts'
 import { describeExpired, describeExpiring, listAuthoritiesByRoot } from './authorities.ts'
 import {
@@ -15,7 +16,6 @@ import {
   type RepositoryState,
   readState,
 } from './metadata.ts'
-import { normalizeMirror, PUBLIC_GOOD } from './mirror.ts'
 import { EARLIER_ROOT_HASH, loadPublicGoodSeed } from './seed.ts'
 
 /** The trusted roots that policies may name by their mirror. */
@@ -24,6 +24,8 @@ export interface TrustStore {
   options: Required<Pick<LoadOptions, 'trustedRoot' | 'tufRootHashes'>>
   /** Warnings about the roots that policies have used so far. */
   notes(): Diagnostic[]
+  /** Every root that a policy could use. */
+  listRoots(): MirrorRoot[]
 }
 
 interface Entry {
@@ -73,6 +75,10 @@ function createStore(known: ReadonlyMap<string, Entry>, now: number): TrustStore
       tufRootHashes: (mirror) => find(mirror)?.rootHashes,
     },
     notes: () => [...used.values()].flatMap(({ notes }) => notes),
+    listRoots: () =>
+      [...new Map([[PUBLIC_GOOD, seedEntry(now)], ...known])].map(
+        ([mirror, { text, rootHashes }]) => ({ mirror, text, rootHashes }),
+      ),
   }
 }
 

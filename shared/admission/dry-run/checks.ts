@@ -28,7 +28,7 @@ export function parseCheckQuestion(text: string): CheckQuestion {
   return { pod, namespaceLabels, keys: value.keys === true }
 }
 
-const TYPES = ['call', 'policy', 'key', 'seal', 'secret'] as const
+const TYPES = ['call', 'policy', 'key', 'seal', 'secret', 'bundle'] as const
 const STATES = ['ok', 'rejected', 'error', 'exempt', 'withheld', 'limited'] as const
 const DETAILS = ['attestor', 'code', 'host', 'cause', 'effect', 'fingerprint'] as const
 

@@ -11,15 +11,27 @@ import {
   hasSigningProfiles,
 } from '../../signature/notary/attestor.ts'
 import type { RevocationMode } from '../../signature/revocation/types.ts'
+import { normalizeMirror } from '../../signature/sigstore/mirror.ts'
 import type { AttestorDraft } from '../../signature/types.ts'
 import { attestorSources } from '../document/attestor-expressions.ts'
-import type { AttestorFields, NotaryFields } from '../document/attestors.ts'
+import { type AttestorFields, isGiven, type NotaryFields } from '../document/attestors.ts'
 import { checkSecrets } from '../document/credentials.ts'
 import type { LoadOptions } from '../document/options.ts'
 import type { PolicySpec } from '../document/schema.ts'
 import { type Diagnostics, formatPath, type Path } from '../document/shape.ts'
-import { type AttestorExpression, getDraft, type PolicyAttestor } from '../types.ts'
-import { type CosignDraft, checkedCosign, cosignDraft, FieldDiagnostic } from './cosign.ts'
+import {
+  type AttestorExpression,
+  type FromConfig,
+  getDraft,
+  type PolicyAttestor,
+} from '../types.ts'
+import {
+  type CosignDraft,
+  checkedCosign,
+  cosignDraft,
+  FieldDiagnostic,
+  hashTufRoot,
+} from './cosign.ts'
 
 /** Part of every policy hash. Increment it when the meaning of an unchanged document changes. */
 const POLICY_HASH_VERSION = 1
@@ -53,7 +65,9 @@ export async function compileAttestors(
     const where = [...path, 'attestors', index]
     checkPullSecrets(fields, where, options, errors)
     try {
-      attestors.push(await attestorOf(fields, where, context, options))
+      const attestor = await attestorOf(fields, where, context, options)
+      const fromConfig = await describeFromConfig(fields, getDraft(attestor), context, options)
+      attestors.push({ ...attestor, ...(fromConfig && { fromConfig }) })
     } catch (error) {
       if (!(error instanceof AdmissionError)) throw error
       const code = error.code === 'POLICY_UNSUPPORTED' ? error.code : 'POLICY_INVALID'
@@ -126,6 +140,23 @@ async function attestorOf(
     sources: sources.map(({ at, source }) => [formatPath(at), source]),
   })
   return { kind: 'unresolved', name: draft.name, draft, expressions, hash }
+}
+
+/** Returns undefined if the attestor has nothing that a config could supply. */
+async function describeFromConfig(
+  fields: AttestorFields,
+  draft: AttestorDraft,
+  { revocation }: AttestorContext,
+  options: LoadOptions,
+): Promise<FromConfig | undefined> {
+  if (draft.kind === 'notary')
+    return revocation === undefined && !hasSigningProfiles(draft) ? { revocation: true } : {}
+  const { key: { kms } = {}, tuf, trustedRoot } = 'cosign' in fields ? fields.cosign : {}
+  const key = kms === undefined ? undefined : { key: JSON.stringify(resolveKey(kms, options)) }
+  if (draft.trust?.root === undefined) return key
+  if (isGiven(trustedRoot)) return { ...key }
+  const tufRoot = await hashTufRoot(tuf)
+  return { ...key, mirror: normalizeMirror(tuf?.mirror), ...(tufRoot && { tufRoot }) }
 }
 
 type NotaryDraft = Extract<AttestorDraft, { kind: 'notary' }>

@@ -242,17 +242,24 @@ function missingOf({ key, keyless, certificate, ctlog = {} }: CosignSpec): strin
  * verified against that root when it was refreshed.
  */
 async function checkTufRoot(tuf: CosignSpec['tuf'], sources: TrustSources): Promise<void> {
-  const data = tuf?.root?.data
-  if (data === undefined) return
-  const bytes = fromBase64(data.replace(/\s/g, ''))
-  if (bytes === undefined) throw invalid('not base64')
+  const hash = await hashTufRoot(tuf)
+  if (hash === undefined) return
   const known = sources.tufRootHashes?.(tuf?.mirror) ?? []
-  if (known.includes(toHex(await sha256(bytes)))) return
+  if (known.includes(hash)) return
   throw invalid(
     known.length === 0
       ? 'no TUF root of this mirror is in the config; run countersign trust'
       : 'the saved trusted root of this mirror was fetched with a different TUF root',
   )
+}
+
+/** SHA-256 hex of `tuf.root.data`, if the policy has that. */
+export async function hashTufRoot(tuf: CosignSpec['tuf']): Promise<string | undefined> {
+  const data = tuf?.root?.data
+  if (data === undefined) return undefined
+  const bytes = fromBase64(data.replace(/\s/g, ''))
+  if (bytes === undefined) throw invalid('not base64')
+  return toHex(await sha256(bytes))
 }
 
 /**

@@ -1,10 +1,14 @@
 import { takeName } from '../../take-name.ts'
+import {
+  fitsCentral,
+  isAllowedNamespace,
+  listLimits,
+  type WideScope,
+} from '../analysis/exception-scope.ts'
 import { isPolicyKind } from '../document/kinds.ts'
-import { isNamespace } from '../document/names.ts'
 import type { LoadOptions } from '../document/options.ts'
+import { isNamespace } from '../names.ts'
 import { type ExceptionOptions, isNamespacedKind } from '../types.ts'
-import { fitsCentral, listLimits, type WideScope } from './exception-scope.ts'
-import { isAllowedNamespace } from './exception-targets.ts'
 import type { LoadedException } from './exceptions.ts'
 
 const NOT_A_NAMESPACE = 'request.kind.kind != "Namespace"'

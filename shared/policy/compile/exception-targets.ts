@@ -1,30 +1,23 @@
 import { sha256, toHex, utf8 } from '../../bytes.ts'
+import {
+  isAttached,
+  type NamedPolicy,
+  type PolicyRef,
+  reaches,
+} from '../analysis/exception-scope.ts'
 import { isPolicyKind } from '../document/kinds.ts'
 import type { Diagnostics, Path } from '../document/shape.ts'
 import { addNote } from '../document/shape.ts'
 import {
+  type CompiledException,
   type CompiledPolicy,
   type ExceptionOptions,
   isImagePolicy,
-  type PolicyKind,
+  type LeftOutException,
+  policyId,
 } from '../types.ts'
-import type { LoadedException, PolicyRef } from './exceptions.ts'
+import type { LoadedException } from './exceptions.ts'
 import { addFieldNotes } from './field-notes.ts'
-
-/** The identity of a policy document, valid or not. */
-export interface NamedPolicy {
-  kind: PolicyKind
-  name: string
-  namespace?: string
-}
-
-/** True if the config accepts exceptions from this namespace. */
-export function isAllowedNamespace(
-  namespace: string,
-  { namespaces = ['*'], central }: ExceptionOptions,
-): boolean {
-  return namespace === central || namespaces.includes('*') || namespaces.includes(namespace)
-}
 
 /**
  * Attaches the exceptions that apply to a policy, sorted by name. They become part of its hash,
@@ -36,30 +29,50 @@ export async function withExceptions(
   options: ExceptionOptions,
 ): Promise<CompiledPolicy> {
   const reaching = exceptions
-    .filter(({ refs, namespace }) => refs.some((ref) => reaches(ref, namespace, policy, options)))
+    .filter((each) => isAttached(each, policy, options))
     .sort((a, b) => (a.exception.name < b.exception.name ? -1 : 1))
   if (reaching.length === 0) return policy
-  const attached = reaching.map(({ exception, forValidating = exception }) =>
-    isImagePolicy(policy) ? exception : forValidating,
-  )
+  const attached = reaching.map((each) => getFormFor(policy, each))
   const priorities = attached.flatMap(({ name, priority }) => (priority ? [[name, priority]] : []))
   const content = [policy.hash, ...reaching.map((each) => each.content), ...priorities]
   const hash = toHex(await sha256(utf8(JSON.stringify(content))))
   return { ...policy, hash, exceptions: attached }
 }
 
+function getFormFor(
+  policy: CompiledPolicy,
+  { exception, forValidating = exception }: LoadedException,
+): CompiledException {
+  return isImagePolicy(policy) ? exception : forValidating
+}
+
+/** Lists the exceptions that name a policy, and that only the config keeps from it. */
+export function listLeftOut(
+  policy: CompiledPolicy,
+  exceptions: readonly LoadedException[],
+  options: ExceptionOptions,
+): LeftOutException[] {
+  if (policy.autogen !== undefined) return []
+  return exceptions
+    .filter((each) => isAttached(each, policy, { crossNamespace: true }))
+    .filter((each) => !isAttached(each, policy, options))
+    .map((each) => ({ policy: policyId(policy), exception: getFormFor(policy, each) }))
+}
+
 /**
- * Matches a reference by kind, name and namespace. Kyverno ignores the namespace, so that anyone
- * who can create an exception there can bypass the policies of every namespace.
+ * Marks an exception that stays in these namespaces, so that no other request evaluates it. An error
+ * in its conditions would otherwise be an error of a ValidatingPolicy in every namespace.
  */
-export function reaches(
-  ref: PolicyRef,
-  namespace: string,
-  policy: NamedPolicy,
-  { crossNamespace = false }: ExceptionOptions,
-): boolean {
-  if (ref.kind !== policy.kind || ref.name !== policy.name) return false
-  return policy.namespace === undefined || policy.namespace === namespace || crossNamespace
+export function confine(
+  loaded: LoadedException,
+  onlyIn: string | readonly string[],
+): LoadedException {
+  const { exception, forValidating } = loaded
+  return {
+    ...loaded,
+    exception: { ...exception, onlyIn },
+    ...(forValidating && { forValidating: { ...forValidating, onlyIn } }),
+  }
 }
 
 /** Warns of each `policyRefs` entry that matches no policy. `path` is the exception's. */

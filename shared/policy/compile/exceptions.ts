@@ -1,5 +1,6 @@
 import type { CheckedExpression } from '../../cel/types.ts'
 import { canonicalJson, isRecord, type JsonValue } from '../../json.ts'
+import type { PlacedException, PolicyRef } from '../analysis/exception-scope.ts'
 import { type ExceptionSpec, exceptionDocument } from '../document/exception.ts'
 import { isPolicyKind } from '../document/kinds.ts'
 import type { LoadOptions } from '../document/options.ts'
@@ -12,22 +13,13 @@ import { compileExpressions } from './expressions.ts'
 import { addExceptionImageNotes } from './match-notes.ts'
 
 /** A compiled exception and its policy references, before it is attached to policies. */
-export interface LoadedException {
-  exception: CompiledException
+export interface LoadedException extends PlacedException {
   /** The same for ValidatingPolicies and MutatingPolicies, whose CEL differs; absent if it names none. */
   forValidating?: CompiledException
-  namespace: string
-  refs: readonly PolicyRef[]
   /** Canonical JSON of name and spec. Part of the hash of each policy it is attached to. */
   content: string
   /** An expired exception gets no other notes. It stays attached, so that a denial can name it. */
   hasExpired: boolean
-}
-
-/** A policy as an exception names it. */
-export interface PolicyRef {
-  kind: string
-  name: string
 }
 
 /**

@@ -1,4 +1,14 @@
 import type { JsonObject } from '../../json.ts'
+import {
+  chooseCentral,
+  findOnlyIn,
+  findWideScope,
+  fitsCentral,
+  isAllowedNamespace,
+  isListedAsWide,
+  listLimits,
+  type NamedPolicy,
+} from '../analysis/exception-scope.ts'
 import { describeSkipped, readKind } from '../document/kinds.ts'
 import { nameOf } from '../document/metadata.ts'
 import type { LoadOptions, PolicyFile } from '../document/options.ts'
@@ -37,18 +47,10 @@ import { isDefinition, needsDefinition, withSchemas } from './definitions.ts'
 import { describeWideScope, type ExceptionProject } from './exception-advice.ts'
 import { checkExpiry, type ExceptionLimit } from './exception-limit.ts'
 import {
-  chooseCentral,
-  confine,
-  findWideScope,
-  fitsCentral,
-  isListedAsWide,
-  listLimits,
-} from './exception-scope.ts'
-import {
   addExceptionFieldNotes,
   addTargetNotes,
-  isAllowedNamespace,
-  type NamedPolicy,
+  confine,
+  listLeftOut,
   withExceptions,
 } from './exception-targets.ts'
 import { type LoadedException, loadException } from './exceptions.ts'
@@ -121,6 +123,8 @@ class Loader {
     // A policy that failed to load may close the gap that a warning would name.
     const isComplete = !this.#hasUnreadDocument && !this.#hasInvalidPolicy
     if (isComplete) for (const policy of policies) this.#addCoverageNotes(policy, policies)
+    const found = [...loaded, ...this.#ignored]
+    const leftOut = all.flatMap((policy) => listLeftOut(policy, found, exceptions))
     return {
       policies,
       background: all.filter(({ admission }) => admission === false),
@@ -129,6 +133,7 @@ class Loader {
       ...(this.#skipped.length > 0 && { skipped: this.#skipped }),
       ...(this.#wide.length > 0 && { wideExceptions: this.#wide }),
       ...(project.ignored.length > 0 && { ignoredExceptions: project.ignored }),
+      ...(leftOut.length > 0 && { leftOut }),
     }
   }
 
@@ -294,11 +299,10 @@ class Loader {
     const { hasAnyReach } = exceptions
     const { namespace } = exception
     const scope = findWideScope(exception, this.#policies, exceptions)
-    if (scope === undefined) return hasAnyReach ? exception : confine(exception, [namespace])
+    const onlyIn = hasAnyReach && !scope ? undefined : findOnlyIn(exception, scope, exceptions)
+    if (onlyIn !== undefined) return confine(exception, onlyIn)
+    if (scope === undefined || exception.hasExpired) return exception
     const isCentral = namespace === project.central && fitsCentral(exception, scope)
-    if (isCentral && exceptions.central !== undefined)
-      return confine(exception, listLimits(exception) ?? [])
-    if (exception.hasExpired) return exception
     const key = exception.exception.name
     if (isListedAsWide(exception, exceptions)) {
       this.#wide.push({ key })

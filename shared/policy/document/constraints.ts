@@ -1,6 +1,6 @@
 import { isRecord } from '../../json.ts'
+import { isLabelValue, isQualifiedName } from '../names.ts'
 import { named } from './metadata.ts'
-import { isLabelValue, isQualifiedName } from './names.ts'
 import {
   defaulted,
   isSet,

@@ -1,6 +1,6 @@
 import { isRecord } from '../../json.ts'
+import { isNamespace, isSubdomain } from '../names.ts'
 import { SHORT_NAME_SUFFIX, URL_HASH_SUFFIX } from '../types.ts'
-import { isNamespace, isSubdomain } from './names.ts'
 import type { LoadOptions } from './options.ts'
 import {
   anything,

@@ -10,7 +10,10 @@ export interface PolicyFile {
   text: string
 }
 
-/** Settings from the operator's config that affect how policies load. */
+/**
+ * Settings from the operator's config that affect how policies load. A function has to apply one
+ * that changes a compiled policy to its policy bundle too, in `functions/policy-bundle/config/`.
+ */
 export interface LoadOptions {
   /** Region of `awskms://` references that name none. */
   kmsRegion?: string

@@ -1,6 +1,7 @@
 import { isRecord } from '../../json.ts'
 import { MAX_MATCH_CONDITIONS } from '../../limits/webhook.ts'
 import { compileGlob } from '../glob.ts'
+import { isIdentifier, isQualifiedName } from '../names.ts'
 import {
   type ClusterScope,
   getClusterScope,
@@ -14,7 +15,6 @@ import { MISSING_CONSTRAINTS, matchConstraints } from './constraints.ts'
 import { credentials } from './credentials.ts'
 import { clusterMetadata, named, namespacedMetadata } from './metadata.ts'
 import { MUTATION_FIELDS, MUTATION_SETTINGS } from './mutations.ts'
-import { isIdentifier, isQualifiedName } from './names.ts'
 import type { LoadOptions } from './options.ts'
 import {
   anything,

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
-import { readConfig } from '#cli/config/files.ts'
+import { readDeployment } from '#cli/common/deployment.ts'
 import { type KmsEmulator, startKms } from '#cli/emulators/kms/server.ts'
 import { adoptPayload } from '#functions/policy-bundle/accept.ts'
 import { policyKeys } from '#shared/policy/types.ts'
@@ -85,8 +85,8 @@ describe('bundle', () => {
     })
     expect(JSON.parse((await make('--output', 'json')).out).policies).toEqual(['tags'])
     const { payload } = JSON.parse(await readFile(at('out/prod.json'), 'utf8'))
-    const { config } = await readConfig(at('countersign.yaml'))
-    const { deployment } = await adoptPayload(Buffer.from(payload, 'base64'), config)
+    const built = await readDeployment(at('countersign.yaml'))
+    const { deployment } = await adoptPayload(Buffer.from(payload, 'base64'), built.deployment)
     expect(policyKeys(deployment.background ?? [])).toEqual(carried)
   })
 

@@ -15,7 +15,7 @@ import {
   work,
   writeFiles,
 } from '../harness/workspace.mjs'
-import { FIRST, ofFirstRelease, SECOND_PORT } from './projects.mjs'
+import { FIRST, ofFirstRelease, SECOND_PORT, toLoading } from './projects.mjs'
 
 const onHost = createPod('web', { hostNetwork: true })
 const { template } = createDeployment(onHost).spec
@@ -148,9 +148,12 @@ function readResponse({ review: { response } }) {
   }
 }
 
+/** The deployed config decides whether an exception of the bundle may leave its namespace. */
+const FOLLOWS_FIRST = toLoading('0.1.0/config/follow.yaml', ['shop/legacy-builds'])
+
 export const BUNDLES = {
   rows: [
-    ['0.1.0', 'bundle/follow.json', '0.1.0/config/follow.yaml', 28001, FIRST],
+    ['0.1.0', 'bundle/follow.json', FOLLOWS_FIRST, 28001, FIRST],
     ['0.2.0', 'in/server/bundle.json', '0.2.0/server/countersign.yaml', SECOND_PORT],
     // The registry serves this one.
     ['0.3.0', 'in/bundle/policies.json', 'bundle/countersign.yaml'],

@@ -37,11 +37,11 @@ export const WIDE_EXCEPTIONS = {
   'bundle/published.yaml': ['shop/node-agent', 'shop/gateway'],
 }
 
-/** The config itself, or a copy with the edit that its refusal asks for. */
-export function toLoading(file) {
-  if (!(file in WIDE_EXCEPTIONS)) return file
+/** The config itself, or a copy that lists the exceptions of its files or of its bundle. */
+export function toLoading(file, wide = WIDE_EXCEPTIONS[file]) {
+  if (wide === undefined) return file
   const text = read(work, file)
-  const key = `exceptions:\n  clusterWide: [${WIDE_EXCEPTIONS[file]}]`
+  const key = `exceptions:\n  clusterWide: [${wide}]`
   const edited = file.replace('.yaml', '-edited.yaml')
   writeFiles({
     [edited]: /^exceptions:/m.test(text) ? text.replace(/^exceptions:/m, key) : `${text}${key}\n`,

@@ -91,6 +91,20 @@ describe('a bundle is refused when a policy needs', () => {
       /policy tags: the config of this function has no credentials for shop/,
     ],
     [
+      'a pull secret for signatures that the config does not know',
+      { registries: { secrets: [{ name: 'shop', dockerConfigEnv: 'SHOP' }] } },
+      {},
+      forbids('', {
+        attestors: [
+          {
+            name: 'release',
+            cosign: { ...keyAttestor('').cosign, source: { PullSecrets: [{ name: 'shop' }] } },
+          },
+        ],
+      }),
+      /policy tags: the config of this function has no credentials for shop/,
+    ],
+    [
       'a provider of logins that the config does not name',
       { registries: { credentials: [{ provider: 'amazon' }] } },
       {},

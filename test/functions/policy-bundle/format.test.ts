@@ -6,7 +6,7 @@ import { loadPolicies } from '#shared/policy/compile/load.ts'
 
 /** SHA-256 of what these documents are compiled to, by format. */
 const COMPILED: Readonly<Record<number, string>> = {
-  1: '7e382d85127aa9d13c91b80bf1a50d44a7f0c91c30330df3930357ce3bc40e40',
+  1: 'f860678d096da435b52813fd735efafbec975f1500a312d9176e1017cb19f163',
 }
 
 const DOCUMENTS = `

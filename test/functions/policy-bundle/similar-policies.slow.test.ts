@@ -9,6 +9,7 @@ import { MAX_POLICY_BUNDLE_POLICIES } from '#shared/limits/policy-bundle.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import { STAND_IN_SETTINGS } from '#shared/policy/document/stand-in.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
+import { PUBLIC_GOOD } from '#shared/signature/sigstore/mirror.ts'
 import { renderVendorPolicies } from '#test/fakes/vendor-policies.ts'
 import { load, POD_RULE, policyDocument } from '#test/shared/policy/documents.ts'
 import { configWith, ISSUED, NOW, newKey } from './setup.ts'
@@ -20,7 +21,11 @@ beforeAll(async () => {
 
 async function createBundle(count: number) {
   const source = { url: 'https://policies.example.com/prod.json' }
-  const config = configWith(source, newKey())
+  const plain = configWith(source, newKey())
+  const roots = [
+    { mirror: PUBLIC_GOOD, text: STAND_IN_SETTINGS.trustedRoot!(undefined)!, rootHashes: [] },
+  ]
+  const config = { ...plain, policyBundle: { ...plain.policyBundle!, roots } }
   const policies = Array.from({ length: count }, (_, at) => ({
     ...vendors[at % 4]!,
     name: `v${at}`,

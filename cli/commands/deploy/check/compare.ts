@@ -89,9 +89,30 @@ function compareCluster(
     ({ result }) => result.state !== 'rejected' || !isBlockId(now.subject.deployment, result.name),
   )
   return [
+    ...checkBundle(now, old),
     ...described.filter(({ finding }) => !isDenying(finding)),
     ...groupsOf(unmeant, ({ result }) => result.name).map(describeDenials),
   ]
+}
+
+/**
+ * Finds a version that has no policy bundle. Before the first bundle is published, the store has
+ * none, so a store that gives none counts only if the serving version has one.
+ */
+function checkBundle(now: ClusterAnswers, old: ClusterAnswers | undefined): Fault[] {
+  const select = (version?: ClusterAnswers) =>
+    version?.answers.flatMap(({ results }) => results.filter(({ type }) => type === 'bundle')) ?? []
+  const errors = select(now).filter(({ state }) => state === 'error')
+  const refusal = errors.find(({ code }) => code === 'POLICY_BUNDLE_REFUSED')
+  const error = refusal ?? errors[0]
+  if (error === undefined) return []
+  const why = error.message ?? `${error.code}; see the function log`
+  const message = `the functions have no policy bundle, and use the policies of their build: ${why}`
+  const before = select(old)
+  if (before.some((each) => each.code === error.code && each.message === error.message))
+    return [{ kind: 'earlier', message }]
+  const hasLoaded = before.some(({ state }) => state === 'ok')
+  return [{ kind: refusal || hasLoaded ? 'fallback' : 'note', message }]
 }
 
 function toFindings({ subject, sample, answers }: ClusterAnswers): CheckFinding[] {

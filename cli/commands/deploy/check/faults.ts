@@ -8,11 +8,12 @@ export interface Fault {
    * - `denial`: it denies workloads that the serving version admits.
    * - `caller`: it refuses a cluster that calls the functions.
    * - `unblocked`: a cluster's `policies` leaves out a block.
+   * - `fallback`: it has not loaded the policy bundle, and uses the policies of its build.
    * - `unknown`: something that the deployment may break could not be looked at.
    * - `earlier`: the serving version has the same fault.
    * - `note`: it may be harmless.
    */
-  kind: 'broken' | 'denial' | 'caller' | 'unblocked' | 'unknown' | 'earlier' | 'note'
+  kind: 'broken' | 'denial' | 'caller' | 'unblocked' | 'fallback' | 'unknown' | 'earlier' | 'note'
   /** Absent if the fault is the same for all clusters. */
   cluster?: string
   message: string
@@ -24,6 +25,8 @@ const FORCEABLE: Partial<Record<Fault['kind'], string>> = {
   caller:
     'those clusters are ready for the change or meant to be locked out (for example because a token leaked)',
   unblocked: 'those clusters are meant to go on admitting the blocked images',
+  fallback:
+    'the functions are meant to use these policy files until they can load a bundle (for example because you replaced its key)',
   unknown: 'you cannot fix the login and want to deploy without that part of the check',
 }
 

@@ -1,5 +1,4 @@
 import { parseRoleState } from '#cli/config/trust/metadata.ts'
-import { isMirror, normalizeMirror, PUBLIC_GOOD } from '#cli/config/trust/mirror.ts'
 import { TRUSTED_ROOT } from '#cli/config/trust/seed.ts'
 import { textAt, valueAt } from '#shared/json/fields.ts'
 import {
@@ -12,6 +11,7 @@ import {
   required,
   text,
 } from '#shared/policy/document/shape.ts'
+import { isMirror, normalizeMirror, PUBLIC_GOOD } from '#shared/signature/sigstore/mirror.ts'
 import type { Origin } from '#shared/tools/migrate/notes.ts'
 import type { RemoteRoot, RootParts, TrustRoot } from '#shared/tools/migrate/plan.ts'
 import { readRepository } from './repository.ts'

@@ -2,7 +2,7 @@ import { compose } from '../../../cel/compile/composition.ts'
 import { trim } from '../../../cel/library/strings.ts'
 import { fieldAt, getName, objectsAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
-import { isIdentifier } from '../../../policy/document/names.ts'
+import { isIdentifier } from '../../../policy/names.ts'
 import {
   type AdmissionExpression,
   compileExpression,

@@ -1,10 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
-import { createPayload } from '#cli/commands/bundle/write.ts'
-import { readDeployment } from '#cli/common/deployment.ts'
 import { renderDefaultDeny } from '#cli/common/sample-policies/default-deny.ts'
-import { adoptPayload } from '#functions/policy-bundle/accept.ts'
-import { ISSUED } from '#test/functions/policy-bundle/setup.ts'
 import { when } from '#test/shared/engine/validating/setup.ts'
 import { BY_NAME, createProject, exception, FORBIDS } from './project.ts'
 
@@ -47,34 +43,6 @@ describe('lint', () => {
     expect(await project.run('lint')).toMatchObject({ code: 1, said })
   })
 })
-
-test.each([
-  ['a listed exception everywhere', '{ clusterWide: [shop] }', BY_NAME, undefined],
-  ['an exception in its namespace', '{}', when('request.namespace == "shop"'), 'shop'],
-  [
-    'a central one in its namespace',
-    '{ central: shop }',
-    when('request.namespace == "lab"'),
-    'lab',
-  ],
-  [
-    'a central one in its namespaces',
-    '{ central: shop }',
-    when('request.namespace in ["bank", "lab"]'),
-    ['bank', 'lab'],
-  ],
-])(
-  "a policy bundle keeps %s, whatever the functions' config says",
-  async (_, keys, spec, onlyIn) => {
-    const read = async (...given: Parameters<typeof createProject>) =>
-      (await readDeployment(createProject(...given).at('countersign.yaml'))).deployment
-    const published = await read([FORBIDS, exception('shop/waiver', spec)], `exceptions: ${keys}\n`)
-    const payload = createPayload(published, { sequence: 1, issuedAt: ISSUED })
-    const { deployment } = await adoptPayload(payload, (await read([FORBIDS])).config)
-    const exceptions = deployment.policies[0]!.exceptions.map((each) => [each.name, each.onlyIn])
-    expect(exceptions).toEqual([['shop/waiver', onlyIn]])
-  },
-)
 
 test('a test of the project fails for an exception that the project would refuse', async () => {
   const project = createProject([FORBIDS])

@@ -7,10 +7,10 @@ import {
   type TrustedAuthority,
 } from '#cli/config/trust/authorities.ts'
 import { parseRoleState } from '#cli/config/trust/metadata.ts'
-import { isMirror, normalizeMirror } from '#cli/config/trust/mirror.ts'
 import { loadPublicGoodSeed } from '#cli/config/trust/seed.ts'
 import { utf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
+import { isMirror, normalizeMirror } from '#shared/signature/sigstore/mirror.ts'
 import { SigstoreWorld } from '#test/fakes/sigstore.ts'
 
 const bytesOf = (value: unknown) => utf8(JSON.stringify(value))

@@ -57,7 +57,7 @@ export function listFindings(
   const ofKeys = groupsOf(all, ({ type, name, attestor }) => `${type} ${name} ${attestor}`).flatMap(
     (same): CheckFinding[] => {
       const [{ type, name, attestor }] = same
-      if (type === 'call' || type === 'policy') return []
+      if (type === 'call' || type === 'bundle' || type === 'policy') return []
       const id = [type, name, attestor].join(' ').trim()
       const errors = same.filter(({ state }) => state === 'error')
       const evidence = errors.length > 0 ? errors : listOtherKeys(same)

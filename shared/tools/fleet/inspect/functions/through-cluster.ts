@@ -131,6 +131,9 @@ export function listPolicyProblems(reports: readonly Deployed[], files: Files): 
   })
 }
 
+/** The functions apply their own config to a bundle, so publishing may not be enough. */
+const PUBLISH_OR_DEPLOY = `${PUBLISH}; if you have changed the config or a trusted root, deploy too`
+
 function describeDifferences(report: Deployed, files: Files): Problem[] {
   if (isTooOld(report)) return [describeTooOld()]
   const { source, cluster, mode } = report
@@ -152,7 +155,7 @@ function describeDifferences(report: Deployed, files: Files): Problem[] {
   if (differences.includes('policy-set') && source !== 'none') {
     const message = `the functions run ${describeDeployed(report)}, but your files have policy set ${files.policySet}`
     const isPublished = source === 'bundle' || source === 'fallback'
-    problems.push(fail('other-policies', message, isPublished ? PUBLISH : DEPLOY))
+    problems.push(fail('other-policies', message, isPublished ? PUBLISH_OR_DEPLOY : DEPLOY))
   }
   return problems
 }

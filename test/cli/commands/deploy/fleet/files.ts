@@ -25,6 +25,10 @@ export interface Files {
   more?: object[]
   /** The functions get their policies from a bundle, which was made with these in place of `more`. */
   bundled?: object[]
+  /** Overrides keys of `config` while that bundle is made. */
+  bundledConfig?: object
+  /** The store answers with this status in place of the bundle. */
+  storeStatus?: number
   config?: object
   env?: Record<string, string>
   /** The version of Countersign that the functions claim to be. */

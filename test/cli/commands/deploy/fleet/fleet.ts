@@ -88,9 +88,15 @@ export async function openFleet(first: Files, workloads: Record<string, Workload
 
   /** Returns the `fetch` of functions that find a bundle of these files at `BUNDLE_URL`. */
   async function publish(files: Files) {
-    const bundle = await bundleOf(await write(files), bundleKey, { issuedAt: Date.now() })
+    const bundle = await bundleOf(
+      await write({ ...files, config: { ...files.config, ...files.bundledConfig } }),
+      bundleKey,
+      { issuedAt: Date.now() },
+    )
     return async (url: string, init: RequestInit) =>
-      url === BUNDLE_URL ? new Response(bundle) : fetch(url, init)
+      url === BUNDLE_URL
+        ? new Response(bundle, { status: files.storeStatus ?? 200 })
+        : fetch(url, init)
   }
 
   async function edit(files: Files): Promise<Build> {

@@ -1,4 +1,4 @@
-import { AdmissionError } from '#shared/errors.ts'
+import { AdmissionError } from '../../errors.ts'
 
 /** The TUF repository of Sigstore's public-good instance. */
 export const PUBLIC_GOOD = 'https://tuf-repo-cdn.sigstore.dev'
