@@ -10,6 +10,7 @@ describe('a document that is right', () => {
     expect(policies[0]!.attestors).toEqual([
       {
         kind: 'notary',
+        fromConfig: { revocation: true },
         name: 'a',
         certs: CERTS.value,
         tsaCerts: CERTS.value,
@@ -63,6 +64,7 @@ describe('a document that is right', () => {
     expect(policies[0]?.attestors).toEqual([
       {
         kind: 'cosign-keyless',
+        fromConfig: {},
         name: 'a',
         identities: [IDENTITY],
         trust: { root: ROOT },
