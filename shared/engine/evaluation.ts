@@ -1,4 +1,3 @@
-import type { Host } from '../cel/types.ts'
 import { unreachable } from '../errors.ts'
 import { MAX_SETTLE_ROUNDS } from '../limits/cel.ts'
 import { type EvaluationResult, evaluate, failure } from '../policy/evaluate.ts'
@@ -8,14 +7,13 @@ import { namePlatform } from '../policy/platforms.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { RequestView } from '../policy/request-view.ts'
 import { type CompiledPolicy, type EvaluationError, isImagePolicy } from '../policy/types.ts'
+import { evaluateCases } from './evaluate-cases.ts'
 import type { Exemptions } from './exemptions.ts'
 import { errorFinding, type Finding, finding, type Reason, withExceptions } from './finding.ts'
 import { type CallCache, createPass } from './host-calls/call-cache.ts'
 import { describeUncovered, isGood } from './host-calls/call-parts.ts'
-import { toHostError } from './host-calls/inconclusive.ts'
 import type { Resolver } from './host-calls/resolver.ts'
 import { type Learned, type Settled, unreadOf } from './host-calls/settled.ts'
-import type { Pass } from './host-calls/types.ts'
 import { describeCause, prependCauses } from './messages/outage.ts'
 import { nameFailingPayloads } from './messages/payload-errors.ts'
 
@@ -68,12 +66,8 @@ export async function evaluateAll(
 }
 
 /**
- * One evaluation, or undefined while a host call is pending.
- *
- * For a policy that more signatures can never hurt, inconclusive ones are first counted as bad, so
- * a pass is certain. Any other result stands only if it is the same with them counted as good;
- * otherwise the finding is an error. A pass without the skipped attestors is just as certain, and
- * for any other result they are asked.
+ * One evaluation, or undefined while a host call is pending. A pass without the skipped attestors
+ * is certain, and for any other result they are asked.
  */
 function evaluateOnce(
   prepared: PreparedPolicy,
@@ -82,38 +76,27 @@ function evaluateOnce(
   exemption: PartialExemption | undefined,
   maySkip: boolean,
 ): Finding | undefined {
-  const [without, withThem] = [createPass('low', maySkip), createPass('high')]
-  const low = evaluate(prepared, view, hostOf(prepared, callCache, without), exemption)
-  if (low.status === 'pending' || without.isProvisional) return undefined
-  if (without.hasSkipped && low.status !== 'pass')
+  const { policy } = prepared
+  const first = createPass({ maySkip })
+  const result = evaluateCases(
+    policy,
+    (pass, options) =>
+      evaluate(prepared, view, (call) => callCache.answer(policy, call, pass), exemption, options),
+    { first },
+  )
+  if (result.status === 'pending') return undefined
+  if (first.hasSkipped && result.status !== 'pass')
     return evaluateOnce(prepared, view, callCache, exemption, false)
-  const certain = () => {
-    const found = withExceptions(toFinding(prepared, low, view, callCache), exemption)
-    const named = (message: string) => ({
-      ...found,
-      message: namePlatform(message, found.platform),
-    })
-    if (found.status === 'pass' || found.causes?.length) return found
-    if (found.status !== 'error') return named(found.message)
-    const verified = found.learned?.filter(
-      ({ query, settled }) => query.attestation && isGood(settled),
-    )
-    const attested = [...new Set(verified?.map(({ query }) => query.image))]
-    const evaluation = { prepared, view, callCache, exemption, attested }
-    return named(nameFailingPayloads(found.message, evaluation))
-  }
-  if (without.seen.length === 0 || low.status === 'pass') return certain()
-  const high = evaluate(prepared, view, hostOf(prepared, callCache, withThem), exemption)
-  if (high.status === 'pending' || withThem.isProvisional) return undefined
-  if (high.status === low.status) return certain()
-  const answer = toHostError([...without.seen, ...withThem.seen])
-  const error = failure({ message: answer.message, fault: { kind: 'host', answer } })
-  const found = failed(prepared, error, view, callCache)
-  return {
-    ...found,
-    images: low.status === 'fail' ? low.images : [],
-    reasons: reasonsOf(found.learned ?? []),
-  }
+  const found = withExceptions(toFinding(prepared, result, view, callCache), exemption)
+  const named = (message: string) => ({ ...found, message: namePlatform(message, found.platform) })
+  if (found.status === 'pass' || found.causes?.length) return found
+  if (found.status !== 'error') return named(found.message)
+  const verified = found.learned?.filter(
+    ({ query, settled }) => query.attestation && isGood(settled),
+  )
+  const attested = [...new Set(verified?.map(({ query }) => query.image))]
+  const evaluation = { prepared, view, callCache, exemption, attested }
+  return named(nameFailingPayloads(found.message, evaluation))
 }
 
 /** An error finding. If an outage caused it, the message starts with the service that is down. */
@@ -140,10 +123,6 @@ function failed(
     ? errorFinding(prepared, { ...result, message: result.detail ?? result.message })
     : found
   return { ...found, message: prependCauses(outages, message), learned }
-}
-
-function hostOf({ policy }: PreparedPolicy, callCache: CallCache, pass: Pass): Host {
-  return (call) => callCache.answer(policy, call, pass)
 }
 
 function toFinding(

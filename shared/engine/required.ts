@@ -128,7 +128,7 @@ export function isSignedFor(
           ),
       lookUp: (call) =>
         lookups === undefined || IMAGE_CALLS.has(call.name)
-          ? callCache.peek(policy, { ...call, platform }, createPass('low'))
+          ? callCache.peek(policy, { ...call, platform }, createPass())
           : lookups(policy)(call),
       verify: lookups && ((call) => lookups(policy)({ ...call, platform })),
     }),

@@ -117,7 +117,7 @@ function readSeal(policies: readonly PreparedPolicy[], { view, callCache }: Evid
   if (!callCache.hasFacts) return
   for (const prepared of policies) {
     callCache.noteEvaluated(prepared)
-    const pass = createPass('low')
+    const pass = createPass()
     for (const each of splitValidations({ ...prepared, acceptsTags: true }))
       evaluate(each, view, (call) => callCache.peek(prepared.policy, call, pass))
   }

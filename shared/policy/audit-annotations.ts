@@ -1,5 +1,5 @@
-import type { Activation } from '../cel/run/frame.ts'
-import type { Budget, Host } from '../cel/types.ts'
+import type { Activation, EvaluateOptions } from '../cel/run/frame.ts'
+import type { Host } from '../cel/types.ts'
 import { CEL_POLICY_COST } from '../limits/cel.ts'
 import type { PreparedPolicy } from './prepare.ts'
 import type { EvaluationError } from './types.ts'
@@ -9,11 +9,11 @@ export function evaluateAnnotations(
   prepared: PreparedPolicy,
   activation: Activation,
   host: Host,
+  { budget = { limit: CEL_POLICY_COST, spent: 0 }, guess }: EvaluateOptions = {},
 ): { status: 'pending' } | EvaluationError | { status: 'done'; values: Record<string, string> } {
-  const budget: Budget = { limit: CEL_POLICY_COST, spent: 0 }
   const values: Record<string, string> = {}
   for (const { key, program } of prepared.auditAnnotations) {
-    const result = program.evaluate(activation, { host, budget })
+    const result = program.evaluate(activation, { host, budget, guess })
     if (result.kind === 'error') {
       if (result.code === 'pending') return { status: 'pending' }
       return {

@@ -1,5 +1,5 @@
 import { isMirrorPod } from '../admission/patchable.ts'
-import type { Activation } from '../cel/run/frame.ts'
+import type { Activation, EvaluateOptions } from '../cel/run/frame.ts'
 import { Variables } from '../cel/run/variables.ts'
 import type { Budget, Host } from '../cel/types.ts'
 import { CEL_POLICY_COST } from '../limits/cel.ts'
@@ -24,7 +24,7 @@ export type EvaluationResult =
       auditAnnotations: Readonly<Record<string, string>>
       /** The matched images, which `required` needs evidence for. */
       images: readonly string[]
-      /** The position of the validation that failed a ValidatingPolicy. */
+      /** The position of the validation that failed a ValidatingPolicy, or one of several cases. */
       validationIndex?: number
       /** That validation has no message of its own. */
       hasDefaultMessage?: true
@@ -39,6 +39,12 @@ export type EvaluationResult =
     }
 
 /**
+ * For one of several evaluations that stand for one with unknown values. Unless `guess` returns
+ * undefined, it also says whether a validation that ends in an error holds.
+ */
+export type CaseOptions = Pick<EvaluateOptions, 'budget' | 'guess'>
+
+/**
  * Evaluates a policy once, in Kyverno's order: extractors, matchImageReferences, exceptions for
  * single images, verifyDigest, validations, messages, audit annotations. Never throws and never
  * waits. One pass queues every host call that the validations may need, so that they run
@@ -49,6 +55,7 @@ export function evaluate(
   view: RequestView,
   host: Host,
   exemption?: PartialExemption,
+  options?: CaseOptions,
 ): EvaluationResult {
   if (!isImagePolicy(prepared.policy)) return evaluateValidating(prepared, view, host, exemption)
   const matched = getImages(prepared, view)
@@ -62,7 +69,8 @@ export function evaluate(
   const about = { images: images.all, ...(images.exempted && { exempted: images.exempted }) }
   const runWith = (own: Host) => {
     const activation = activationOf(prepared, view, images.map, exemption)
-    return decide(new ValidationPass(prepared, activation, matchedOnly(prepared, view, own)), about)
+    const run = new ValidationPass(prepared, activation, matchedOnly(prepared, view, own), options)
+    return decide(run, about)
   }
   if (!prepared.policy.isPerPlatform) return runWith(host)
   return evaluateEachPlatform<EvaluationResult>(runWith, host, (message) => ({
@@ -84,13 +92,14 @@ function decide(
   const annotations = run.auditAnnotations()
   if (annotations.status === 'error') return failure(annotations)
   if (annotations.status === 'pending') return annotations
-  const { status, message, hasDefaultMessage } = verdict
+  const { status, message, hasDefaultMessage, validationIndex } = verdict
   return {
     status,
     message,
     auditAnnotations: annotations.values,
     ...about,
     ...(hasDefaultMessage && { hasDefaultMessage }),
+    ...(run.options && validationIndex !== undefined && { validationIndex }),
   }
 }
 
@@ -179,11 +188,13 @@ function matchedOnly(prepared: PreparedPolicy, view: RequestView, host: Host): H
 
 /** State shared by the validations of one pass. */
 class ValidationPass {
+  readonly options: CaseOptions | undefined
   readonly #prepared: PreparedPolicy
   readonly #activation: Activation
   readonly #host: Host
 
-  constructor(prepared: PreparedPolicy, activation: Activation, host: Host) {
+  constructor(prepared: PreparedPolicy, activation: Activation, host: Host, options?: CaseOptions) {
+    this.options = options
     this.#prepared = prepared
     this.#activation = activation
     this.#host = host
@@ -194,7 +205,7 @@ class ValidationPass {
    * host calls in the same pass, but cannot decide before it.
    */
   validations(): EvaluationResult {
-    const budget: Budget = { limit: CEL_POLICY_COST, spent: 0 }
+    const budget = this.options?.budget ?? { limit: CEL_POLICY_COST, spent: 0 }
     let pending = false
     for (const [index, validation] of this.#prepared.validations.entries()) {
       const result = this.#evaluate(validation.program, budget)
@@ -204,7 +215,9 @@ class ValidationPass {
         continue
       }
       if (pending) break
-      if (result.kind === 'error')
+      const holds = result.kind === 'error' ? this.options?.guess?.() : false
+      if (holds) continue
+      if (result.kind === 'error' && holds === undefined)
         return {
           status: 'error',
           message: result.message,
@@ -252,11 +265,15 @@ class ValidationPass {
   }
 
   auditAnnotations() {
-    return evaluateAnnotations(this.#prepared, this.#activation, this.#host)
+    return evaluateAnnotations(this.#prepared, this.#activation, this.#host, this.options)
   }
 
   #evaluate(program: PlannedExpression, budget: Budget) {
-    return program.evaluate(this.#activation, { host: this.#host, budget })
+    return program.evaluate(this.#activation, {
+      host: this.#host,
+      budget,
+      guess: this.options?.guess,
+    })
   }
 }
 

@@ -155,7 +155,9 @@ export function logicalStep(terms: readonly Step[], deciding: boolean): Step {
     for (const term of terms) {
       const value = term(frame)
       if (value === deciding) return deciding
-      if (typeof value !== 'boolean') error ??= value instanceof CelError ? value : noSuchOverload()
+      if (typeof value === 'boolean') continue
+      if (term !== terms.at(-1) && frame.options.guess?.()) return deciding
+      error ??= value instanceof CelError ? value : noSuchOverload()
     }
     return error ?? !deciding
   }

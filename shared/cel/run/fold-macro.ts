@@ -24,7 +24,7 @@ export function quantifierStep(loop: Loop, predicate: Step, deciding: boolean): 
       if (accu === deciding) return false
       frame.spend(1)
       const value = predicate(frame)
-      if (value === deciding) accu = deciding
+      if (value === deciding || (value !== !deciding && frame.options.guess?.())) accu = deciding
       else if (accu === !deciding && value !== accu) accu = asError(value)
       return true
     })

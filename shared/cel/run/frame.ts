@@ -21,6 +21,11 @@ export interface EvaluateOptions {
   budget?: Budget
   /** The cost limit of this run alone. Defaults to the API server's per-call limit. */
   limit?: number | undefined
+  /**
+   * Asked when `&&`, `||`, `all` or `exists` would go on after an error, which may stand for a value
+   * that is not known. True ends it, as the deciding value would have.
+   */
+  guess?: (() => boolean | undefined) | undefined
 }
 
 /** The keys of a JSON map larger than this are cached for the run. */

@@ -166,7 +166,7 @@ function findTagOutage(
   const { prepared } = finding
   if (!exemptions?.get(prepared)?.namesImage(image)) return undefined
   const call = { name: TAG_CALL, args: [image] }
-  const answer = callCache.peek(prepared.policy, call, createPass('low'))
+  const answer = callCache.peek(prepared.policy, call, createPass())
   const errors = answer.kind === 'error' ? (answer.causes ?? []) : []
   return toError(finding, image, errors.filter(isOutage))
 }

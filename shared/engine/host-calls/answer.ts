@@ -22,10 +22,11 @@ import {
   passKey,
   SKIPPED,
   TOO_MANY,
+  verificationKey,
 } from './call-parts.ts'
 import { toHostError, toInconclusive } from './inconclusive.ts'
 import { unverified } from './payload.ts'
-import type { Settled, VerificationQuery } from './settled.ts'
+import type { Learned, Settled, VerificationQuery } from './settled.ts'
 import type { CallAttestor, Pass, ValueQuestion } from './types.ts'
 
 /** What answering needs of a request's `CallCache`. What is not known yet is queued there. */
@@ -47,13 +48,7 @@ export interface KnownCalls {
   noteEvidence(policy: CompiledPolicy, image: string, found: readonly AnswerState[]): void
 }
 
-/**
- * Answers a host call from what is known, or queues a question and answers `pending`.
- *
- * An inconclusive verification is an error, with one exception: for a policy with
- * `moreNeverHurts` where another attestor verified, it is counted as bad (`low`) or as good
- * (`high`) and noted in the pass.
- */
+/** Answers a host call from what is known, or queues a question and answers `pending`. */
 export function answerCall(
   calls: KnownCalls,
   policy: CompiledPolicy,
@@ -63,8 +58,13 @@ export function answerCall(
   const read = IMAGE_CALLS.get(call.name)
   const answer = answerRead(calls, read, policy, call, pass)
   if (answer.kind === 'pending') pass.hasWaited = true
-  if (answer.kind === 'error' && hidesValue(answer, read)) pass.doubt ??= answer
+  if (answer.kind === 'error' && hidesValue(answer, read)) noteUnknown(pass, answer, read)
   return answer
+}
+
+function noteUnknown(pass: Pass, error: HostError, read: Read | undefined): void {
+  pass.lacksValue = true
+  if (read !== 'payload' || pass.follows !== 'payloads') pass.doubt ??= error
 }
 
 /** True for an error in place of an answer that an expression may get another time. */
@@ -186,10 +186,17 @@ function answerPayload(
   if (attestation === undefined) return failure(`attestation not found in policy: ${name}`)
   const about = { ...target, attestation: attestation.name }
   pass.isProvisional ||= pass.hasWaited
-  if (pass.doubt !== undefined) return pass.doubt
   const source = pass.sources.get(passKey(about))
+  const isVerified = source !== undefined && 'settled' in source
+  if (pass.doubt !== undefined) {
+    pass.needsCases ||= isVerified
+    return pass.doubt
+  }
   if (source === undefined) return unverified(attestation)
-  if (source === 'pending') return { kind: 'pending' }
+  if (!isVerified) {
+    if (source.kind === 'error') noteUnknown(pass, source, 'payload')
+    return source
+  }
   return calls.readVerifiedPayload({ ...source.query, ...about }, source.settled, attestation)
 }
 
@@ -223,30 +230,48 @@ function countVerified(
   ]
   if (found.includes('too many')) return TOO_MANY
   if (found.includes('pending')) {
-    if (attestation !== undefined) pass.sources.set(passKey(about), 'pending')
+    if (attestation !== undefined) pass.sources.set(passKey(about), { kind: 'pending' })
     return { kind: 'pending' }
   }
   if (hasSkipped && !found.some(isGood)) return SKIPPED
   calls.noteEvidence(policy, image, found)
-  const unusable = findUnusable(who, found)
-  if (unusable !== undefined) return unusable
-  if (attestation !== undefined) noteSource(pass, who, found)
-  if (found.every(isGood)) return { kind: 'value', value: found.length }
-  if (found.some(isUncovered)) pass.doubt ??= failure(describeUncovered(image))
-  const count = found.filter(isGood).length
-  const isLenient = policy.moreNeverHurts
-  if (found.some(isUncovered) && !isLenient) return failure(describeUncovered(image))
-  const unknown = findInconclusive(about, who, found)
-  if (unknown.length === 0) return { kind: 'value', value: count }
-  if (count === 0 || !isLenient) return toHostError(unknown)
-  pass.seen.push(...unknown)
-  pass.doubt ??= toHostError(unknown)
-  return { kind: 'value', value: pass.bound === 'low' ? count : count + unknown.length }
+  if (attestation === undefined && found.every(isGood))
+    return { kind: 'value', value: found.length }
+  const settled = found.filter((each) => typeof each === 'object')
+  return findUnusable(who, found) ?? countSettled(about, who, settled, pass)
 }
 
-/** A call that verifies nothing leaves the payload as it is. */
-function noteSource(pass: Pass, who: readonly VerificationQuery[], found: readonly AnswerState[]) {
-  const first = found.findIndex(isGood)
-  const [query, settled] = [who[first], found[first]]
-  if (query && typeof settled === 'object') pass.sources.set(passKey(query), { query, settled })
+/** Counts the attestors that have signed, or are assumed to have, and notes whose payload counts. */
+function countSettled(
+  about: CallTarget,
+  who: readonly VerificationQuery[],
+  found: readonly Settled[],
+  pass: Pass,
+): HostAnswer {
+  const inconclusive = findInconclusive(about, who, found)
+  const isUnsealed = found.some(isUncovered)
+  const error = isUnsealed
+    ? failure(describeUncovered(about.image))
+    : inconclusive.length > 0 && toHostError(inconclusive)
+  if (error && pass.follows === undefined) pass.doubt ??= error
+  // What a seal does not have is not signed, if that can only fail the policy.
+  if (error && pass.assume === undefined && !(isUnsealed && about.policy.moreNeverHurts)) {
+    // A registry that does not answer about an image is reported, whatever else is wrong.
+    pass.needsCases ||=
+      isUnsealed ||
+      found.some(isGood) ||
+      inconclusive.some((each) => !each.error.code.startsWith('REGISTRY_'))
+    return error
+  }
+  const isAssumed = ({ query, settled }: Learned) =>
+    (settled.status === 'inconclusive' || isUncovered(settled)) &&
+    pass.assume?.(verificationKey(query))
+  const counted = who
+    .flatMap((query, at) => (found[at] ? { query, settled: found[at] } : []))
+    .filter((each) => isGood(each.settled) || isAssumed(each))
+  const [first] = counted
+  // A call that verifies nothing leaves the payload as it is.
+  if (first !== undefined && about.attestation !== undefined)
+    pass.sources.set(passKey(about), error && !isGood(first.settled) ? error : first)
+  return { kind: 'value', value: counted.length }
 }

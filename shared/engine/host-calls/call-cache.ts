@@ -31,7 +31,7 @@ import {
   SettledCalls,
   type VerificationQuery,
 } from './settled.ts'
-import type { Bound, CallAttestor, Pass, Question, ValueQuestion } from './types.ts'
+import type { CallAttestor, Pass, Question, ValueQuestion } from './types.ts'
 
 export interface CallCacheOptions {
   /**
@@ -329,7 +329,7 @@ export class CallCache implements KnownCalls {
   }
 
   /**
-   * Notes evidence for `required`: real successes only, whatever the pass's bound, and never
+   * Notes evidence for `required`: real successes only, whatever the pass assumes, and never
    * withdrawn.
    */
   noteEvidence(policy: CompiledPolicy, image: string, found: readonly AnswerState[]): void {
@@ -343,13 +343,20 @@ export class CallCache implements KnownCalls {
   }
 }
 
-export function createPass(bound: Bound, maySkip = false): Pass {
+export function createPass({
+  assume,
+  follows,
+  maySkip = false,
+}: Partial<Pick<Pass, 'assume' | 'follows' | 'maySkip'>> = {}): Pass {
   return {
-    bound,
-    seen: [],
+    assume,
+    follows,
+    needsCases: false,
+    lacksValue: false,
     maySkip,
     hasSkipped: false,
     sources: new Map(),
+    doubt: undefined,
     hasWaited: false,
     isProvisional: false,
   }

@@ -19,7 +19,7 @@ export async function withLookups<T>(
   let calls = callCache
   const lookups: Lookups = (policy) => (call) => {
     calls ??= new CallCache(new FactSet(), { isSealed: () => false })
-    return calls.answer(policy, call, createPass('low'))
+    return calls.answer(policy, call, createPass())
   }
   for (let round = 1; ; round++) {
     const result = match(lookups)

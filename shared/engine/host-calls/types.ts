@@ -1,7 +1,7 @@
 import type { AdmissionRequest } from '../../admission/types.ts'
 import type { Cache } from '../../cache.ts'
 import type { HostError } from '../../cel/fault.ts'
-import type { HostCall } from '../../cel/types.ts'
+import type { HostAnswer, HostCall } from '../../cel/types.ts'
 import type { ContextPorts } from '../../cluster/types.ts'
 import type { JsonValue } from '../../json.ts'
 import type { PlatformList } from '../../policy/platforms.ts'
@@ -10,7 +10,6 @@ import type { CredentialsPort, MemoryPort } from '../../ports.ts'
 import type { RegistryClient, RegistrySession, SessionSettings } from '../../registry/types.ts'
 import type { KmsKeys } from '../../signature/keys/kms.ts'
 import type { AttestedBlob, Attestor, Verifier } from '../../signature/types.ts'
-import type { Inconclusive } from './inconclusive.ts'
 import type { Learned, VerificationQuery } from './settled.ts'
 
 /** The parts that talk to the outside. Loaded when the first question needs them: a covering seal needs neither. */
@@ -100,28 +99,33 @@ export type ValueQuestion = Extract<
   { kind: 'payload' | 'data' | 'platforms' | 'tag' | 'context' }
 >
 
-/** Whether signatures that could not be checked are left out of a count, or counted as if they were good. */
-export type Bound = 'low' | 'high'
-
 /** The attestor of a call, with its inputs if expressions compute them. */
 export type CallAttestor = Pick<VerificationQuery, 'attestor' | 'inputs'>
 
 /** One evaluation of a policy from its beginning. */
 export interface Pass {
-  bound: Bound
-  /** The inconclusive verifications that this pass counted according to its bound. */
-  seen: Inconclusive[]
+  /**
+   * Says whether a verification that could not be finished counts, by its key. Without it, the count
+   * is an error.
+   */
+  assume: ((key: string) => boolean) | undefined
+  /** Other passes follow the other values of unknown counts, or of payloads too, which so cause no `doubt`. */
+  follows: 'counts' | 'payloads' | undefined
+  /** An error stood for a value that assumptions may do without. */
+  needsCases: boolean
+  /** An error stood for a value, so any later error may do so too. */
+  lacksValue: boolean
   /** Attestors are not asked about an image that another one has verified. */
   maySkip: boolean
   /** One was not asked, so a count may be too low. */
   hasSkipped: boolean
   /** The verification whose payload `extractPayload` reads, by image, platform and attestation. */
-  sources: Map<string, Learned | 'pending'>
+  sources: Map<string, Learned | HostAnswer>
   /**
    * The first answer that could not be had. The real one might have led to other verifications, so
    * it is also the answer to each later `extractPayload`.
    */
-  doubt?: HostError
+  doubt: HostError | undefined
   /** A call was pending. */
   hasWaited: boolean
   /** A payload was read after that, so the result may change even if no expression is pending. */

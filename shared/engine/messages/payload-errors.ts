@@ -1,11 +1,9 @@
-import type { Host } from '../../cel/types.ts'
-import { evaluate } from '../../policy/evaluate.ts'
 import type { PartialExemption } from '../../policy/exemption.ts'
 import { ATTESTATION_CALLS } from '../../policy/host-functions.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
 import type { RequestView } from '../../policy/request-view.ts'
-import { type CallCache, createPass } from '../host-calls/call-cache.ts'
-import { exemptOthers, MAX_REEVALUATED_IMAGES } from './reevaluate.ts'
+import type { CallCache } from '../host-calls/call-cache.ts'
+import { evaluateKnown, exemptOthers, MAX_REEVALUATED_IMAGES } from './reevaluate.ts'
 
 interface FailedEvaluation {
   prepared: PreparedPolicy
@@ -26,8 +24,8 @@ export function nameFailingPayloads(
   { prepared, view, callCache, exemption, attested }: FailedEvaluation,
 ): string {
   const failsAlone = (image: string, withheld?: string) => {
-    const [pass, read] = [createPass('low'), new Set<string>()]
-    const host: Host = (call) => {
+    const read = new Set<string>()
+    const result = evaluateKnown(prepared, view, exemptOthers([image], exemption), (call, pass) => {
       const [, attestation, ...rest] = call.args
       if (!ATTESTATION_CALLS.has(call.name) || attestation === undefined)
         return callCache.peek(prepared.policy, call, pass)
@@ -38,8 +36,7 @@ export function nameFailingPayloads(
       const answer = callCache.peek(prepared.policy, own, pass)
       if (isPayload && answer.kind === 'value') read.add(String(attestation))
       return answer
-    }
-    const result = evaluate(prepared, view, host, exemptOthers([image], exemption))
+    })
     return result.status === 'error' && result.message === message ? [...read] : undefined
   }
   const places = attested.slice(0, MAX_REEVALUATED_IMAGES).flatMap((image) => {

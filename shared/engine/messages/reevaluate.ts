@@ -1,11 +1,14 @@
-import type { Host, HostCall } from '../../cel/types.ts'
+import type { HostAnswer, HostCall } from '../../cel/types.ts'
 import { type EvaluationResult, evaluate } from '../../policy/evaluate.ts'
 import type { PartialExemption } from '../../policy/exemption.ts'
 import { COUNTS } from '../../policy/host-functions.ts'
+import type { PreparedPolicy } from '../../policy/prepare.ts'
 import type { RequestView } from '../../policy/request-view.ts'
+import { evaluateCases } from '../evaluate-cases.ts'
 import type { Exemptions } from '../exemptions.ts'
 import type { Finding, Reason } from '../finding.ts'
-import { type CallCache, createPass } from '../host-calls/call-cache.ts'
+import type { CallCache } from '../host-calls/call-cache.ts'
+import type { Pass } from '../host-calls/types.ts'
 
 // Only a policy's CEL knows which signatures it needs. To find out why it failed, it is evaluated
 // again with assumed verification results, and with cached answers for everything else. This only
@@ -16,6 +19,9 @@ import { type CallCache, createPass } from '../host-calls/call-cache.ts'
  * real Pods have, and few enough that a denial stays cheap.
  */
 export const MAX_REEVALUATED_IMAGES = 32
+
+/** The cases of one such evaluation, which is mostly about a single image. */
+const MAX_REEVALUATED_CASES = 16
 
 /** The inputs of the evaluation that gave the findings. */
 export interface Evaluated {
@@ -43,17 +49,33 @@ export function reevaluate(
   assume: Assume,
   { view, callCache, exemptions }: Evaluated,
 ): EvaluationResult {
-  const pass = createPass('low')
-  const host: Host = (call) => {
-    const seen = pass.seen.length
-    const answer = callCache.peek(prepared.policy, call, pass)
-    const attestors = call.args.at(-1)
-    if (!COUNTS.has(call.name) || !Array.isArray(attestors)) return answer
-    const assumed = assume(evidenceOf(call), answer.kind === 'error' || pass.seen.length > seen)
-    if (assumed === undefined) return answer
-    return { kind: 'value', value: assumed === 'all' ? attestors.length : 0 }
-  }
-  return evaluate(prepared, view, host, exemptOthers(images, exemptions.get(prepared)))
+  return evaluateKnown(
+    prepared,
+    view,
+    exemptOthers(images, exemptions.get(prepared)),
+    (call, pass) => {
+      const answer = callCache.peek(prepared.policy, call, pass)
+      const attestors = call.args.at(-1)
+      if (!COUNTS.has(call.name) || !Array.isArray(attestors)) return answer
+      const assumed = assume(evidenceOf(call), answer.kind === 'error')
+      if (assumed === undefined) return answer
+      return { kind: 'value', value: assumed === 'all' ? attestors.length : 0 }
+    },
+  )
+}
+
+/** Evaluates the policy with a host that asks nobody, so that an answer may stay pending. */
+export function evaluateKnown(
+  prepared: PreparedPolicy,
+  view: RequestView,
+  exemption: PartialExemption,
+  answer: (call: HostCall, pass: Pass) => HostAnswer,
+): EvaluationResult {
+  return evaluateCases(
+    prepared.policy,
+    (pass, options) => evaluate(prepared, view, (call) => answer(call, pass), exemption, options),
+    { maxCases: MAX_REEVALUATED_CASES },
+  )
 }
 
 /** Exempts every other image, and leaves the values that exceptions allow as they are. */

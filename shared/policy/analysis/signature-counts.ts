@@ -14,7 +14,7 @@ const functions = new Map([...COUNTS].map((name) => [name, LOWER_BOUND]))
  * could not be checked can be left out: `verify(…) > 0`, but not `verify(…) == 1`.
  *
  * Attestors are constant, because a policy whose attestors depend on a count does not load. So is
- * `extractPayload`: it is an error while a count is uncertain, and whatever absorbs that error
+ * `extractPayload`: it is an error once a count was assumed or an attestor skipped, and whatever absorbs that error
  * would absorb any value.
  */
 export const moreNeverHurts = remember(

@@ -139,11 +139,6 @@ export class ScanCallCache extends CallCache {
         image,
       })
     }
-    const uncounted = pass.seen.find((each) => each.image === image)
-    if (uncounted !== undefined) {
-      const { error } = uncounted
-      unknownReasons.push({ message: withAdvice(error.message, [error]), image })
-    }
     return answer
   }
 

@@ -64,7 +64,7 @@ async function findFields(
     kind,
     params: null,
     // Only what the evaluation has already looked up is answered.
-    host: (call) => callCache.peek(prepared.policy, call, createPass('low')),
+    host: (call) => callCache.peek(prepared.policy, call, createPass()),
     createActivation: (each) => ({
       exceptions: exemption?.variable ?? { allowedImages: [], allowedValues: [] },
       ...createView({ ...request, object: each }, view).activation,

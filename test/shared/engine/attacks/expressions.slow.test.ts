@@ -42,7 +42,10 @@ describe('an inconclusive signature', () => {
   })
 
   test.each([
-    { name: 'none of these keys', expression: `${A} == 0` },
+    {
+      name: 'not this key',
+      expression: 'verifyImageSignatures(images.containers[0], [attestors.audit]) == 0',
+    },
     { name: 'fewer than two', expression: each('# < 2') },
     { name: 'exactly one', expression: each('# == 1') },
     { name: 'not two', expression: each('# != 2') },
@@ -74,14 +77,17 @@ describe('an inconclusive signature', () => {
     )
   })
 
-  test('denies without an error if the policy would fail even with a valid one', async () => {
-    expect(await verdictOf(each('# > 2'), half)).toEqual({
-      allowed: false,
-      message: expect.stringMatching(
-        /^Policy signed failed: CEL expression validation failed at index 0 \(/,
-      ),
-    })
-  })
+  test.each(['# > 2', '# == 0'])(
+    'denies without an error if %s is false either way',
+    async (term) => {
+      expect(await verdictOf(each(term), half)).toEqual({
+        allowed: false,
+        message: expect.stringMatching(
+          /^Policy signed failed: CEL expression validation failed at index 0 \(/,
+        ),
+      })
+    },
+  )
 
   test('never lets a policy admit that would deny for some result of the check', async () => {
     const comparison = fc

@@ -36,7 +36,7 @@ describe('more signatures never turn a pass into anything else', () => {
     `${A} > 0`,
     `${V} > 0 && ${A} > 1`,
     `${V} + ${A} > 2`,
-    // Its value has nothing to do with counts: while an attestation is not known it is an error.
+    // Its value has nothing to do with counts: after an assumed count it is an error.
     `${A} > 0 && ${P}.predicate.runs == 3`,
     `${A} > 0 && !(${P}.predicate.runs < 3)`,
     `${P}.predicate.runs == 3 ? ${A} > 0 : ${A} > 1`,
