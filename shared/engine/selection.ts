@@ -1,5 +1,5 @@
 import type { AdmissionRequest } from '../admission/types.ts'
-import { matchesConstraints } from '../policy/match.ts'
+import { isNeedlesslyConverted, matchesConstraints } from '../policy/match.ts'
 import type { IndexedPolicy, PolicyGroup, PolicyIndex } from '../policy/policy-index.ts'
 import {
   loadRuntime,
@@ -123,11 +123,13 @@ interface Question {
 function matchesRequest(
   { policy, constraints }: Keyed,
   request: AdmissionRequest,
-  { workload }: EngineCall,
+  { workload, stale }: EngineCall,
 ): boolean {
   return (
     (policy.autogen === 'extract') === (workload !== undefined) &&
-    matchesConstraints(constraints, workload ?? request)
+    matchesConstraints(constraints, workload ?? request) &&
+    // A stale webhook may be the only one that sends the request.
+    (stale !== undefined || !isNeedlesslyConverted(constraints, request))
   )
 }
 

@@ -73,8 +73,10 @@ export function matchesNamespace(
   return matchesLabels(onlyName(selector), all) ? undefined : false
 }
 
-function ownLabels({ object, oldObject }: AdmissionRequest): Labels | undefined {
-  return labelsOf(object) ?? labelsOf(oldObject)
+/** Only a write to the Namespace itself is selected by its new labels, and one to a subresource by the stored ones. */
+function ownLabels({ object, oldObject, subResource }: AdmissionRequest): Labels | undefined {
+  const stored = labelsOf(oldObject)
+  return subResource ? (stored ?? labelsOf(object)) : (labelsOf(object) ?? stored)
 }
 
 /** True when a namespace selector needs labels other than the name, which have to be looked up. */

@@ -22,8 +22,12 @@ const OPERATIONS = Object.entries({
   connect: 'CONNECT',
 })
 
-/** Clusters in use may still serve the beta versions of a resource that is stable since this minor version. */
 const RECENT_MINOR = 29
+
+/** True if the resource became stable so recently that clusters in use may still serve its beta versions. */
+export function mayHaveBetas(resource: BuiltInResource): boolean {
+  return resource.since >= RECENT_MINOR
+}
 
 const VERSION = /^v\d+((alpha|beta)\d+)?$/
 
@@ -145,7 +149,7 @@ function suggestResource(apiGroups: readonly string[], entry: string): string {
 
 function explainVersions({ apiVersions }: ResourceRule, named: readonly BuiltInResource[]) {
   const served = distinct(named.map(({ version }) => version))
-  const isRecent = named.some(({ since }) => since >= RECENT_MINOR)
+  const isRecent = named.some(mayHaveBetas)
   const mayBeServed = (version: string) =>
     version === '*' || served.includes(version) || (isRecent && VERSION.test(version))
   return apiVersions.some(mayBeServed)
@@ -167,7 +171,7 @@ function explainRequests({ operations, scope }: ResourceRule, named: readonly Bu
     : `its scope is ${actual[0]}: remove scope from the rule`
 }
 
-function isAdmitted(resource: BuiltInResource): boolean {
+export function isAdmitted(resource: BuiltInResource): boolean {
   return listOperations(resource).length > 0 && !ADMISSION_RESOURCES.includes(resource.resource)
 }
 

@@ -48,6 +48,7 @@ import {
 import type { ExpressionOptions } from './policy-environments.ts'
 import { addSignerAttestations, readSignerAttestations } from './signer-annotation.ts'
 import { addValidatingNotes } from './validating-notes.ts'
+import { addVersionErrors } from './version-errors.ts'
 
 const POD_FIELDS = /(object|oldObject)\.(spec|metadata)(?!\.namespace(?!\w))/g
 
@@ -90,6 +91,7 @@ export async function compilePolicy(
   const isPerPlatform = verifiesEachPlatform(value, kind, path, errors)
   const builder = { source, specPath, shared, isPerPlatform, options, compileOptions, errors }
   addUnmatchableErrors(document, compiled, specPath, errors)
+  addVersionErrors(document, specPath, errors)
   const policy = await build(document, compiled, builder)
   const signers = policy && readSignerAttestations(value, policy, path, errors)
   if (errors.count > 0 || policy === undefined) return []

@@ -6,7 +6,9 @@ import { OLDEST_MINOR } from '../../cel/compile/profiles.ts'
 import { walk } from '../../cel/tree.ts'
 import type { CheckedExpression, RegexEngine } from '../../cel/types.ts'
 import { MAX_MATCH_CONDITIONS } from '../../limits/webhook.ts'
+import { mayConvert } from '../../policy/compile/versions.ts'
 import { denies, failsOpen } from '../../policy/decide.ts'
+import { hasNames } from '../../policy/match.ts'
 import { isQualifiedName } from '../../policy/names.ts'
 import type { CompiledCondition, CompiledPolicy } from '../../policy/types.ts'
 import { remember } from '../../remember.ts'
@@ -17,7 +19,6 @@ import { neverFails } from './never-fails.ts'
 import { findPlainOrValue } from './or-value.ts'
 import { checksImages, getForms, mutates, type PolicySource } from './sources.ts'
 import type { WebhookCondition } from './types.ts'
-import { mayConvert } from './versions.ts'
 
 /**
  * The API server's CEL environment for new match conditions. `minor` defaults to the oldest
@@ -131,7 +132,7 @@ function getReach({ base, variants }: PolicySource): Reach {
   const { excludeResourceRules, resourceRules, namespaceSelector } = matchConstraints
   const parts: [string, boolean][] = [
     ['excludeResourceRules', excludeResourceRules.length > 0],
-    ['resourceNames', resourceRules.some(({ resourceNames = [] }) => resourceNames.length > 0)],
+    ['resourceNames', resourceRules.some(hasNames)],
     ['namespaceSelector', namespace !== undefined && namespaceSelector !== undefined],
     ['validationActions without Deny', !denies(base)],
   ]

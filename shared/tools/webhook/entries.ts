@@ -1,4 +1,5 @@
 import { sha256, toHex, utf8 } from '../../bytes.ts'
+import { isShadowed, mayConvert } from '../../policy/compile/versions.ts'
 import { type CompiledPolicy, compareTexts } from '../../policy/types.ts'
 import { grouped, groupsOf } from '../grouped.ts'
 import type { EntryIdentity } from './names.ts'
@@ -7,7 +8,6 @@ import type { Selectors } from './selectors.ts'
 import { listNeedingOwnWebhook, type Traits } from './sharing.ts'
 import { getForms, type PolicySource } from './sources.ts'
 import type { WebhookCondition, WebhookRule } from './types.ts'
-import { isShadowed, mayConvert } from './versions.ts'
 
 /** A webhook of either phase, before it has a name and an address. */
 export interface Entry {
@@ -208,7 +208,7 @@ async function groupByHash(
   return byHash
 }
 
-async function hashJson(value: unknown): Promise<string> {
+export async function hashJson(value: unknown): Promise<string> {
   return toHex(await sha256(utf8(JSON.stringify(value))))
 }
 

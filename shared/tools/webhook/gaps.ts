@@ -1,3 +1,4 @@
+import { areShadowed, wantsVersion } from '../../policy/compile/versions.ts'
 import { contradiction, covers, isKnownNamespaced } from '../../policy/document/unmatchable.ts'
 import { NAMESPACE_NAME_LABEL } from '../../policy/selector.ts'
 import type { LabelSelector, ResourceRule } from '../../policy/types.ts'
@@ -16,7 +17,6 @@ import {
   skipsOnlyTheList,
 } from './verified-list/read.ts'
 import { isTwin } from './verified-list/twin.ts'
-import { areShadowed, wantsVersion } from './versions.ts'
 import { matchesWorkload } from './workloads.ts'
 
 /** A generated webhook, or one that was read from a cluster. */

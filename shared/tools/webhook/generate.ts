@@ -9,6 +9,7 @@ import { keepDigestsWebhooks, keepsDigestsOnly } from './keep-digests.ts'
 import { checkClientCount, checkCompileTime, checkSizeForApply, checkUrlLengths } from './limits.ts'
 import { findLockoutRisks } from './lockout.ts'
 import { addRange, groupInOrder, isReinvoked } from './mutating.ts'
+import { splitOffNamed } from './named-rules.ts'
 import { configurationName, DEFAULT_BASE_NAME, entryNames, withStaticSuffix } from './names.ts'
 import { findUnselected, splitOffUnlabelled } from './object-selector.ts'
 import { preparePolicies } from './prepare.ts'
@@ -251,7 +252,8 @@ async function buildConfiguration(
 /** Groups one phase's image policies and ValidatingPolicies into webhooks. */
 async function groupChecks(policies: readonly Prepared[], passing: readonly PassingList[]) {
   const shared = await groupIntoEntries(inValidate(policies))
-  return (await Promise.all(shared.map((each) => splitByLists(each, passing)))).flat()
+  const parts = (await Promise.all(shared.map((each) => splitByLists(each, passing)))).flat()
+  return (await Promise.all(parts.map(splitOffNamed))).flat()
 }
 
 async function buildMutating(

@@ -43,7 +43,7 @@ function narrowEntry(entry: Entry, part: Part): Entry {
     ...entry,
     sources,
     policies: entry.policies.filter((name) => sources.some(({ base }) => base.name === name)),
-    rules: distinctRules(sources.flatMap((source) => listRules(source, part))),
+    rules: distinctRules(entry.rules.flatMap((rule) => splitByLabels(rule)[part])),
   }
 }
 

@@ -13,6 +13,7 @@ import {
   partFromDefaultDeny,
 } from './default-deny.ts'
 import { groupIntoEntries, isExact, type Prepared } from './entries.ts'
+import { HAS_LISTED_NAME, needsNamedWebhook } from './named-rules.ts'
 import { describeOwnRequests, namesIpAddresses, ownRequestsCondition } from './own-requests.ts'
 import { ownedCondition } from './owned.ts'
 import { mutatingRules, toWebhookRules } from './rules.ts'
@@ -94,12 +95,15 @@ async function prepareEach(
       if (options.replacements && !mutates(source))
         reserved.push(checksImages(source) ? NOT_LISTED : NOT_PASSING)
       if (options.replacements?.hasDigestMap && checksImages(source)) reserved.push(NOT_MARKED)
+      const hasNamedWebhook = needsNamedWebhook(source)
+      if (hasNamedWebhook) reserved.push(HAS_LISTED_NAME)
       const offloaded = selectConditions(source, environment, reserved)
       const skipped = describeOwnRequests(rules, selectors.namespaceSelector)
       for (const message of [...offloaded.notes, ...skipped]) notes.push({ path, message })
       const isOpen = options.forceIgnore || base.failurePolicy === 'Ignore' || isOnTrial(base)
       const isAlone =
         isExact(base) ||
+        hasNamedWebhook ||
         base.isReinvoked === true ||
         base.timeoutSeconds !== undefined ||
         // In a shared webhook, the wildcards of other policies would get IPAddresses too.

@@ -1,4 +1,5 @@
 import { ruleMismatch } from '../../admission/rule.ts'
+import { compareGroupVersions, compareLists } from '../../policy/compile/versions.ts'
 import { isKnownNamespaced } from '../../policy/document/unmatchable.ts'
 import { type CompiledPolicy, compareTexts, type ResourceRule } from '../../policy/types.ts'
 import type { WebhookRule } from './types.ts'
@@ -81,25 +82,11 @@ function sorted(items: readonly string[]): string[] {
 
 function compareRules(a: WebhookRule, b: WebhookRule): number {
   return (
-    compareLists(a.apiGroups, b.apiGroups) ||
-    compareLists(a.apiVersions, b.apiVersions) ||
+    compareGroupVersions(a, b) ||
     compareLists(a.resources, b.resources) ||
     compareLists(a.operations, b.operations) ||
     compareTexts(a.scope, b.scope)
   )
-}
-
-/**
- * Shorter lists first, then item by item, as in Kyverno: `batch [cronjobs]` sorts before
- * `batch [jobs]`.
- */
-function compareLists(a: readonly string[], b: readonly string[]): number {
-  if (a.length !== b.length) return a.length - b.length
-  for (const [index, item] of a.entries()) {
-    const order = compareTexts(item, b[index] ?? '')
-    if (order !== 0) return order
-  }
-  return 0
 }
 
 /** A built-in resource in version v1. It is cluster-scoped unless it says otherwise. */

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { AdmissionRequest } from '#shared/admission/types.ts'
-import { matchesConstraints } from '#shared/policy/match.ts'
+import { isNeedlesslyConverted, matchesConstraints } from '#shared/policy/match.ts'
 import type { MatchConstraints, ResourceRule } from '#shared/policy/types.ts'
 import { pod, review, withMetadata } from './review.ts'
 
@@ -200,5 +200,37 @@ describe('matchesConstraints', () => {
     },
   ])('$name: $is', ({ changes, is }) => {
     expect(matchesConstraints(constraints(changes), review())).toBe(is)
+  })
+})
+
+describe('a request in one version that is sent in another', () => {
+  const about = (version: string, changes: Partial<ResourceRule> = {}) =>
+    rule({ apiGroups: ['*'], apiVersions: [version], resources: ['*'], ...changes })
+  const autoscalers = (version: string) => ({
+    group: 'autoscaling',
+    version,
+    resource: 'horizontalpodautoscalers',
+  })
+  const converted = (from: string, to: string) =>
+    review({ requestResource: autoscalers(from), resource: autoscalers(to) })
+
+  // biome-ignore format: one row per line
+  test.each<[string, AdmissionRequest, Partial<MatchConstraints>, boolean]>([
+    ['is left out by a rule for the first', converted('v2', 'v1'), { excludeResourceRules: [about('v2')] }, false],
+    ['is left out by a rule for an equivalent one', converted('v1', 'v1'), { excludeResourceRules: [about('v2')] }, false],
+    ['is not left out by a rule for one that is not served', converted('v1', 'v1'), { excludeResourceRules: [about('v2beta2')] }, true],
+    ['is not left out for an equivalent one under Exact', converted('v1', 'v1'), { excludeResourceRules: [about('v2')], matchPolicy: 'Exact' }, true],
+    ['does not match under Exact', converted('v2', 'v1'), { matchPolicy: 'Exact' }, false],
+  ])('%s', (_, request, changes, is) => {
+    const all = constraints({ resourceRules: [about('v1')], ...changes })
+    expect(matchesConstraints(all, request)).toBe(is)
+  })
+
+  test.each([
+    ['web', true],
+    ['db', false],
+  ])('is left to the webhook of a rule that names %s in the first: %s', (name, is) => {
+    const resourceRules = [about('v2'), about('v1', { resourceNames: [name] })]
+    expect(isNeedlesslyConverted(constraints({ resourceRules }), converted('v1', 'v2'))).toBe(is)
   })
 })

@@ -261,6 +261,13 @@ describe('matchesNamespace', () => {
       false,
     ],
     [
+      'those it has stored when a subresource is written',
+      prod,
+      about({ subResource: 'status', object: labelled({}), oldObject: labelled({ env: 'prod' }) }),
+      undefined,
+      true,
+    ],
+    [
       'those it had when it goes',
       prod,
       about({ object: null, oldObject: labelled({ env: 'prod' }) }),

@@ -17,6 +17,7 @@ import { getGroupingOptions } from '../../webhook/cluster-options.ts'
 import { webhookEnvironment } from '../../webhook/conditions.ts'
 import { groupIntoEntries } from '../../webhook/entries.ts'
 import { groupInOrder, isReinvoked } from '../../webhook/mutating.ts'
+import { splitOffNamed } from '../../webhook/named-rules.ts'
 import { preparePolicies } from '../../webhook/prepare.ts'
 import { getSafeSelector } from '../../webhook/selectors.ts'
 import { groupPolicySources, mutates } from '../../webhook/sources.ts'
@@ -53,7 +54,7 @@ export async function getWebhooks(
   const bootstrap =
     condition && compileConditions([{ ...condition }], { minor: TYPES_MINOR, path: '' })
   const entries = sources.some(mutates) ? groupInOrder(prepared) : await groupIntoEntries(prepared)
-  return entries.map((entry) => {
+  return (await Promise.all(entries.map(splitOffNamed))).flat().map((entry) => {
     const { identity, sources, signers, rules, matchPolicy } = entry
     const keys = sources.map(({ key }) => key)
     return {

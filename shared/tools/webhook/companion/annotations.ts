@@ -1,9 +1,9 @@
+import { groupsOverlap } from '../../../policy/compile/versions.ts'
 import { compareTexts, type LabelSelector } from '../../../policy/types.ts'
 import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '../../../seal/annotation.ts'
 import { annotationGuardName, withStaticSuffix } from '../names.ts'
 import { distinctRules, hasUpdate, mainResources } from '../rules.ts'
 import type { Webhook, WebhookCondition, WebhookOptions, WebhookRule } from '../types.ts'
-import { groupsOverlap } from '../versions.ts'
 import { type CompanionBinding, type CompanionPolicy, withBinding } from './objects.ts'
 
 /** UPDATE rules that no mutating webhook covers, for one namespace selector. */
