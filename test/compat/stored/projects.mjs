@@ -37,10 +37,16 @@ export const WIDE_EXCEPTIONS = {
   'bundle/published.yaml': ['shop/node-agent', 'shop/gateway'],
 }
 
-/** The config itself, or a copy that lists the exceptions of its files or of its bundle. */
+/** By config: the policies that image reviews can evaluate. The config has to list them, because others deny too. */
+const REVIEWED = { 'full/countersign.yaml': ['signed'] }
+
+/** The config itself, or a copy with the edits that loading its files or its bundle asks for. */
 export function toLoading(file, wide = WIDE_EXCEPTIONS[file]) {
   if (wide === undefined) return file
-  const text = read(work, file)
+  const stored = read(work, file)
+  const text = REVIEWED[file]
+    ? stored.replace('imageReview: true', `imageReview: {policies: [${REVIEWED[file]}]}`)
+    : stored
   const key = `exceptions:\n  clusterWide: [${wide}]`
   const edited = file.replace('.yaml', '-edited.yaml')
   writeFiles({
