@@ -15,7 +15,7 @@ import type { Pass } from './host-calls/types.ts'
  */
 const MAX_CASES = 1024
 
-type Evaluate = (pass: Pass, options?: CaseOptions) => EvaluationResult
+export type Evaluate = (pass: Pass, options?: CaseOptions) => EvaluationResult
 
 const PENDING = { status: 'pending' } as const
 
@@ -84,7 +84,10 @@ function rank(result: Decided): number {
  * Evaluates the policy for each combination of the choices that its evaluations meet: whether an
  * attestor has signed, and whether a condition on an unknown payload holds.
  */
-function* listCases(policy: CompiledPolicy, evaluate: Evaluate): Generator<EvaluationResult> {
+export function* listCases(
+  policy: CompiledPolicy,
+  evaluate: Evaluate,
+): Generator<EvaluationResult> {
   const budget = { limit: CEL_POLICY_COST, spent: 0 }
   const follows = maySkipVerification(policy) ? 'counts' : 'payloads'
   const choices: boolean[] = []

@@ -7,7 +7,7 @@ import { namePlatform } from '../policy/platforms.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { RequestView } from '../policy/request-view.ts'
 import { type CompiledPolicy, type EvaluationError, isImagePolicy } from '../policy/types.ts'
-import { evaluateCases } from './evaluate-cases.ts'
+import { type Evaluate, evaluateCases } from './evaluate-cases.ts'
 import type { Exemptions } from './exemptions.ts'
 import { errorFinding, type Finding, finding, type Reason, withExceptions } from './finding.ts'
 import { type CallCache, createPass } from './host-calls/call-cache.ts'
@@ -16,6 +16,7 @@ import type { Resolver } from './host-calls/resolver.ts'
 import { type Learned, type Settled, unreadOf } from './host-calls/settled.ts'
 import { describeCause, prependCauses } from './messages/outage.ts'
 import { nameFailingPayloads } from './messages/payload-errors.ts'
+import { listUnreached } from './unreached-images.ts'
 
 /**
  * Evaluates the policies to completion. CEL never awaits: each round runs every policy that is
@@ -78,15 +79,22 @@ function evaluateOnce(
 ): Finding | undefined {
   const { policy } = prepared
   const first = createPass({ maySkip })
-  const result = evaluateCases(
-    policy,
+  const evaluateWith =
+    (way: 'answer' | 'peek'): Evaluate =>
     (pass, options) =>
-      evaluate(prepared, view, (call) => callCache.answer(policy, call, pass), exemption, options),
-    { first },
-  )
+      evaluate(prepared, view, (call) => callCache[way](policy, call, pass), exemption, options)
+  const result = evaluateCases(policy, evaluateWith('answer'), { first })
   if (result.status === 'pending') return undefined
-  if (first.hasSkipped && result.status !== 'pass')
+  const unreached =
+    result.status === 'pass'
+      ? listUnreached(policy, first, result.images, evaluateWith('peek')).filter((image) =>
+          callCache.hasOwnEvidence(policy, image),
+        )
+      : []
+  if (first.hasSkipped && (result.status !== 'pass' || unreached.length > 0))
     return evaluateOnce(prepared, view, callCache, exemption, false)
+  if (first.hasWaited && unreached.length > 0) return undefined
+  for (const image of unreached) callCache.withdrawEvidence(policy, image)
   const found = withExceptions(toFinding(prepared, result, view, callCache), exemption)
   const named = (message: string) => ({ ...found, message: namePlatform(message, found.platform) })
   if (found.status === 'pass' || found.causes?.length) return found

@@ -200,6 +200,8 @@ function answerPayload(
   return calls.readVerifiedPayload({ ...source.query, ...about }, source.settled, attestation)
 }
 
+const NOT_ASKED: Settled = { status: 'uncovered' }
+
 function countVerified(
   calls: KnownCalls,
   name: string,
@@ -225,7 +227,7 @@ function countVerified(
   const hasSkipped = who.length < all.length
   pass.hasSkipped ||= hasSkipped
   const found = [
-    ...who.map((each) => calls.lookUp(each)),
+    ...who.map((each) => (pass.signed ? (calls.find(each) ?? NOT_ASKED) : calls.lookUp(each))),
     ...known.filter((each) => typeof each === 'string'),
   ]
   if (found.includes('too many')) return TOO_MANY
@@ -235,7 +237,7 @@ function countVerified(
   }
   if (hasSkipped && !found.some(isGood)) return SKIPPED
   calls.noteEvidence(policy, image, found)
-  if (attestation === undefined && found.every(isGood))
+  if (attestation === undefined && !pass.signed && found.every(isGood))
     return { kind: 'value', value: found.length }
   const settled = found.filter((each) => typeof each === 'object')
   return findUnusable(who, found) ?? countSettled(about, who, settled, pass)
@@ -270,6 +272,7 @@ function countSettled(
     .flatMap((query, at) => (found[at] ? { query, settled: found[at] } : []))
     .filter((each) => isGood(each.settled) || isAssumed(each))
   const [first] = counted
+  if (first !== undefined) pass.signed?.add(about.image)
   // A call that verifies nothing leaves the payload as it is.
   if (first !== undefined && about.attestation !== undefined)
     pass.sources.set(passKey(about), error && !isGood(first.settled) ? error : first)

@@ -44,7 +44,8 @@ export interface CallCacheOptions {
 /** A payload up to this size is parsed at once, bytes. A larger one first waits for memory. */
 const SMALL_PAYLOAD_BYTES = 64 * KIB
 
-type Evidence = 'verified' | 'attempted'
+/** For each image that a policy has tried to verify, the policies that have succeeded. */
+type Evidence = Map<string, Set<CompiledPolicy>>
 
 /**
  * The host calls of one request: which are pending, and the answers so far. Answers CEL
@@ -60,8 +61,8 @@ export class CallCache implements KnownCalls {
   readonly #payloadErrors: [VerificationQuery, AdmissionError][] = []
   readonly #pending = new Map<string, Question>()
   /** Tenants write namespaced policies, whose evidence must not satisfy a cluster-wide one. */
-  readonly #clusterEvidence = new Map<string, Evidence>()
-  readonly #namespacedEvidence = new Map<string, Evidence>()
+  readonly #clusterEvidence: Evidence = new Map()
+  readonly #namespacedEvidence: Evidence = new Map()
   readonly #ofOtherWebhooks = new Set<CompiledPolicy>()
   readonly #facts: FactSet
   readonly #options: CallCacheOptions
@@ -192,8 +193,18 @@ export class CallCache implements KnownCalls {
   }
 
   /** Whether any policy of this one's scope tried to verify this exact image string, and whether one succeeded. */
-  evidence(policy: CompiledPolicy, image: string): Evidence | 'none' {
-    return this.#evidenceOf(policy).get(image) ?? 'none'
+  evidence(policy: CompiledPolicy, image: string): 'verified' | 'attempted' | 'none' {
+    const verifiers = this.#evidenceOf(policy).get(image)
+    if (verifiers === undefined) return 'none'
+    return verifiers.size > 0 ? 'verified' : 'attempted'
+  }
+
+  hasOwnEvidence(policy: CompiledPolicy, image: string): boolean {
+    return this.#evidenceOf(policy).get(image)?.has(policy) === true
+  }
+
+  withdrawEvidence(policy: CompiledPolicy, image: string): void {
+    this.#evidenceOf(policy).get(image)?.delete(policy)
   }
 
   /**
@@ -220,7 +231,7 @@ export class CallCache implements KnownCalls {
     return [...data.filter((each) => each instanceof Error), ...payloads.map(([, error]) => error)]
   }
 
-  #evidenceOf({ namespace }: CompiledPolicy): Map<string, Evidence> {
+  #evidenceOf({ namespace }: CompiledPolicy): Evidence {
     return namespace === undefined ? this.#clusterEvidence : this.#namespacedEvidence
   }
 
@@ -328,18 +339,15 @@ export class CallCache implements KnownCalls {
     return 'pending'
   }
 
-  /**
-   * Notes evidence for `required`: real successes only, whatever the pass assumes, and never
-   * withdrawn.
-   */
+  /** Notes evidence for `required`: real successes only, whatever the pass assumes. */
   noteEvidence(policy: CompiledPolicy, image: string, found: readonly AnswerState[]): void {
     if (found.length === 0 || this.#isPeeking || this.#ofOtherWebhooks.has(policy)) return
     const evidence = this.#evidenceOf(policy)
     const hasVerified = (name?: string) =>
       name === undefined || this.#hasVerified(policy, image, name)
-    if (found.some(isGood) && this.everyPlatform(policy, image, hasVerified))
-      evidence.set(image, 'verified')
-    else if (!evidence.has(image)) evidence.set(image, 'attempted')
+    const verifiers = evidence.get(image) ?? new Set()
+    if (found.some(isGood) && this.everyPlatform(policy, image, hasVerified)) verifiers.add(policy)
+    evidence.set(image, verifiers)
   }
 }
 
@@ -356,6 +364,7 @@ export function createPass({
     maySkip,
     hasSkipped: false,
     sources: new Map(),
+    signed: undefined,
     doubt: undefined,
     hasWaited: false,
     isProvisional: false,

@@ -122,6 +122,11 @@ export interface Pass {
   /** The verification whose payload `extractPayload` reads, by image, platform and attestation. */
   sources: Map<string, Learned | HostAnswer>
   /**
+   * If set, it gets the images with a count above zero, and `assume` also answers for the attestors
+   * that have not been asked.
+   */
+  signed: Set<string> | undefined
+  /**
    * The first answer that could not be had. The real one might have led to other verifications, so
    * it is also the answer to each later `extractPayload`.
    */

@@ -20,3 +20,15 @@ test.each([
   const text = withConditions([sum, passedBy(...teams)])
   expect(await decideTwice(text, [await pushTested({ release: 'PASSED' })])).toBe(expected)
 })
+
+test.each([
+  ['a key that cannot be read', `${signedBy('release', 'retired')} in [1, 2]`, '503'],
+  ['an attestor that is skipped', `${signedBy('release')} > 0 && ${signedBy('audit')} >= 0`, '403'],
+])(
+  '`required` takes no evidence from an image that only %s lets `exists` reach',
+  async (_, test, expected) => {
+    const validations = [{ expression: `images.containers.exists(image, ${test})` }]
+    const images = [await pushTested({}), await pushTested({})]
+    expect(await decideTwice(withConditions([], { validations }), images)).toBe(expected)
+  },
+)
