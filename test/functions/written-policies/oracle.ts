@@ -146,7 +146,8 @@ function passes(policy: Policy, template: Template, ask: Ask): boolean {
 /**
  * Evaluates the policy for everything that the unreadable keys could say. `asked` has the key of
  * each question in the longest evaluation. Undefined if there are too many ways to try them all.
- * `hides` makes an error of the payload of an unreadable key, or also of every `later` one.
+ * With `hides`, an unreadable key's payload may be anything or an error each time that it is read.
+ * With `later`, every payload after it is an error too.
  */
 export function decide(
   policy: Policy,
@@ -158,7 +159,7 @@ export function decide(
   let longest: string[] = []
   const ways = [new Map<string, string>()]
   for (const assumed of ways) {
-    if (ways.length > MAX_WAYS) return undefined
+    if (!hides && ways.length > MAX_WAYS) return undefined
     const assume = (question: string, first: string, ...others: string[]) => {
       if (assumed.has(question)) return assumed.get(question)!
       for (const other of others) ways.push(new Map(assumed).set(question, other))
@@ -166,10 +167,10 @@ export function decide(
       return first
     }
     const asked: string[] = []
-    let hidesAll = false
+    let reads = 0
     const readUnknown = (question: string) => {
-      hidesAll = hides === 'later'
-      return hides ? undefined : assume(`${question} result`, 'another', ...RESULTS)
+      if (!hides) return assume(`${question} result`, 'another', ...RESULTS)
+      return assume(`read ${++reads}`, '', ...RESULTS) || undefined
     }
     const ask: Ask = (image, key, attestation) => {
       asked.push(key)
@@ -179,7 +180,7 @@ export function decide(
       const own = candidates.find((each) => each.key === key)
       // Where nobody has signed, no key is needed to tell that this one has not.
       if (!unreadable.includes(key) || candidates.length === 0)
-        return own && (() => (hidesAll ? undefined : own.result))
+        return own && (() => (hides === 'later' && reads > 0 ? undefined : own.result))
       return assume(question, 'no', 'yes') === 'yes' ? () => readUnknown(question) : undefined
     }
     outcomes.add(passes(policy, template, ask))

@@ -4,8 +4,8 @@ import { decide, type Expression, type Policy, type Template } from './oracle.ts
  * True if the policy passes whatever the unreadable keys would say, but in one of the two forms for
  * which the functions cannot prove that. They may then deny with an error.
  *
- * 1. A condition on an unreadable key's payload is not outweighed by another operand of `&&`, `||`,
- *    `all` or `exists`, so that the policy passes only for what it means: `c || !c`, `c ? true : true`.
+ * 1. It passes only because of what a condition on an unreadable key's payload means, as in
+ *    `c || !c` or `c ? true : true`, and not because another operand outweighs that condition.
  * 2. A payload decides whether an attestation is verified, as in `result == 'PASSED' ? verify… : …`,
  *    and the verdict depends on a payload that is read after an unreadable one.
  */
