@@ -22,16 +22,18 @@ const KEYS_LEFT_OUT: Record<string, string> = {
   'it is about another kind of key or signature':
     'kms.azure kms.vault kms.google kms.verifyRemotely trust revocation registries.noReferrersApi',
   'it is about real time or load':
-    'outcomes.lifetimeSeconds registries.tagCacheSeconds clusters.limits',
+    'outcomes.lifetimeSeconds registries.tagCacheSeconds clusters.limits policyBundle.refreshSeconds policyBundle.maxAgeSeconds clusters.imageReview.allowTTLSeconds clusters.imageReview.denyTTLSeconds',
   'it is retired, and has no effect':
     'defaults staleWebhooks trialUntilDeny validatingPolicies mutatingPolicies',
   'it only reports': 'contact events metrics clusters.events clusters.webhooks.companion',
   'it chooses the files that are in force, as an edit does':
-    'ignoreOtherKinds exceptions.maxDays exceptions.crossNamespace policyBundle clusters.policies clusters.exceptions',
+    'ignoreOtherKinds exceptions.maxDays exceptions.crossNamespace clusters.policies clusters.exceptions',
   'a drawn key has the same effect':
     'clusters.pin clusters.platform clusters.webhooks.objectSelector.matchExpressions.values clusters.webhooks.safeSelectors',
   'it is about other requests than those for Pods and workloads':
-    'clusters.imageReview clusters.webhooks.excludeBootstrap',
+    'clusters.webhooks.excludeBootstrap',
+  'it says where a bundle is, who signs it, or what happens while there is none':
+    'policyBundle.s3 policyBundle.region policyBundle.endpoint policyBundle.r2 policyBundle.key.kms policyBundle.minSequence policyBundle.onUnavailable',
   'the controller runs the same sync, refresh and audit': 'clusters.controller',
   'a verdict would depend on a service that the rules do not know': 'http registries.mirrors',
 }

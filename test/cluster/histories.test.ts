@@ -15,12 +15,14 @@ import { MISSING } from './parts/programs.ts'
 import { SERVER_MINOR } from './parts/version.ts'
 import { Workspace } from './parts/workspace.ts'
 
-/** This saved history depends on when the API server calls a webhook again. */
-const SAVED = new URL('../histories/cases/other-digest-brings-back-policy.yaml', import.meta.url)
+const readSaved = (name: string): History =>
+  parse(readFileSync(new URL(`../histories/cases/${name}.yaml`, import.meta.url), 'utf8'))
 
 const HISTORIES: [string, History][] = [
   ...listSeeds(10, 2).map((seed): [string, History] => [`seed ${seed}`, drawHistory(seed)]),
-  ['an exception that a digest ends', parse(readFileSync(SAVED, 'utf8'))],
+  // These depend on when the API server calls a webhook again, and on when it generates a name.
+  ['an exception that a digest ends', readSaved('other-digest-brings-back-policy')],
+  ['a generated name', readSaved('generated-name-is-pinned')],
 ]
 
 const toVerdict = ({ title, code, admitted }: Attempt) =>

@@ -67,7 +67,7 @@ const listPairs = (names: readonly Name[]) =>
   names.flatMap((one, at) => names.slice(at + 1).map((other) => [one, other].sort().join(' and ')))
 
 function listApplying(attempt: Attempt, first: Attempt): Name[] {
-  if (attempt.validate === undefined || attempt.synced === undefined) return []
+  if (!attempt.validate || !attempt.synced || attempt.request.isReview) return []
   const question = ask(attempt.validate, attempt)
   const { files, images } = question
   const policies = listPolicies(files).filter(

@@ -2,11 +2,16 @@ import type { Files } from './history.ts'
 import { LIMITS, type Limit } from './limits.ts'
 import { ask, type Broken, isAllowedByAll, isInStep, PROMISES } from './rules.ts'
 
+/** All other limits are about webhooks and commands, so they excuse no answer to an ImageReview. */
+const ABOUT_EVIDENCE = 'nothing orders the attestations of a copy and its origin'
+
 /** The names of the limits that excuse a broken promise. Undefined if they do not. */
 export function excuse(broken: Broken): string[] | undefined {
   const { promise, attempt, other, objections } = broken
   const find = (holds: (limit: Limit) => unknown) =>
-    Object.keys(LIMITS).find((name) => holds(LIMITS[name]!))
+    (attempt.request.isReview ? [ABOUT_EVIDENCE] : Object.keys(LIMITS)).find((name) =>
+      holds(LIMITS[name]!),
+    )
   if (objections) {
     const excuses = objections.map((all) =>
       all.map((each) => find((limit) => limit.admits?.(each, attempt))),

@@ -52,6 +52,10 @@ export interface Config {
   vendors?: number
   /** No policy has the match condition of `init`, as policies that were written for Kyverno have not. */
   isPlain?: true
+  /** The functions load their policies from a bundle. */
+  hasBundle?: true
+  /** The cluster has `imageReview`, for all of its policies or for these. */
+  reviews?: 'all' | string[]
   /** The registries are caches of such a kind. */
   cache?: 'fetches on the first pull' | 'changes content types'
 }
@@ -67,6 +71,16 @@ export interface NameTest {
   ignoresDigest?: true
 }
 
+/** A test of the name of the object itself. */
+export interface ObjectNameTest {
+  startsWith: string
+  /** Nothing may follow, so no generated name passes. */
+  isWhole?: true
+  isNegated?: true
+  /** By default it reads the object's name with `.?`. Without that, it ends in an error while there is no name. */
+  reads?: 'request.name' | 'without .?'
+}
+
 /** The requests to which a policy applies, and what its webhooks are like. */
 export interface Scope {
   name: string
@@ -79,7 +93,10 @@ export interface Scope {
   ifStrict?: 'by selector' | 'by condition' | 'by a careless condition'
   /** It is only for objects in which some container passes this test. */
   ifAny?: NameTest
+  ifNamed?: ObjectNameTest
   leavesOut?: 'debug' | 'workloads'
+  /** It has neither the match condition of `init` nor its image volumes, which no ImageReview has. */
+  isForReviews?: true
 }
 
 export type Check =
@@ -150,6 +167,7 @@ export interface Exception {
   ifStrict?: true
   /** It applies only if every container passes this test. */
   ifEvery?: NameTest
+  ifNamed?: ObjectNameTest
   /** It expires so many hours after the history has begun. */
   endsAfterHours?: number
 }
@@ -202,6 +220,8 @@ export type Step =
   | { do: 'edit'; put?: Document[]; remove?: string[]; config?: Config }
   /** A deployment goes on even if its check fails, as with `--force`. */
   | { do: 'deploy'; isChecked?: true; only?: 'mutate' | 'validate' }
+  /** It signs the policies as a bundle, and the running functions find that. */
+  | { do: 'publish' }
   | { do: 'sync' | 'refresh' | 'audit' }
   /** The edited policies are in the project's own folder, or in another one. */
   | { do: 'what-if'; isInPlace?: true }
@@ -244,11 +264,15 @@ export interface Image {
 export interface Request {
   kind: 'Pod' | 'workload' | 'debug' | 'scale'
   namespace: Namespace
+  /** A generated name is given only up to its first `-`. */
+  name: string
   isStrict: boolean
   owner?: Workload['kind'] | undefined
   isUpdate?: boolean
   /** It has the annotations of another Pod. */
   isForged?: true
+  /** It comes from an API server that has ImagePolicyWebhook, and no webhooks. */
+  isReview?: true
   images: readonly Image[]
 }
 
@@ -256,6 +280,7 @@ export interface Request {
 export interface Situation {
   now: number
   registry: Registry
+  /** With a bundle, these two have its policies and the deployed config. */
   mutate: Files | undefined
   validate: Files | undefined
   synced: Files | undefined

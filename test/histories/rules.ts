@@ -5,12 +5,14 @@ import type {
   Build,
   Change,
   Check,
+  Document,
   Evidence,
   Exception,
   Files,
   Image,
   ImagePolicy,
   NameTest,
+  ObjectNameTest,
   Policy,
   Registry,
   Request,
@@ -41,6 +43,10 @@ function passesTest({ has, isNegated, ignoresDigest }: NameTest, name: string): 
   const tests = { latest: /:latest$/, version: /:[\d.]+$/, digest: /@/ } as Record<string, RegExp>
   const read = ignoresDigest ? name.split('@')[0]! : name
   return (tests[has]?.test(read) ?? read.endsWith(`@${has}`)) !== (isNegated === true)
+}
+
+function isNamed({ startsWith, isWhole, isNegated }: ObjectNameTest, { name }: Request): boolean {
+  return (isWhole ? name === startsWith : name.startsWith(startsWith)) !== (isNegated === true)
 }
 
 // What the files ask for
@@ -85,7 +91,7 @@ export const listPolicies = ({ documents }: Files) =>
 
 export function applies(policy: Policy, question: Question): boolean {
   const { kind, namespace, isStrict } = question.request
-  const { inShop, ifStrict, ifAny, leavesOut } = policy
+  const { inShop, ifStrict, ifAny, ifNamed, leavesOut } = policy
   const isForDebug = leavesOut !== 'debug' && policy.kind !== 'rule' && policy.kind !== 'rewrite'
   return (
     question.files.config.excludes !== namespace &&
@@ -94,6 +100,7 @@ export function applies(policy: Policy, question: Question): boolean {
     (kind !== 'workload' || leavesOut !== 'workloads') &&
     (!inShop || namespace === 'shop') &&
     (!ifStrict || isStrict) &&
+    (!ifNamed || isNamed(ifNamed, question.request)) &&
     (!ifAny || listContainers(question).some(({ name }) => passesTest(ifAny, name)))
   )
 }
@@ -116,6 +123,7 @@ function matches(pattern: string, { name, build }: Running, registry: Registry):
 }
 
 export function covers(policy: Policy, image: Running): boolean {
+  if (policy.isForReviews && image.place === 'volume') return false
   if (policy.kind === 'image policy')
     return policy.images.some((glob) => matchesGlob(glob, image.name))
   if (policy.kind !== 'block') return true
@@ -137,7 +145,7 @@ export function listExceptions(policy: Policy, image: Running, question: Questio
   return files.documents
     .filter((each) => each.kind === 'exception')
     .filter((exception) => {
-      const { policies, namespace, ifStrict, ifEvery, endsAfterHours, images } = exception
+      const { policies, namespace, ifStrict, ifEvery, ifNamed, endsAfterHours, images } = exception
       const home = getHome(exception)
       return (
         policies.includes(policy.name) &&
@@ -145,6 +153,7 @@ export function listExceptions(policy: Policy, image: Running, question: Questio
         [exceptionsFrom ?? home, CENTRAL].includes(home) &&
         (namespace ?? request.namespace) === request.namespace &&
         (!ifStrict || request.isStrict) &&
+        (!ifNamed || isNamed(ifNamed, request)) &&
         (!ifEvery || listContainers(question).every(({ name }) => passesTest(ifEvery, name))) &&
         now < (endsAfterHours ?? Number.POSITIVE_INFINITY) &&
         (images?.some((pattern) => matches(pattern, image, registry)) ?? true)
@@ -219,13 +228,13 @@ export function isSignerOf(policy: Policy, image: Running, question: Question): 
   const naming = signatures.length > 0 ? signatures : provenance
   if (!isExempt(policy, image, question))
     return naming.length > 0 && passes(policy, image, question)
-  const isNamed = (evidence: readonly Evidence[]) =>
+  const namesMaker = (evidence: readonly Evidence[]) =>
     naming.some((check) =>
       'passed' in check
         ? evidence.some(({ claim, by }) => claim === 'provenance' && by === 'builder')
         : passesCheck(check, evidence, question.now),
     )
-  return holdsFor(policy, image, question, isNamed) && !lacksDigest(policy, image)
+  return holdsFor(policy, image, question, namesMaker) && !lacksDigest(policy, image)
 }
 
 /** A request that has not been answered yet can count on a policy that pins. */
@@ -357,6 +366,71 @@ function listEscapes(after: Question): Objection[] {
   })
 }
 
+// Which files are in force
+
+/** The entries of `exceptions.clusterWide`. */
+export function listClusterWide(files: Files): string[] {
+  const entries = files.documents
+    .filter((each) => each.kind === 'exception')
+    .filter(({ namespace, listed }) => !namespace && listed !== 'nowhere')
+    .map(({ name, listed }) => (listed ? 'shop' : `shop/${name}`))
+  return [...new Set(entries)]
+}
+
+export const hasCentral = ({ documents }: Files) => documents.some((each) => 'isCentral' in each)
+
+/** True if the exception applies in every namespace, and the config of these files does not list it. */
+export function isUnlisted({ name, namespace }: Exception, files: Files): boolean {
+  const entries = listClusterWide(files)
+  return !namespace && !entries.includes('shop') && !entries.includes(`shop/${name}`)
+}
+
+/**
+ * A bundle holds policies and exceptions, and the deployed config decides. So an exception leaves the
+ * namespace in which it is kept only if that config allows it.
+ */
+export function bringUnder(deployed: Files, bundle: Files): Files {
+  // These two members stand for documents.
+  const { vendors: _, isPlain: __, ...config } = deployed.config
+  const { vendors, isPlain } = bundle.config
+  const keepInside = (each: Document): Document => {
+    if (each.kind !== 'exception') return each
+    if (getHome(each) === CENTRAL && !hasCentral(deployed)) return { ...each, policies: [] }
+    const { isCentral: _, ...kept } = each
+    return isUnlisted(each, deployed) ? { ...kept, namespace: 'shop', listed: 'nowhere' } : each
+  }
+  return {
+    config: { ...config, ...(vendors && { vendors }), ...(isPlain && { isPlain }) },
+    documents: bundle.documents.map(keepInside),
+  }
+}
+
+/** The name by which the config lists a policy. */
+export const getKey = ({ name, inShop }: Policy) =>
+  inShop === 'namespaced' ? `shop/${name}` : name
+
+/** An ImageReview is about every namespace, and about every policy that the config does not leave out. */
+export function selectReviewed({ config: { excludes: _, ...config }, documents }: Files): Files {
+  const { reviews } = config
+  const isLeftOut = (each: Document) =>
+    each.kind !== 'exception' && Array.isArray(reviews) && !reviews.includes(getKey(each))
+  return { config, documents: documents.filter((each) => !isLeftOut(each)) }
+}
+
+/** True if the policy and its exceptions read only what an ImageReview has. */
+export function isReviewable(policy: Policy, { documents }: Files): boolean {
+  const readsMore = (each: Document) =>
+    ['ifStrict', 'ifAny', 'ifEvery', 'ifNamed', 'extracts'].some((member) => member in each)
+  const exceptions = documents.filter(
+    (each) => each.kind === 'exception' && each.policies.includes(policy.name),
+  )
+  return (
+    ['image policy', 'default deny'].includes(policy.kind) &&
+    policy.inShop !== 'by label' &&
+    ![policy, ...exceptions].some(readsMore)
+  )
+}
+
 // The promises
 
 export interface Broken {
@@ -374,6 +448,7 @@ export const PROMISES = {
   switching: 'What the files allow runs while a trial starts or ends',
   passing: 'A passing fault never gives 403',
   foretold: 'What a command has said would get a Pod gets one',
+  reviewed: 'An ImageReview admits nothing that the files forbid',
   trial: 'A trial changes no verdict',
   strictness: 'A further check, or one exception fewer, admits nothing more',
   list: 'The verified list refuses nothing more',
@@ -485,8 +560,27 @@ function checkRefusal(attempt: Attempt): Broken | undefined {
   return code === 403 && !isLockedOut(attempt) ? { promise: PROMISES.passing, attempt } : undefined
 }
 
+/** Nothing pins or rewrites a Pod before its review, so only one with digests is sure to get in. */
+function checkReview(attempt: Attempt): Broken | undefined {
+  const { admitted, request, outage } = attempt
+  const files = selectReviewed(attempt.validate!)
+  const names = request.images.map(({ name }) => name)
+  const objections = objectToStart(files, { ...attempt, admitted: names })
+  if (admitted)
+    return objections.length > 0
+      ? { promise: PROMISES.reviewed, attempt, objections: [objections] }
+      : undefined
+  const isGood = names.every((name) => name.includes('@')) && isAllowed(files, attempt)
+  return isGood && !outage ? { promise: PROMISES.allowed, attempt } : undefined
+}
+
 export function checkPlay(attempts: readonly Attempt[]): Broken[] {
-  return attempts.flatMap((attempt) => checkStart(attempt) ?? checkRefusal(attempt) ?? [])
+  return attempts.flatMap(
+    (attempt) =>
+      (attempt.request.isReview
+        ? checkReview(attempt)
+        : (checkStart(attempt) ?? checkRefusal(attempt))) ?? [],
+  )
 }
 
 /** Compares each request of a history with the same request after the one change. It needs no oracle. */
@@ -499,7 +593,7 @@ export function comparePlays(
     const other = before.find(({ title }) => title === attempt.title)
     // After a verdict that rightly differs, the two clusters may have different workloads.
     if (!other || JSON.stringify(other.request) !== JSON.stringify(attempt.request)) return []
-    if (other.failedLoads !== attempt.failedLoads) return []
+    if (other.failedLoads !== attempt.failedLoads || attempt.request.isReview) return []
     const isSame = String(attempt.admitted) === String(other.admitted)
     // Otherwise a listed Pod may rest on what an earlier refresh has seen.
     const isCurrent = attempt.refreshes.every(

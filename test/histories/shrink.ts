@@ -5,7 +5,7 @@ import { printFiles, printHistory } from './print.ts'
 
 /** A history makes no sense without these members. */
 const REQUIRED = new Set(
-  'files steps config documents do kind name by claim hours of host containers checks signedBy notSignedBy maybeSignedBy passed build repositories policies has add'.split(
+  'files steps config documents do kind name by claim hours of host containers checks signedBy notSignedBy maybeSignedBy passed build repositories policies has startsWith add'.split(
     ' ',
   ),
 )

@@ -1,13 +1,14 @@
 // Everything in a project that bears on a verdict. A history has three to five of these.
 import type { Random } from '#test/generator/random.ts'
 import type { Check, Config, Document, Exception, ImagePolicy, Key, Policy } from '../history.ts'
-import { CACHE, listPolicies, ORIGIN } from '../rules.ts'
+import { CACHE, getKey, isReviewable, listPolicies, ORIGIN } from '../rules.ts'
 import {
   type Draft,
   drawBlock,
   drawBuild,
   drawImagePolicy,
   drawKey,
+  drawObjectNameTest,
   drawPatterns,
   drawResult,
   drawRule,
@@ -285,6 +286,22 @@ export const FEATURES = {
     draw: change(checksImages, (random) => ({ ifAny: drawTest(random) })),
     appliesTo: hasPolicy(({ ifAny }) => ifAny),
   },
+  "a condition on the object's name": {
+    weight: 0,
+    // A MutatingPolicy runs before a generated name exists. So does the pinning of an image policy,
+    // which has to work all the same. Mostly all of those get the test, or one would pin for the others.
+    draw(draft, random) {
+      const ifNamed = drawObjectNameTest(random)
+      if (random.chance(0.7))
+        for (const each of listPolicies(draft).filter(checksImages)) each.ifNamed = ifNamed
+      else
+        change(
+          ({ kind }) => kind !== 'rewrite',
+          () => ({ ifNamed }),
+        )(draft, random)
+    },
+    appliesTo: hasPolicy(({ ifNamed }) => ifNamed),
+  },
   'an extractor': {
     draw: change<ImagePolicy>(
       ({ kind }) => kind === 'image policy',
@@ -323,6 +340,14 @@ export const FEATURES = {
     })),
     appliesTo: hasException(({ ifEvery }) => ifEvery),
   },
+  "an exception for an object's name": {
+    weight: 0,
+    draw: except('by-object', (repository, random) => ({
+      ifNamed: drawObjectNameTest(random),
+      ...maybe(random, 0.5, { images: drawPatterns(repository, random) }),
+    })),
+    appliesTo: hasException(({ ifNamed }) => ifNamed),
+  },
   'an exception that expires': {
     weight: 2,
     draw(draft, random) {
@@ -336,6 +361,14 @@ export const FEATURES = {
       )
     },
     appliesTo: hasException(({ endsAfterHours }) => endsAfterHours),
+  },
+  'a policy bundle': {
+    weight: 0,
+    draw: set((random) => ({
+      hasBundle: true,
+      ...maybe(random, 0.5, { exceptionsFrom: random.pick(['shop', 'lab', 'lab'] as const) }),
+    })),
+    appliesTo: hasSetting('hasBundle'),
   },
   'pinned workloads': {
     weight: 2,
@@ -390,6 +423,20 @@ export const FEATURES = {
         documents.push({ kind: 'image policy', name: 'vendor', images: [`${STRANGER}:*`], checks })
     },
     appliesTo: hasSetting('vendors'),
+  },
+  ImageReview: {
+    weight: 0,
+    draw(draft, random) {
+      const fit = listPolicies(draft).filter((each) => isReviewable(each, draft))
+      if (fit.length === 0) return
+      for (const each of fit) each.isForReviews = true
+      const listed = fit.filter((_, at) => at === 0 || random.chance(0.8))
+      draft.config.reviews = listed.map(getKey)
+      // A project is refused that asks reviews for more than they can decide.
+      const hasOthers = fit.length < listPolicies(draft).length || draft.config.vendors
+      if (random.chance(hasOthers ? 0.1 : 0.7)) draft.config.reviews = 'all'
+    },
+    appliesTo: hasSetting('reviews'),
   },
 } satisfies Record<string, Feature>
 

@@ -1,5 +1,6 @@
 import { Random } from '#test/generator/random.ts'
-import type { Document, History, Outage, Step, Workload } from '../history.ts'
+import type { Config, Document, History, Outage, Step, Workload } from '../history.ts'
+import { drawEnding } from './endings.ts'
 import { DrawnImages } from './images.ts'
 import { maybe } from './policies.ts'
 import { DrawnProject } from './project.ts'
@@ -23,7 +24,7 @@ const WITH_LIST: Event[] = [...EVENTS, 'outage', 'outage', 'refresh', 'refresh',
 /** The same seed gives the same history. */
 export function drawHistory(seed: number): History {
   const random = new Random(seed)
-  const project = new DrawnProject(random)
+  const project = new DrawnProject(random, new Random(seed ^ 0x2545f491))
   const { files } = project
   const events = Array.from({ length: 3 + random.below(4) }, () =>
     random.pick(files.config.list ? WITH_LIST : EVENTS),
@@ -39,6 +40,7 @@ export function drawHistory(seed: number): History {
   const steps: Step[] = [
     ...images.drawFirstPushes(),
     ...Array.from({ length: 3 + random.below(2) }, () => workloads.drawNew()),
+    ...(files.config.hasBundle ? [{ do: 'publish' as const }] : []),
     { do: 'deploy' },
     { do: 'sync' },
     ...(random.chance(0.3) ? workloads.replaceAll() : []),
@@ -49,7 +51,13 @@ export function drawHistory(seed: number): History {
   let ending: Step[] = []
   for (const event of events) {
     const due = random.chance(0.7) ? ending.splice(0) : []
-    const [now, later] = drawEvent(event, { random, images, workloads, edits })
+    const [now, later] = drawEvent(event, {
+      random,
+      images,
+      workloads,
+      edits,
+      config: files.config,
+    })
     steps.push(...now, ...due)
     ending = [...ending, ...later]
   }
@@ -66,6 +74,7 @@ export function drawHistory(seed: number): History {
   else if (JSON.stringify(project.files).includes('notSignedBy'))
     for (const how of FAULTS)
       steps.push({ do: 'outage', of: 'registry', host: images.hosts[0]!, how })
+  steps.push(...drawEnding(project.files, random))
   const edited = steps.flatMap((step) => (step.do === 'edit' && step.put) || [])
   drawListings([...files.documents, ...edited], new Random(seed ^ 0x5bd1e995))
   return { files, steps, ...(change && { change }) }
@@ -86,15 +95,17 @@ interface Supply {
   images: DrawnImages
   workloads: DrawnWorkloads
   edits: Step[]
+  /** That of the first files. */
+  config: Config
 }
 
 /** The steps of an event, and those that end it later. */
 function drawEvent(
   event: Event,
-  { random, images, workloads, edits }: Supply,
+  { random, images, workloads, edits, config }: Supply,
 ): [now: Step[], later: Step[]] {
   if (event === 'release') {
-    const [now, later] = drawRelease(edits.shift()!, random)
+    const [now, later] = drawRelease(edits.shift()!, config, random)
     return [later.length > 0 ? [...now, workloads.drawStep()] : now, later]
   }
   if (event === 'push' && random.chance(0.3))
@@ -113,13 +124,34 @@ function drawEvent(
   return [[{ do: event }], []]
 }
 
-function drawRelease(edit: Step, random: Random): [now: Step[], later: Step[]] {
-  const [deploy, sync] = [{ do: 'deploy' }, { do: 'sync' }] as const
+function drawRelease(
+  edit: Step,
+  { hasBundle }: Config,
+  random: Random,
+): [now: Step[], later: Step[]] {
+  const [deploy, sync, publish] = [{ do: 'deploy' }, { do: 'sync' }, { do: 'publish' }] as const
+  const checked = { do: 'deploy', isChecked: true } as const
   const whatIf = { do: 'what-if', ...maybe(random, 0.5, { isInPlace: true }) } as const
   const half = { do: 'deploy', only: random.pick(['mutate', 'validate'] as const) } as const
-  const [now, later] = random.pick<[Step[], Step[]]>([
+  const withBundle: [Step[], Step[]][] = [
+    [[whatIf, publish, deploy, sync], []],
+    [[checked, publish, sync], []],
+    [
+      [checked, sync],
+      [publish, sync],
+    ],
+    [[checked, sync], []],
+    [[deploy], [publish, sync]],
+    [[publish], [checked, sync]],
+    [
+      [publish, sync],
+      [deploy, sync],
+    ],
+    [[half], [publish, deploy, sync]],
+  ]
+  const without: [Step[], Step[]][] = [
     [[whatIf, deploy, sync], []],
-    [[{ do: 'deploy', isChecked: true }, sync], []],
+    [[checked, sync], []],
     [[deploy, sync], []],
     [[deploy], [sync]],
     [[deploy], [sync]],
@@ -128,7 +160,8 @@ function drawRelease(edit: Step, random: Random): [now: Step[], later: Step[]] {
     [[half], [deploy, sync]],
     [[half], [deploy, sync]],
     [[half, deploy], [sync]],
-  ])
+  ]
+  const [now, later] = random.pick(hasBundle ? withBundle : without)
   return [[edit, ...now], later]
 }
 

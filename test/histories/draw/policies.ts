@@ -1,6 +1,15 @@
 // Single policies and their parts, all aimed at the same few repositories.
 import type { Random } from '#test/generator/random.ts'
-import type { Build, Check, Claim, Files, ImagePolicy, NameTest, Policy } from '../history.ts'
+import type {
+  Build,
+  Check,
+  Claim,
+  Files,
+  ImagePolicy,
+  NameTest,
+  ObjectNameTest,
+  Policy,
+} from '../history.ts'
 
 export const APP = 'shop.example.com/app'
 export const TOOL = 'shop.example.com/tool'
@@ -36,6 +45,17 @@ export function drawTest(random: Random): NameTest {
     has,
     ...maybe(random, 0.4, { isNegated: true }),
     ...maybe(random, 0.25, { ignoresDigest: true }),
+  }
+}
+
+/** The workloads are `w1`, `w2` and so on, and a generated name goes on with `-`. */
+export function drawObjectNameTest(random: Random): ObjectNameTest {
+  const startsWith = random.pick(['w', 'w', 'w', 'w1', 'w2', 'w1-'])
+  return {
+    startsWith,
+    ...maybe(random, /\d$/.test(startsWith) ? 0.25 : 0, { isWhole: true }),
+    ...maybe(random, startsWith === 'w' ? 0 : 0.4, { isNegated: true }),
+    ...maybe(random, 0.45, { reads: random.pick(['request.name', 'without .?'] as const) }),
   }
 }
 

@@ -150,6 +150,24 @@ const THEMES: Theme[] = [
   },
 ]
 
+/** These come on top of a project's other features, each row in this share of the projects. */
+const EXTRAS: [share: number, ...names: FeatureName[]][] = [
+  [0.13, "a condition on the object's name"],
+  [0.07, "an exception for an object's name"],
+  [0.04, 'a policy bundle', 'an exception for some images'],
+  [0.08, 'a policy bundle', 'an exception for a whole policy'],
+  [0.1, 'ImageReview'],
+]
+
+/** An edit of these changes what the config makes of an earlier bundle, and the last may refuse it. */
+const BEARS_ON_BUNDLE: FeatureName[] = [
+  'a policy bundle',
+  'a policy bundle',
+  'an exception for some images',
+  'an exception for a whole policy',
+  'ImageReview',
+]
+
 /** The guide to turning it off has steps of its own. */
 const STAYS: FeatureName = 'the verified list'
 
@@ -162,7 +180,8 @@ export class DrawnProject {
   readonly #random: Random
   readonly #theme: Theme
 
-  constructor(random: Random) {
+  /** @param extras has numbers of its own, so that a project without extras does not depend on their table */
+  constructor(random: Random, extras: Random) {
     this.#random = random
     this.focus = random.chance(0.12) ? AGENT : APP
     this.#theme = random.chance(0.85) ? random.pick(THEMES) : { always: [], often: POOL }
@@ -170,6 +189,8 @@ export class DrawnProject {
     const count = this.#seeds.size + 3 + random.below(3)
     for (const name of this.#theme.always) this.#redraw(name)
     while (this.#seeds.size < count || !this.#hasPolicy()) this.#redraw(this.#drawName())
+    for (const [share, ...names] of EXTRAS)
+      if (extras.chance(share)) for (const name of names) this.#redraw(name)
     this.versions.push(this.#build())
   }
 
@@ -184,9 +205,12 @@ export class DrawnProject {
     for (let tries = 0; ; tries++) {
       const own = random.pick([...this.#seeds.keys()])
       const other = random.chance(0.35) ? 'a trial' : this.#drawName()
-      const name = tries > 10 || random.chance(0.45) ? other : own
+      const usual = tries > 10 || random.chance(0.45) ? other : own
+      const name =
+        before.config.hasBundle && random.chance(0.6) ? random.pick(BEARS_ON_BUNDLE) : usual
       if (name === STAYS && this.#seeds.has(name)) continue
-      if (this.#seeds.has(name) && random.chance(0.5)) this.#seeds.delete(name)
+      const mayGo = this.#seeds.has(name) && name !== 'a policy bundle'
+      if (mayGo && random.chance(0.5)) this.#seeds.delete(name)
       else this.#redraw(name)
       if (!this.#hasPolicy()) this.#redraw('a signer')
       const { config, documents } = this.#build()

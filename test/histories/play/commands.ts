@@ -1,12 +1,14 @@
-// `sync`, `audit` and the check of `deploy`, with the ports that the command line gives them.
+// `sync`, `audit`, `bundle` and the check of `deploy`, with the ports that the command line gives them.
 import { mkdirSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
+import { createPayload, signBundle } from '#cli/commands/bundle/write.ts'
 import { checkFiles, readBaseline } from '#cli/commands/deploy/check/baseline.ts'
 import { selectStopping } from '#cli/commands/deploy/check/faults.ts'
 import { checkNewVersion } from '#cli/commands/deploy/check/new-version.ts'
 import type { Job } from '#cli/commands/deploy/job.ts'
 import type { Rollout, Version } from '#cli/commands/deploy/rollout.ts'
 import { Tools } from '#cli/commands/deploy/tools.ts'
+import type { DeploymentFiles } from '#cli/common/deployment.ts'
 import { packageVersion } from '#cli/common/package.ts'
 import { BUILD } from '#functions/adapters/build.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
@@ -14,7 +16,6 @@ import { overrideFetch } from '#functions/adapters/network-node.ts'
 import { describeVersion } from '#functions/check/describe.ts'
 import { checkDirectly } from '#functions/check/direct.ts'
 import { auditClusters, openAudit } from '#functions/fleet/audit.ts'
-import type { App } from '#functions/middleware/http.ts'
 import { KubeClient } from '#shared/cluster/kube-client.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { once } from '#shared/lazy.ts'
@@ -28,7 +29,8 @@ import { forecastOutage } from '#shared/tools/fleet/verified-list/forecast/count
 import { recorder } from '#test/cli/harness.ts'
 import { TOKEN } from '#test/contract/deploy.ts'
 import { type ApiServer, toResource } from './api-server.ts'
-import { ENV, type Network, type Phase } from './network.ts'
+import { BUNDLE_KEY } from './images.ts'
+import { type App, ENV, type Network, type Phase } from './network.ts'
 import type { Project } from './project.ts'
 
 const { signal } = new AbortController()
@@ -96,6 +98,15 @@ export class Commands {
       this.#client,
       options,
     )
+  }
+
+  async publish({ deployment, leftOut }: DeploymentFiles, sequence: number): Promise<void> {
+    const payload = createPayload(deployment, { sequence, issuedAt: Date.now() }, leftOut)
+    const signer = {
+      keyId: '',
+      sign: async (message: Uint8Array) => BUNDLE_KEY.signer.sign(message),
+    }
+    this.network.bundle = { text: await signBundle(payload, signer), sequence }
   }
 
   /** With `proposed`, it is a what-if, which is in place if both are the same. */

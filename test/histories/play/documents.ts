@@ -13,6 +13,7 @@ import type {
   ImagePolicy,
   Key,
   NameTest,
+  ObjectNameTest,
   Policy,
   Rewrite,
   Rule,
@@ -43,6 +44,13 @@ function writeTest({ has, isNegated, ignoresDigest }: NameTest): string {
   }
   const name = ignoresDigest ? "c.image.split('@')[0]" : 'c.image'
   return `${isNegated ? '!' : ''}${name}.${tests[has] ?? withDigests(`endsWith('@${has}')`)}`
+}
+
+function writeObjectNameTest({ startsWith, isWhole, isNegated, reads }: ObjectNameTest) {
+  const ways = { 'request.name': "request.?name.orValue('')", 'without .?': 'object.metadata.name' }
+  const name = reads ? ways[reads] : "object.metadata.?name.orValue('')"
+  const test = isWhole ? `${name} == '${startsWith}'` : `${name}.startsWith('${startsWith}')`
+  return { name: 'object-name', expression: isNegated ? `!(${test})` : test }
 }
 
 /** A policy names its attestors by their order, so two policies have the same name for different keys. */
@@ -87,7 +95,10 @@ function writeImagePolicy(policy: ImagePolicy) {
     matchImageReferences: images.map((glob) => ({
       glob: hasVariable ? glob.replace(/^[^/]*/, '$${REGISTRY}') : glob,
     })),
-    images: [...SIGNER.images, ...(chosen ? [{ name: 'chosen', expression: chosen }] : [])],
+    images: [
+      ...(policy.isForReviews ? [] : SIGNER.images),
+      ...(chosen ? [{ name: 'chosen', expression: chosen }] : []),
+    ],
     attestors,
     attestations: [...claims].map((name) => ({ name, intoto: { type: CLAIMS[name].type } })),
     variables: [{ name: 'unsigned', expression: renderUnsigned([unsigned]).replace(all, checked) }],
@@ -103,9 +114,10 @@ function writeImagePolicy(policy: ImagePolicy) {
   }
 }
 
-function writeContainers({ kind, leavesOut }: Policy): string {
-  return kind === 'rule' || kind === 'rewrite' || leavesOut === 'debug' ? OF_POD : OF_ANY_KIND
-}
+const hasAutogen = ({ kind, leavesOut }: Policy) =>
+  kind === 'rule' || kind === 'rewrite' || leavesOut === 'debug'
+
+const writeContainers = (policy: Policy) => (hasAutogen(policy) ? OF_POD : OF_ANY_KIND)
 
 const NO_SCALING = {
   matchConstraints: {
@@ -150,7 +162,11 @@ function writeSpec(policy: Policy) {
   if (policy.kind === 'rule') return writeRule(policy)
   if (policy.kind === 'rewrite') return writeRewrite(policy)
   if (policy.kind === 'block') return writeBlock(policy)
-  return { ...DEFAULT_DENY, ...(policy.pins && { validationConfigurations: { required: true } }) }
+  return {
+    ...DEFAULT_DENY,
+    ...(policy.pins && { validationConfigurations: { required: true } }),
+    ...(policy.isForReviews && { images: [] }),
+  }
 }
 
 function getKind({ kind, inShop }: Policy): string {
@@ -159,7 +175,7 @@ function getKind({ kind, inShop }: Policy): string {
 }
 
 function writeScope(policy: Policy, spec: ReturnType<typeof writeSpec>, { isPlain }: Config) {
-  const { kind, inShop, ifStrict, ifAny, leavesOut, timeoutSeconds } = policy
+  const { kind, inShop, ifStrict, ifAny, ifNamed, leavesOut, timeoutSeconds } = policy
   const isOfImages = kind !== 'rule' && kind !== 'rewrite'
   const rules = {
     debug: ONLY_PODS,
@@ -174,12 +190,17 @@ function writeScope(policy: Policy, spec: ReturnType<typeof writeSpec>, { isPlai
     ifStrict === 'by condition'
       ? IS_STRICT
       : "has(object.metadata.labels) && object.metadata.labels.strict == 'yes'"
+  const isAsOfInit = (!isPlain || kind === 'block') && !policy.isForReviews
+  // Autogen would have the condition read the name of the template, which has none.
+  const named =
+    ifNamed && hasAutogen(policy) ? { ...ifNamed, reads: 'request.name' as const } : ifNamed
   const matchConditions = [
-    ...((!isPlain || kind === 'block') && spec.matchConditions ? spec.matchConditions : []),
+    ...(isAsOfInit && spec.matchConditions ? spec.matchConditions : []),
     ...(ifStrict?.endsWith('condition') ? [{ name: 'strict', expression: strict }] : []),
     ...(ifAny
       ? [{ name: 'names', expression: `${writeContainers(policy)}.exists(c, ${writeTest(ifAny)})` }]
       : []),
+    ...(named ? [writeObjectNameTest(named)] : []),
   ]
   return {
     ...(kind !== 'rewrite' && { validationActions: [policy.isOnTrial ? 'Audit' : 'Deny'] }),
@@ -217,7 +238,7 @@ function writePolicy(policy: Policy, config: Config) {
 
 /** An exception is left out once all of its policies are gone. */
 function writeException(exception: Exception, files: Files, start: number) {
-  const { name, namespace, images, ifStrict, ifEvery, endsAfterHours } = exception
+  const { name, namespace, images, ifStrict, ifEvery, ifNamed, endsAfterHours } = exception
   const policyRefs = listPolicies(files)
     .filter((each) => exception.policies.includes(each.name))
     .filter(({ inShop }) => inShop !== 'namespaced' || getHome(exception) === 'shop')
@@ -228,6 +249,7 @@ function writeException(exception: Exception, files: Files, start: number) {
       : []),
     ...(ifStrict ? [{ name: 'strict', expression: IS_STRICT }] : []),
     ...(ifEvery ? [{ name: 'names', expression: `${OF_POD}.all(c, ${writeTest(ifEvery)})` }] : []),
+    ...(ifNamed ? [writeObjectNameTest(ifNamed)] : []),
   ]
   const expiresAt = endsAfterHours && new Date(start + endsAfterHours * HOUR_MS).toISOString()
   const document = {

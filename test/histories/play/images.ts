@@ -22,6 +22,8 @@ export const KEYS: Record<Key, ReturnType<typeof createKey>> = {
   thief: createKey(),
 }
 
+export const BUNDLE_KEY = createKey()
+
 export interface Blob {
   mediaType: string
   bytes: Buffer

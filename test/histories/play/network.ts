@@ -2,7 +2,7 @@ import { createHmac } from 'node:crypto'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import type { Platform } from '#functions/adapters/ports.ts'
 import { createApp } from '#functions/app.ts'
-import type { App } from '#functions/middleware/http.ts'
+import { createImageReviewApp } from '#functions/image-review.ts'
 import { createMutateApp } from '#functions/mutate.ts'
 import { createValidateApp } from '#functions/validate.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
@@ -12,10 +12,12 @@ import type { FetchPort, FetchResponse, KmsPort } from '#shared/ports.ts'
 import type { Outage } from '../history.ts'
 import type { ApiServer } from './api-server.ts'
 import { KEYS } from './images.ts'
-import { API_SERVER } from './project.ts'
+import { API_SERVER, BUNDLE_URL } from './project.ts'
 import type { Registries } from './registries.ts'
 
 export type Phase = 'mutate' | 'validate'
+
+export type App = ReturnType<typeof createApp>
 
 export const ENV = {
   SEAL: btoa('s'.repeat(32)),
@@ -48,6 +50,8 @@ const JSON_TYPE = { 'content-type': 'application/json' }
 /** Connects the functions, the registries and KMS in this process. No request leaves it. */
 export class Network {
   outage: Outage | undefined
+  /** The policy bundle that was published last. */
+  bundle: { text: string; sequence: number } | undefined
   readonly platform: Platform
   readonly #apps: Partial<Record<Phase, App>> = {}
   readonly #registries: Registries
@@ -70,12 +74,21 @@ export class Network {
 
   /** As on Lambda, validate learns nothing from mutate but through the seal. */
   createFunction(phase: Phase, deployment: Deployment): App {
-    const apps = phase === 'mutate' ? { mutate: createMutateApp } : { validate: createValidateApp }
+    const reviews = deployment.config.clusters[0]!.imageReview && {
+      'image-review': createImageReviewApp,
+    }
+    const apps =
+      phase === 'mutate' ? { mutate: createMutateApp } : { validate: createValidateApp, ...reviews }
     return createApp(deployment, this.platform, apps)
   }
 
   serve(phase: Phase, app: App): void {
     this.#apps[phase] = app
+  }
+
+  /** Has the function look for a policy bundle, also while no request reaches it. Returns the sequence of the one in use. */
+  async loadBundle(phase: Phase): Promise<number | undefined> {
+    return (await this.#apps[phase]?.refresh?.())?.sequence
   }
 
   /** Undefined while that function is not there. */
@@ -89,10 +102,13 @@ export class Network {
   ): Promise<{ status: number; body: string } | 'down' | 'hangs'> {
     const app = this.findFunction(/pol\/mutate\b/.test(url) ? 'mutate' : 'validate')
     if (app === undefined) return Object(this.outage).how === 'hang' ? 'hangs' : 'down'
+    // A request would start this in the background, where it could end at any later step.
+    if (app.refresh) await app.refresh()
     return app.fetch({ method: 'POST', url, headers: new Map(Object.entries(JSON_TYPE)) }, { body })
   }
 
-  readonly fetch: FetchPort = async (address, { method = 'GET', body = '' }) => {
+  readonly fetch: FetchPort = async (address, { method = 'GET', body = '', headers }) => {
+    if (address === BUNDLE_URL) return this.#answerAsStore(headers?.['if-none-match'])
     const url = new URL(address)
     if (url.origin === API_SERVER) return this.#api.transport(url.pathname + url.search, { method })
     if (url.hostname.startsWith('kms.')) return this.#answerAsKms()
@@ -104,6 +120,12 @@ export class Network {
       if (reply) return toResponse(reply.status, reply.headers, method === 'HEAD' ? '' : reply.body)
     }
     throw new Error('connect ECONNREFUSED')
+  }
+
+  #answerAsStore(known: string | undefined): FetchResponse {
+    if (this.bundle === undefined) return toResponse(404, {}, '')
+    const etag = `"${this.bundle.sequence}"`
+    return etag === known ? toResponse(304, {}, '') : toResponse(200, { etag }, this.bundle.text)
   }
 
   #createKms(): KmsPort {

@@ -1,3 +1,5 @@
+import { isDeepStrictEqual } from 'node:util'
+import type { DeploymentFiles } from '#cli/common/deployment.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import type {
   Attempt,
@@ -8,15 +10,17 @@ import type {
   RegistryStep,
   Situation,
   Step,
+  Workload,
 } from '../history.ts'
 import { hasUnorderedTests } from '../limit-terms.ts'
-import { ask, isAllowed, isLockedOut } from '../rules.ts'
+import { ask, bringUnder, isAllowed, isLockedOut } from '../rules.ts'
 import type { ApiServer } from './api-server.ts'
 import { type Clock, START, takeClock } from './clock.ts'
 import { type Built, Commands } from './commands.ts'
-import { Network } from './network.ts'
+import { Network, type Phase } from './network.ts'
 import { Project } from './project.ts'
 import { Registries } from './registries.ts'
+import { reviewPods } from './reviews.ts'
 import { type Answered, Workloads } from './workloads.ts'
 
 /** What the functions have cached about a registry or a key lasts 15 minutes at most. */
@@ -51,7 +55,22 @@ const LASTS_THROUGH = {
     'forge',
     'set image',
   ],
-  others: ['edit', 'sync', 'refresh', 'audit', 'what-if', 'deploy'],
+  others: ['edit', 'sync', 'refresh', 'audit', 'what-if', 'deploy', 'publish'],
+}
+
+/** After these steps, reviews may get other answers. */
+const REVIEWED_AFTER: Step['do'][] = ['deploy', 'publish', 'wait', 'outage']
+
+const PHASES = ['mutate', 'validate'] as const
+
+/** More than `policyBundle.refreshSeconds`. */
+const BUNDLE_ARRIVES_HOURS = 2 / 60
+
+/** A function, as it was deployed, and the sequence of the policy bundle that it has to use. */
+interface Deployed {
+  files: Files
+  deployment: Deployment
+  sequence?: number
 }
 
 /** What all plays of a process share. */
@@ -72,7 +91,10 @@ export class Stage {
     try {
       const play = new Play(this, files, clock)
       await this.api.reset(this.commands.network)
-      for (const [at, step] of steps.entries()) await play.take(step, at + 1)
+      for (const [at, step] of steps.entries()) {
+        await play.take(step, at + 1)
+        if (REVIEWED_AFTER.includes(step.do)) await play.review()
+      }
       return play.attempts
     } finally {
       clock.release()
@@ -143,6 +165,13 @@ class Play {
     failedLoads: 0,
   }
   #serving: Built | undefined
+  readonly #deployed: Partial<Record<Phase, Deployed>> = {}
+  /** The files from which the newest policy bundle was made. */
+  #published: Files | undefined
+  /** Each version of the files, the newest first. The rules tell versions apart by their identity. */
+  readonly #versions: Files[]
+  /** The workloads as they were first applied, whether they were admitted or not. */
+  readonly #applied = new Map<string, Workload>()
   #forecasts: Forecast[] = []
   /** The workloads whose next Pod was admitted when they last asked. */
   #working = new Set<string>()
@@ -151,6 +180,7 @@ class Play {
   constructor(stage: Stage, files: Files, clock: Clock) {
     this.#stage = stage
     this.#files = files
+    this.#versions = [files]
     this.#clock = clock
     this.#registries = new Registries(clock, files.config)
     this.#network = new Network(this.#registries, stage.api)
@@ -179,6 +209,7 @@ class Play {
         return this.#clock.pass(this.#serving ? getWaitHours(step) : 0)
       case 'edit':
         this.#files = applyEdit(this.#files, step)
+        this.#versions.unshift(this.#files)
         return
       case 'wait':
         this.#clock.pass(step.hours)
@@ -189,36 +220,48 @@ class Play {
         this.#clock.pass(CACHES_LAST_HOURS)
         return this.#workloads.askForPods()
       case 'deploy':
+      case 'publish':
       case 'sync':
       case 'refresh':
       case 'audit':
       case 'what-if':
         return this.#runCommand(step)
       default:
+        if (step.do === 'apply' && !this.#applied.has(step.name)) this.#applied.set(step.name, step)
         return this.#workloads.take(step)
     }
+  }
+
+  async review(): Promise<void> {
+    const { files, deployment } = this.#deployed.validate ?? {}
+    if (!files?.config.reviews || !deployment) return
+    const [workloads, registry] = [[...this.#applied.values()], this.#registries.known]
+    for (const each of await reviewPods(workloads, deployment, this.#network, registry))
+      this.#record(each)
   }
 
   /** No command does anything with files that do not load. */
   async #runCommand(
     step:
       | Extract<Step, { do: 'deploy' | 'sync' | 'what-if' }>
-      | { do: 'sync' | 'refresh' | 'audit' },
+      | { do: 'sync' | 'refresh' | 'audit' | 'publish' },
   ): Promise<void> {
-    const deployment = await this.#load(this.#files)
-    if (deployment === undefined) {
+    const loaded = await this.#load(this.#files)
+    if (loaded === undefined) {
       this.#state.failedLoads++
       return
     }
+    const { deployment } = loaded
     if (step.do === 'audit') return this.#audit(deployment)
     if (step.do === 'what-if') return this.#askWhatIf(deployment, step.isInPlace)
     if (step.do === 'deploy') await this.#deploy(deployment, step)
+    else if (step.do === 'publish') await this.#publish(loaded)
     else if (step.do === 'sync' || this.#files.config.list) await this.#sync(deployment, step.do)
     else return
     await this.#workloads.askForPods()
   }
 
-  async #load(files: Files): Promise<Deployment | undefined> {
+  async #load(files: Files): Promise<DeploymentFiles | undefined> {
     const loaded = await this.#stage.project.load(files, this.#clock.start)
     return loaded instanceof Error ? undefined : loaded
   }
@@ -230,17 +273,60 @@ class Play {
     const files = this.#files
     const create = (phase: 'mutate' | 'validate') => this.#network.createFunction(phase, deployment)
     const next = { deployment, apps: { mutate: create('mutate'), validate: create('validate') } }
-    if (isChecked && this.#serving && this.#isSettled()) {
-      const workloads = await this.#listWorking()
-      this.#stage.project.write(files, this.#clock.start)
-      if (await this.#stage.commands.checkDeployment(this.#serving, next))
-        this.#forecasts.push({ by: 'deploy', files, workloads })
-    }
-    for (const phase of only && this.#serving ? [only] : (['mutate', 'validate'] as const)) {
+    if (isChecked && this.#serving && this.#isSettled()) await this.#check(this.#serving, next)
+    for (const phase of only && this.#serving ? [only] : PHASES) {
       this.#network.serve(phase, next.apps[phase])
+      this.#deployed[phase] = { files, deployment }
       this.#state = { ...this.#state, [phase]: files }
+      await this.#loadBundle(phase)
     }
     this.#serving = next
+  }
+
+  async #check(serving: Built, next: Built): Promise<void> {
+    const files = this.#files
+    const hasBundle = files.config.hasBundle && this.#published
+    const inForce = hasBundle ? await this.#bringUnder(files) : files
+    const workloads = await this.#listWorking()
+    this.#stage.project.write(files, this.#clock.start)
+    if (!(await this.#stage.commands.checkDeployment(serving, next))) return
+    if (inForce === undefined)
+      throw new Error(`the check of step ${this.#step} passes a config that refuses the bundle`)
+    this.#forecasts.push({ by: 'deploy', files: inForce, workloads })
+  }
+
+  async #publish(loaded: DeploymentFiles): Promise<void> {
+    if (!this.#files.config.hasBundle) return
+    await this.#stage.commands.publish(loaded, this.#step)
+    this.#published = this.#files
+    this.#clock.pass(BUNDLE_ARRIVES_HOURS)
+    for (const phase of PHASES) await this.#loadBundle(phase)
+  }
+
+  /** A function that refuses the newest bundle keeps the policies that it has. */
+  async #loadBundle(phase: Phase): Promise<void> {
+    const deployed = this.#deployed[phase]
+    if (!deployed?.files.config.hasBundle) return
+    const files = await this.#bringUnder(deployed.files)
+    if (files) {
+      deployed.sequence = this.#network.bundle!.sequence
+      this.#state = { ...this.#state, [phase]: files }
+    }
+    const sequence = await this.#network.loadBundle(phase)
+    if (sequence !== deployed.sequence)
+      throw new Error(
+        `after step ${this.#step}, ${phase} has the bundle of step ${sequence}, and should have that of step ${deployed.sequence}`,
+      )
+  }
+
+  /** The published policies with this config. Undefined if a project with both would not load. */
+  async #bringUnder(deployed: Files): Promise<Files | undefined> {
+    if (deployed === this.#published) return deployed
+    const files = this.#published && bringUnder(deployed, this.#published)
+    if (files === undefined || (await this.#load(files)) === undefined) return undefined
+    const known = this.#versions.find((each) => isDeepStrictEqual(each, files))
+    if (known === undefined) this.#versions.push(files)
+    return known ?? files
   }
 
   async #sync(deployment: Deployment, job: 'sync' | 'refresh'): Promise<void> {
@@ -255,10 +341,13 @@ class Play {
     await api.settle()
     const { outage } = this.#network
     const isSynced = job === 'sync' && ['synced', 'unchanged'].includes(result.status)
-    const isUp = (['mutate', 'validate'] as const).every((phase) =>
-      this.#network.findFunction(phase),
+    const isUp = PHASES.every((phase) => this.#network.findFunction(phase))
+    // Functions that have fallen back on the policies of their build confirm nothing.
+    const lacksBundle = Object.values(this.#deployed).some(
+      (each) => each.files.config.hasBundle && each.sequence === undefined,
     )
-    const isConfirmed = isUp && this.#state.mutate === files && this.#state.validate === files
+    const isConfirmed =
+      isUp && !lacksBundle && this.#state.mutate === files && this.#state.validate === files
     // Otherwise a history would pass because nothing was ever in force.
     const mustWork = isConfirmed && !outage && (job === 'sync' || this.#state.synced === files)
     if (mustWork && (result.status === 'failed' || result.replacements?.status === 'failed'))
@@ -308,7 +397,7 @@ class Play {
     if (!this.#isSettled() || synced === undefined) return
     // Beside the project's folder, a what-if has the project's config, and counts only what is new.
     const isBeside = !isInPlace && synced.config === this.#files.config
-    const own = isBeside ? (await this.#load(synced))! : proposed
+    const own = isBeside ? (await this.#load(synced))!.deployment : proposed
     const { exitCode, clusters } = await this.#stage.commands.audit(own, proposed)
     const seen = this.#selectSeen(clusters[0]!.workloads)
     const working = isBeside ? await this.#listWorking() : seen

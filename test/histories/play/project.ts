@@ -1,14 +1,24 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { loadDeployment } from '#cli/common/deployment.ts'
-import type { Deployment } from '#shared/deployment/deployment.ts'
+import { type DeploymentFiles, loadDeployment } from '#cli/common/deployment.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { TOKEN } from '#test/contract/deploy.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import type { Files } from '../history.ts'
-import { CACHE, CENTRAL, listPolicies, ORIGIN } from '../rules.ts'
+import {
+  CACHE,
+  CENTRAL,
+  hasCentral,
+  isReviewable,
+  isUnlisted,
+  listClusterWide,
+  listPolicies,
+  ORIGIN,
+  selectReviewed,
+} from '../rules.ts'
 import { writeDocuments } from './documents.ts'
+import { BUNDLE_KEY } from './images.ts'
 
 /** Where the cluster and the functions find each other. */
 export interface Addresses {
@@ -20,47 +30,57 @@ export interface Addresses {
 /** The functions' read-only login goes to this address, which the history's network answers. */
 export const API_SERVER = 'https://api.example.com'
 
-const listWide = ({ documents }: Files) =>
-  documents.filter((each) => each.kind === 'exception').filter(({ namespace }) => !namespace)
+/** So does the address of the policy bundle. */
+export const BUNDLE_URL = 'https://policies.example.com/prod.json'
 
 function writeExceptions(files: Files) {
   const { exceptionsFrom } = files.config
-  const entries = listWide(files).flatMap(({ name, listed }) =>
-    listed === 'nowhere' ? [] : listed ? 'shop' : `shop/${name}`,
-  )
-  const hasCentral = files.documents.some((each) => 'isCentral' in each)
-  if (!exceptionsFrom && entries.length === 0 && !hasCentral) return undefined
+  const entries = listClusterWide(files)
+  if (!exceptionsFrom && entries.length === 0 && !hasCentral(files)) return undefined
   return {
-    central: hasCentral ? CENTRAL : undefined,
+    central: hasCentral(files) ? CENTRAL : undefined,
     namespaces: exceptionsFrom && [exceptionsFrom],
-    clusterWide: entries.length > 0 ? [...new Set(entries)] : undefined,
+    clusterWide: entries.length > 0 ? entries : undefined,
   }
 }
 
 /** True if an exception applies in every namespace although the config does not allow that. */
 function hasUnlistedException(files: Files): boolean {
   const { exceptionsFrom = 'shop' } = files.config
-  const wide = listWide(files)
   if (exceptionsFrom !== 'shop') return false
-  if (wide.some(({ listed }) => listed === 'by its namespace')) return false
   const ofCluster = listPolicies(files).filter(({ inShop }) => inShop !== 'namespaced')
-  return wide.some(
-    ({ listed, policies }) =>
-      listed === 'nowhere' && ofCluster.some(({ name }) => policies.includes(name)),
+  return files.documents.some(
+    (each) =>
+      each.kind === 'exception' &&
+      isUnlisted(each, files) &&
+      ofCluster.some(({ name }) => each.policies.includes(name)),
+  )
+}
+
+/** True if the files ask reviews only for policies that they can decide. */
+function fitsReviews(files: Files): boolean {
+  const { reviews, vendors } = files.config
+  const policies = listPolicies(selectReviewed(files))
+  return (
+    (Array.isArray(reviews) ? reviews.length === policies.length : !vendors) &&
+    policies.every((each) => each.isForReviews && isReviewable(each, files))
   )
 }
 
 /** No request is sent for files that do not load, so no rule would notice a wrong refusal. */
-function checkLoad(files: Files, loaded: Deployment | Error): void {
-  if (hasUnlistedException(files)) {
-    if (!(loaded instanceof Error))
-      throw new Error('an exception loads that the config has to list')
-  } else if (loaded instanceof Error && loaded.message.includes('clusterWide')) throw loaded
+function checkLoad(files: Files, loaded: DeploymentFiles | Error): void {
+  const hasUnlisted = hasUnlistedException(files)
+  if (!(loaded instanceof Error)) {
+    if (hasUnlisted) throw new Error('an exception loads that the config has to list')
+    return
+  }
+  if (!hasUnlisted && loaded.message.includes('clusterWide')) throw loaded
+  if (fitsReviews(files) && loaded.message.includes('ImageReview')) throw loaded
 }
 
 export function writeConfig(files: Files, { endpoint, ca }: Addresses) {
   const { config } = files
-  const { list, timeoutSeconds: seconds, excludes } = config
+  const { list, timeoutSeconds: seconds, excludes, reviews } = config
   const others = { key: 'kubernetes.io/metadata.name', operator: 'NotIn', values: [excludes] }
   const cluster = {
     name: 'prod',
@@ -70,6 +90,7 @@ export function writeConfig(files: Files, { endpoint, ca }: Addresses) {
     timeouts: seconds && { mutateSeconds: seconds, validateSeconds: seconds },
     replacements: list && { validHours: config.validHours, tags: list === 'tags' || undefined },
     api: config.hasApiLogin && { server: API_SERVER, tokenEnv: 'READ' },
+    imageReview: reviews === 'all' || (reviews && { policies: reviews }),
     // Without `forceIgnore`, a sync asks what is meant if all applied webhooks fail open and the new ones do not.
     webhooks: {
       forceIgnore: false,
@@ -93,6 +114,7 @@ export function writeConfig(files: Files, { endpoint, ca }: Addresses) {
     kms: { region: 'eu-central-1' },
     registries: config.hasCopies && { copies: [copy] },
     exceptions: writeExceptions(files),
+    policyBundle: config.hasBundle && { url: BUNDLE_URL, key: { file: 'policies.pub' } },
     clusters: [cluster],
   }
 }
@@ -103,11 +125,12 @@ export class Project {
   readonly configFile = path.join(this.folder, 'countersign.yaml')
   readonly #addresses: Addresses
   /** Both plays of a history, and the shrinking of one, have many of the same files. */
-  readonly #loaded = new Map<string, Deployment | Error>()
+  readonly #loaded = new Map<string, DeploymentFiles | Error>()
 
   constructor(addresses: Addresses) {
     this.#addresses = addresses
     mkdirSync(path.join(this.folder, 'policies'))
+    writeFileSync(path.join(this.folder, 'policies.pub'), BUNDLE_KEY.pem)
     if (addresses.ca) writeFileSync(path.join(this.folder, 'ca.pem'), addresses.ca)
   }
 
@@ -118,13 +141,13 @@ export class Project {
   }
 
   /** Loads the files as every command does. Gives the error if the product refuses them. */
-  async load(files: Files, start: number): Promise<Deployment | Error> {
+  async load(files: Files, start: number): Promise<DeploymentFiles | Error> {
     const key = JSON.stringify([files, start])
     if (this.#loaded.size > 20) this.#loaded.clear()
     if (!this.#loaded.has(key)) {
       this.write(files, start)
       const loading = loadDeployment(this.configFile, () => undefined)
-      this.#loaded.set(key, await loading.then(({ deployment }) => deployment, keepRefusal))
+      this.#loaded.set(key, await loading.catch(keepRefusal))
     }
     const loaded = this.#loaded.get(key)!
     checkLoad(files, loaded)

@@ -169,7 +169,7 @@ export class Workloads {
       written,
       what,
       {
-        ...describe(written),
+        ...describePod(written),
         kind: 'Pod',
         owner: written.kind,
         images: markRewritten(images, running.pod?.images),
@@ -222,7 +222,7 @@ export class Workloads {
     this.#record(
       written,
       'the debugging',
-      { ...describe(written), kind: 'debug', owner, images },
+      { ...describePod(written), kind: 'debug', owner, images },
       reply,
     )
   }
@@ -238,7 +238,7 @@ export class Workloads {
     this.#record(
       written,
       'the update of the Pod',
-      { ...describe(written), kind: 'Pod', owner, isUpdate: true, images },
+      { ...describePod(written), kind: 'Pod', owner, isUpdate: true, images },
       reply,
     )
   }
@@ -301,6 +301,7 @@ export class Workloads {
       'a forged Pod',
       {
         ...describe(forged),
+        name: String(generateName).replace(/-.*/, '-'),
         kind: 'Pod',
         owner,
         isForged: true,
@@ -326,8 +327,17 @@ export class Workloads {
 
 const readNames = (object: JsonObject) => readImages(object).map(({ name }) => name)
 
-function describe({ inLab, isStrict }: Workload) {
-  return { namespace: inLab ? ('lab' as const) : ('shop' as const), isStrict: isStrict === true }
+function describe({ name, inLab, isStrict }: Workload) {
+  return {
+    name,
+    namespace: inLab ? ('lab' as const) : ('shop' as const),
+    isStrict: isStrict === true,
+  }
+}
+
+export function describePod(workload: Workload) {
+  const { name, kind } = workload
+  return { ...describe(workload), name: kind === 'Pod' ? name : `${name}-` }
 }
 
 /** The images of an object, each without a digest that its user did not write. */
