@@ -1,4 +1,4 @@
-# a Pod is pinned whose generated name a policy selects
+# an operator's Pod is pinned whose generated name a policy selects
 files:
   config: {}
   documents:
@@ -8,4 +8,4 @@ steps:
   - {do: tag, image: shop.example.com/app:1.0, build: b1}
   - {do: deploy}
   - {do: sync}
-  - {do: apply, name: w1, kind: Deployment, containers: [shop.example.com/app:1.0]}
+  - {do: apply, name: w1, kind: Database, containers: [shop.example.com/app:1.0]}

@@ -4,6 +4,7 @@ files:
   documents:
     - {kind: image policy, name: signed, images: [shop.example.com/*], checks: [{signedBy: [second]}], isForReviews: true}
 steps:
+  - {do: tag, image: stranger.example.com/shell:latest, build: b1}
   - {do: apply, name: w1, kind: Deployment, containers: [stranger.example.com/shell:latest]}
   - {do: deploy}
   - {do: sync}
