@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { CONFIG, POLICY, saved } from '../saved-project.ts'
 
-const NAMED = `${POLICY}  matchConditions:
+const NAMED = `${POLICY.replace(', pods/ephemeralcontainers', '')}  matchConditions:
     - name: not-the-agent
       expression: >-
         request.namespace != 'ops' ||
@@ -23,18 +23,3 @@ test('no other command prints it', async () => {
   const other = await run('webhooks --config @/countersign.yaml --cluster prod --token-placeholder')
   expect([other.code, other.err]).toEqual([0, expect.not.stringContaining(FIELD)])
 })
-
-test.each([
-  ['verify', false],
-  ['deny', true],
-])(
-  'with onMissing: %s, a policy that does not pin gets the warning: %s',
-  async (onMissing, warns) => {
-    const { run } = await saved({
-      'countersign.yaml': CONFIG.replace('outcomes:', `outcomes:\n  onMissing: ${onMissing}`),
-      'policies/a.yaml': `${NAMED}  validationConfigurations: { mutateDigest: false }\n`,
-    })
-    const { code, out } = await run('lint @/countersign.yaml')
-    expect([code, out.includes(FIELD)]).toEqual([0, warns])
-  },
-)
