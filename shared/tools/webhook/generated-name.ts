@@ -31,12 +31,13 @@ export function withGeneratedNames(condition: WebhookCondition): WebhookConditio
   const ast = /\bname\b/.test(expression) ? parseCondition(expression) : undefined
   if (ast === undefined || !readsName(ast)) return condition
   const edits = [
-    ...replaceName(ast, 'object', ['metadata', 'name']),
-    ...replaceName(ast, 'request', ['name']),
+    // Each read keeps its type, because the items of a list must all have the same one.
+    ...replaceName(ast, 'object', ['metadata', 'name'], `dyn(${NAME})`),
+    ...replaceName(ast, 'request', ['name'], NAME),
   ]
   const renamed = orderEdits(edits).reduce(applyEdit, expression)
   const suffixes = listSuffixes(ast).map((each) => `'${each}'`)
-  const names = `[${suffixes.join(', ')}].map(suffix, dyn(object.?metadata.?name.orValue(${PREFIX} + suffix)))`
+  const names = `[${suffixes.join(', ')}].map(suffix, string(object.?metadata.?name.orValue(${PREFIX} + suffix)))`
   const rest = parseCondition(renamed)
   // A name that is read through a loop variable or with `in` cannot be replaced, so mutate decides.
   const mayHold =
@@ -55,12 +56,12 @@ function readsName(ast: Node): boolean {
   )
 }
 
-function replaceName(ast: Node, root: string, path: readonly string[]): Edit[] {
+function replaceName(ast: Node, root: string, path: readonly string[], name: string): Edit[] {
   return findAllChains(ast, root)
     .filter(({ steps }) => steps.length === path.length)
     .filter(({ steps }) => steps.every(({ key }, at) => key === path[at]))
     .map(({ pos, steps, test }) => {
-      const value = steps.some(({ optional }) => optional) ? `optional.of(${NAME})` : NAME
+      const value = steps.some(({ optional }) => optional) ? `optional.of(${name})` : name
       return { pos, text: test ? 'true' : value }
     })
 }

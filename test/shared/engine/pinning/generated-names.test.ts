@@ -12,6 +12,14 @@ test('a Pod gets the verdict of its generated name, and calls nobody if that can
   expect(await create(tagged, 'web-')).toEqual({ said: tagged, phases: [] })
 })
 
+test.each([
+  "[request.name, 'web'].exists(name, name.startsWith('payments'))",
+  "[object.metadata.name, object.kind].exists(name, name.startsWith('payments'))",
+])('a generated name keeps its type in %s', async (condition) => {
+  const create = await install([when(condition)])
+  expect((await create(signed.tagged, 'payments-')).said).toBe(signed.pinned)
+})
+
 test('a digest takes no Pod out of a policy that matches its generated name', async () => {
   const isTag = "object.spec.containers.exists(c, !c.image.contains('@'))"
   const denying = when(`${NAME}.startsWith('payments')`, isTag)
