@@ -27,7 +27,9 @@ export function listUnreached(
   const run: Evaluate = (pass, options) => {
     pass.signed = new Set()
     const result = peek(pass, options)
-    reached = reached.intersection(pass.signed)
+    // The cases share one budget, and a case that it cuts short does not show what the policy reaches.
+    const { spent = 0, limit = 0 } = options?.budget ?? {}
+    if (spent <= limit) reached = reached.intersection(pass.signed)
     return result
   }
   const isUnknown = first.hasWaited || first.hasSkipped || first.doubt !== undefined

@@ -101,3 +101,9 @@ test.each([
 ])('beside an unreadable key, a policy with %s and %i images', async (_, count, conditions, is) => {
   expect(await decideTwice(withConditions(conditions), await pushMany(count))).toBe(is)
 })
+
+test('cases that use up the budget take no evidence from an image that passes', async () => {
+  const costly = 'lists.range(8000).all(n, n >= 0)'
+  const text = withConditions([costly, `${RETIRED} || ${signedBy('release')} == 1`])
+  expect(await decideTwice(text, await pushMany(6))).toBe('admitted')
+})
