@@ -16,6 +16,8 @@ export interface WorkloadParts {
 
 const IMAGE_KEY = /image/i
 const CONTAINERS_KEY = /containers$/i
+/** Users choose the keys of labels and annotations, so those say nothing about what a value is. */
+const LABELS_KEY = /(labels|annotations)$/i
 const CONTAINER_IMAGE_PATH = /containers\[\d+\]\.image$/i
 
 /** Takes a custom workload apart. Its `metadata` and `status` describe no Pod. */
@@ -34,7 +36,8 @@ export function findPodTemplates(workload: JsonObject | null): WorkloadParts {
       for (const [index, item] of value.entries()) visit(item, '', `${path}[${index}]`, isInSpec)
     } else if (isJsonObject(value)) {
       for (const [name, member] of Object.entries(value))
-        visit(member, name, joinPath(path, name), isInSpec)
+        if (typeof member !== 'string' || !LABELS_KEY.test(key))
+          visit(member, name, joinPath(path, name), isInSpec)
     }
   }
   for (const [key, value] of Object.entries(workload ?? {}))

@@ -84,6 +84,15 @@ describe('an image policy with autogen for a custom workload', () => {
       says: 'admitted',
     },
     {
+      name: 'so is one whose selector and Pod annotations have "image" in a key',
+      object: () =>
+        byReference({
+          selector: { matchLabels: { 'images.example.com/app': 'web' } },
+          canaryMetadata: { annotations: { 'example.com/image-built': 'today' } },
+        }),
+      says: 'admitted',
+    },
+    {
       name: 'a template whose container has no name is denied',
       object: () => byReference({ template: nameless(signed.pinned) }),
       says: `${NO_TEMPLATE} spec.template.spec.containers: write a template`,
