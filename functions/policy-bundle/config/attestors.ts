@@ -33,7 +33,7 @@ export async function applyToAttestor(
     attestor.fromConfig ??
     inferFromConfig(attestor, config, findBuilt()) ??
     refuse(
-      `has another ${getDraft(attestor).kind === 'notary' ? 'revocation mode' : 'trusted root'} than the config, and the bundle does not say whether the policy sets it: deploy with the policy files of that bundle, or first publish a bundle that this version has signed`,
+      `has another ${getDraft(attestor).kind === 'notary' ? 'revocation mode' : 'trusted root'} than the config, and the bundle does not say whether the policy sets it: deploy with the policy files of that bundle, and once this version serves, publish a new bundle with it`,
     )
   const { revocation, mirror, tufRoot } = fromConfig
   const root = config.policyBundle?.roots?.find((each) => each.mirror === mirror)
