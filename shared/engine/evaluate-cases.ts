@@ -69,7 +69,10 @@ function findCommonVerdict(
 
 type Decided = Exclude<EvaluationResult, { status: 'pending' }>
 
-/** True for an error that the case might not have had with a real payload, or a budget of its own. */
+/**
+ * True for an error that may come from trying cases, and so is no verdict: an audit annotation lacks
+ * the unknown payload, or earlier cases have used up the shared budget.
+ */
 function isUndecided(result: Decided): boolean {
   if (result.status !== 'error') return false
   return result.stage === 'auditAnnotations' || hasFault(result.fault, 'budget')

@@ -10,7 +10,7 @@ import type { Pass } from './host-calls/types.ts'
 // not have reached with it. If `required` took that evidence, a seal or an outage would admit a Pod
 // that is otherwise denied.
 
-/** Beside the two in which none and all of the unknown attestors have signed. Enough for six of those. */
+/** The most combinations of unknown signatures that are tried. It is enough for all those of six signatures. */
 const MAX_CASES = 64
 
 const stopping = new WeakMap<CompiledPolicy, boolean>()

@@ -10,7 +10,10 @@ export interface Fact {
   policy: string
   /** Hash of the policy's spec and everything its verdict depends on. */
   policyHash: string
-  /** Host function: `verifyImageSignatures`, `verifyAttestationSignatures`, `listPlatforms`, or `resolveTag` of an image that is exempt by its tag. Or else `rejected`. */
+  /**
+   * Host function: `verifyImageSignatures`, `verifyAttestationSignatures`, `listPlatforms`, or
+   * `resolveTag` of an image that is exempt by its tag. `rejected` says that the attestor has not signed.
+   */
   function: string
   /** The image string exactly as the object has it after our patch, or with the digest of one of its platforms. */
   image: string

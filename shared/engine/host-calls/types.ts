@@ -109,11 +109,14 @@ export interface Pass {
    * is an error.
    */
   assume: ((key: string) => boolean) | undefined
-  /** Other passes follow the other values of unknown counts, or of payloads too, which so cause no `doubt`. */
+  /**
+   * Which unknown answers the other passes try with other values: counts, or counts and payloads.
+   * Such an answer does not set `doubt`, because one of the passes has its real value.
+   */
   follows: 'counts' | 'payloads' | undefined
-  /** An error stood for a value that assumptions may do without. */
+  /** An answer was unknown, and trying each of its values may still give a verdict. */
   needsCases: boolean
-  /** An error stood for a value, so any later error may do so too. */
+  /** A call gave an error in place of an unknown answer, so a condition that fails later may be true or false. */
   lacksValue: boolean
   /** Attestors are not asked about an image that another one has verified. */
   maySkip: boolean
