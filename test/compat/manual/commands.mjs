@@ -28,7 +28,10 @@ const listLibrary = (answer) =>
   )
 
 const EXCEPTIONS = 'exceptions: {clusterWide: [shop/node-agent]}'
-const FULL = upgrade('full/countersign.yaml', EXCEPTIONS)
+/** It has ValidatingPolicies beside image reviews, so it takes the changelog's step for those. */
+const FULL = upgrade('full/countersign.yaml', EXCEPTIONS, (text) =>
+  text.replace('imageReview: true', 'imageReview: {policies: [signed]}'),
+)
 const LOGINS = upgrade('logins/countersign.yaml', EXCEPTIONS)
 /** It has a scan and a block under default deny, the digest map, and a short name. */
 const VENDORS = upgrade('0.9.0/countersign.yaml')

@@ -57,13 +57,13 @@ export function writeProject(name, documents, keys = '') {
 }
 
 /** Writes a copy of an earlier release's config as the last release would have it, and returns its flag. */
-export function upgrade(file, keys = '') {
+export function upgrade(file, keys = '', edit = (text) => text) {
   const text = read(work, file).replaceAll(
     /^(defaults|staleWebhooks|trialUntilDeny|pin):.*\n/gm,
     '',
   )
   const copy = file.replace('.yaml', '-upgraded.yaml')
-  writeFiles({ [copy]: `${DEFAULTS}\npin: pods\n${keys}\n${text}` })
+  writeFiles({ [copy]: `${DEFAULTS}\npin: pods\n${keys}\n${edit(text)}` })
   return `--config ${copy}`
 }
 
