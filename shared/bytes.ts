@@ -127,6 +127,11 @@ export async function sha256Digest(bytes: Uint8Array): Promise<string> {
   return `sha256:${toHex(await sha256(bytes))}`
 }
 
+/** SHA-256 hex of a value's JSON. The order of an object's keys counts. */
+export async function hashJson(value: unknown): Promise<string> {
+  return toHex(await sha256(utf8(JSON.stringify(value))))
+}
+
 /** True for exactly `sha256:<64 lower-case hex>`. */
 export function isDigest(text: string): boolean {
   return text.length === 71 && /^sha256:[0-9a-f]+$/.test(text)

@@ -1,4 +1,4 @@
-import { sha256, toHex, utf8 } from '#shared/bytes.ts'
+import { hashJson } from '#shared/bytes.ts'
 import type { Config } from '#shared/deployment/config.ts'
 import type { OpenPullSecrets } from '#shared/engine/host-calls/types.ts'
 import type { CredentialsPort } from '#shared/ports.ts'
@@ -28,7 +28,7 @@ export function createPullSecrets(
     if (keyring === undefined || keyring.logins.length + keyring.skipped.length === 0)
       return undefined
     // A cached verdict may quote what was skipped.
-    const hash = toHex(await sha256(utf8(JSON.stringify([keyring.logins, keyring.skipped]))))
+    const hash = await hashJson([keyring.logins, keyring.skipped])
     const scope = `${cluster}/${namespace}/${hash}`
     const options = { ...keyring, namespace, scope, credentials }
     return { scope, addLogins: (base) => withPullSecrets(base, options) }

@@ -1,4 +1,4 @@
-import { sha256, toHex, utf8 } from '#shared/bytes.ts'
+import { hashJson } from '#shared/bytes.ts'
 import type { Config } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { canonicalJson, type JsonValue } from '#shared/json.ts'
@@ -36,7 +36,7 @@ export async function applyConfig(
     const own = findOwn()
     if (own !== undefined && outline(own) === outline(changed)) return own
     const content = [policy.hash, changes, attestors.map((each) => [each.hash, each.fromConfig])]
-    return { ...changed, hash: toHex(await sha256(utf8(JSON.stringify(content)))) }
+    return { ...changed, hash: await hashJson(content) }
   }
   return {
     policies: await Promise.all(payload.policies.map(apply)),

@@ -1,4 +1,4 @@
-import { sha256, toHex, utf8 } from '../../bytes.ts'
+import { hashJson } from '../../bytes.ts'
 import type { Cache } from '../../cache.ts'
 import type { CompiledPolicy, UnresolvedAttestor } from '../../policy/types.ts'
 import { resolveAttestor } from '../../signature/resolve.ts'
@@ -7,7 +7,7 @@ import type { AttestorInputs } from './settled.ts'
 
 /** SHA-256 hex of the list as JSON, which keeps `['ab']` and `['a', 'b']` apart. */
 export async function hashTexts(texts: readonly string[]): Promise<string> {
-  return toHex(await sha256(utf8(JSON.stringify(texts))))
+  return hashJson(texts)
 }
 
 /**

@@ -1,4 +1,4 @@
-import { sha256, toHex, utf8 } from '../../bytes.ts'
+import { hashJson } from '../../bytes.ts'
 import {
   isAttached,
   type NamedPolicy,
@@ -35,7 +35,7 @@ export async function withExceptions(
   const attached = reaching.map((each) => getFormFor(policy, each))
   const priorities = attached.flatMap(({ name, priority }) => (priority ? [[name, priority]] : []))
   const content = [policy.hash, ...reaching.map((each) => each.content), ...priorities]
-  const hash = toHex(await sha256(utf8(JSON.stringify(content))))
+  const hash = await hashJson(content)
   return { ...policy, hash, exceptions: attached }
 }
 

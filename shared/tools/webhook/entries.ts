@@ -1,4 +1,4 @@
-import { sha256, toHex, utf8 } from '../../bytes.ts'
+import { hashJson } from '../../bytes.ts'
 import { isShadowed, mayConvert } from '../../policy/compile/versions.ts'
 import { type CompiledPolicy, compareTexts } from '../../policy/types.ts'
 import { grouped, groupsOf } from '../grouped.ts'
@@ -206,10 +206,6 @@ async function groupByHash(
   for (const group of groupsOf(policies, (each) => JSON.stringify(getKey(each))))
     byHash.set(await hashJson(getKey(group[0])), group)
   return byHash
-}
-
-export async function hashJson(value: unknown): Promise<string> {
-  return toHex(await sha256(utf8(JSON.stringify(value))))
 }
 
 /** One entry per failure policy in use. */

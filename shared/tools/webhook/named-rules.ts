@@ -1,7 +1,8 @@
+import { hashJson } from '../../bytes.ts'
 import { listHidingRules } from '../../policy/compile/versions.ts'
 import { hasNames } from '../../policy/match.ts'
 import type { ResourceRule } from '../../policy/types.ts'
-import { type Entry, hashJson } from './entries.ts'
+import type { Entry } from './entries.ts'
 import { toWebhookRules } from './rules.ts'
 import type { PolicySource } from './sources.ts'
 
