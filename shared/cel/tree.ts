@@ -186,3 +186,8 @@ export function walk(
   } else for (const child of getChildren(node)) walk(child, visit, ancestors)
   ancestors.pop()
 }
+
+/** True for the identifier `variables`, unless a loop variable in `scope` hides it. */
+export function isVariables(node: Node, scope?: { has(name: string): boolean }): boolean {
+  return node.k === 'ident' && /^\.?variables$/.test(node.name) && !scope?.has(node.name)
+}

@@ -1,5 +1,5 @@
 import type { Node } from '../cel/ast.ts'
-import { walk } from '../cel/tree.ts'
+import { isVariables, walk } from '../cel/tree.ts'
 import { COUNTS } from '../policy/host-functions.ts'
 import type { CompiledPolicy } from '../policy/types.ts'
 import { type Evaluate, listCases } from './evaluate-cases.ts'
@@ -49,7 +49,7 @@ function mayStopEarly(policy: CompiledPolicy): boolean {
   for (const each of [...policy.variables, ...policy.validations]) {
     walk(each.expression.ast, (node, ancestors) => {
       const isCount = node.k === 'call' && COUNTS.has(node.fn)
-      if (!isCount && !(node.k === 'ident' && node.name.endsWith('variables'))) return
+      if (!isCount && !isVariables(node)) return
       mayStop ||= ancestors.some((branch, at) => {
         const above = ancestors.slice(0, at)
         // The step of `filter` is a condition too, which is evaluated for every item.

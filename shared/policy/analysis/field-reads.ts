@@ -1,5 +1,5 @@
 import type { CallNode, FoldNode, Node } from '../../cel/ast.ts'
-import { getChildren } from '../../cel/tree.ts'
+import { getChildren, isVariables } from '../../cel/tree.ts'
 import type { CompiledPolicy } from '../types.ts'
 
 /** A step of a path that stands for any item of a list, or any key of a map. */
@@ -133,9 +133,7 @@ class Reader {
   }
 
   #select(operand: Node, key: string, scope: Scope, sign: Sign): readonly Origin[] {
-    const isVariables =
-      operand.k === 'ident' && /^\.?variables$/.test(operand.name) && !scope.has(operand.name)
-    if (isVariables && key !== ANY) return this.#visitVariable(key, sign)
+    if (isVariables(operand, scope) && key !== ANY) return this.#visitVariable(key, sign)
     return descend(this.visit(operand, scope, 0), key)
   }
 

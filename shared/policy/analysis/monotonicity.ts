@@ -18,7 +18,7 @@
 import type { CallNode, ConstNode, FoldNode, Node, SelectNode } from '../../cel/ast.ts'
 import { macroShape } from '../../cel/macro-shape.ts'
 import { unescapeName } from '../../cel/run/variables.ts'
-import { getChildren } from '../../cel/tree.ts'
+import { getChildren, isVariables } from '../../cel/tree.ts'
 import type { CompiledPolicy } from '../types.ts'
 import { has, hasValue, optionalItem, present, select } from './fields.ts'
 import { concat, currentItem, EMPTY_LIST, FORMS, repeat } from './forms.ts'
@@ -72,7 +72,7 @@ export class Monotonicity {
   }
 
   #select({ operand, field, test }: SelectNode, scope: Scope): Summary {
-    if (operand.k === 'ident' && /^\.?variables$/.test(operand.name) && !scope.has(operand.name)) {
+    if (isVariables(operand, scope)) {
       const variable = this.#variable(unescapeName(field))
       return test ? hasValue(present(variable)) : variable
     }

@@ -1,6 +1,6 @@
 import type { Node } from '../../cel/ast.ts'
 import { unescapeName } from '../../cel/run/variables.ts'
-import { getChildren } from '../../cel/tree.ts'
+import { getChildren, isVariables } from '../../cel/tree.ts'
 import type { CompiledPolicy } from '../types.ts'
 
 /** Whether an expression may extract a payload, and whether it may verify an attestation. */
@@ -36,10 +36,6 @@ export function maySkipVerification(policy: CompiledPolicy): boolean {
   for (const { expression } of policy.validations) visit(expression.ast)
   for (const { valueExpression } of policy.auditAnnotations) visit(valueExpression.ast)
   return maySkip
-}
-
-function isVariables(node: Node): boolean {
-  return node.k === 'ident' && /^\.?variables$/.test(node.name)
 }
 
 /** True if the error of one part of a node may skip the verification of another, or its own. */

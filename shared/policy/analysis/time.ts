@@ -1,7 +1,7 @@
 import type { CallNode, FoldNode, Node } from '../../cel/ast.ts'
 import { macroShape } from '../../cel/macro-shape.ts'
 import { unescapeName } from '../../cel/run/variables.ts'
-import { getChildren } from '../../cel/tree.ts'
+import { getChildren, isVariables } from '../../cel/tree.ts'
 import type { CompiledPolicy } from '../types.ts'
 
 // If the time only has fixed values added or subtracted before it is compared, a comparison changes
@@ -69,12 +69,10 @@ class TimeFlow {
   }
 
   #follow(node: Node, scope: Scope): TimeSum | undefined {
-    const isVariables = (each: Node) =>
-      each.k === 'ident' && /^\.?variables$/.test(each.name) && !scope.has(each.name)
     // Whoever gets all variables at once may do anything with each.
-    if (isVariables(node)) return this.#refuse()
+    if (isVariables(node, scope)) return this.#refuse()
     if (node.k === 'ident') return scope.get(node.name)
-    if (node.k === 'select' && !node.test && isVariables(node.operand))
+    if (node.k === 'select' && !node.test && isVariables(node.operand, scope))
       return this.#followVariable(unescapeName(node.field))
     if (node.k === 'fold') return this.#followFold(node, scope)
     if (node.k === 'call') return this.#followCall(node, scope)
