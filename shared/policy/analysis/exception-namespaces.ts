@@ -1,6 +1,7 @@
 import { type RuleTarget, ruleMismatch } from '../../admission/rule.ts'
 import type { Node } from '../../cel/ast.ts'
 import { toChain } from '../../cel/chains.ts'
+import { hasNames } from '../match.ts'
 import type { CompiledException, CompiledPolicy, ResourceRule } from '../types.ts'
 
 // What the text of an exception's conditions proves about where they hold. Only `&&` and `||` are
@@ -59,9 +60,7 @@ export function matchesNamespaceObjects({ matchConstraints }: CompiledPolicy): b
     const matches = (rule: ResourceRule) => ruleMismatch(rule, target) === undefined
     return (
       matchConstraints.resourceRules.some(matches) &&
-      !matchConstraints.excludeResourceRules.some(
-        (rule) => matches(rule) && !rule.resourceNames?.length,
-      )
+      !matchConstraints.excludeResourceRules.some((rule) => matches(rule) && !hasNames(rule))
     )
   })
 }

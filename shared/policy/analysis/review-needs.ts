@@ -1,5 +1,6 @@
 import { ruleMismatch } from '../../admission/rule.ts'
 import type { CheckedExpression } from '../../cel/types.ts'
+import { hasNames } from '../match.ts'
 import { selectsAll } from '../selector.ts'
 import type { CompiledCondition, CompiledPolicy, MatchConstraints, ResourceRule } from '../types.ts'
 import { presenceOf } from './fields.ts'
@@ -168,7 +169,7 @@ function matches(constraints: MatchConstraints, request: Reviewed): boolean {
 
 /** True if a rule is about the request whatever the Pod is called. */
 function coversAll(rules: readonly ResourceRule[], request: Reviewed): boolean {
-  return rules.some((rule) => isAbout(rule, request) && !rule.resourceNames?.length)
+  return rules.some((rule) => isAbout(rule, request) && !hasNames(rule))
 }
 
 function isAbout(rule: ResourceRule, { operation, resource }: Reviewed): boolean {

@@ -6,6 +6,7 @@ import { denies } from '../decide.ts'
 import type { LoadOptions } from '../document/options.ts'
 import { addNote, type Diagnostics, type Path } from '../document/shape.ts'
 import { compileGlob } from '../glob.ts'
+import { hasNames } from '../match.ts'
 import {
   type CompiledPolicy,
   isImagePolicy,
@@ -77,7 +78,7 @@ function checksDebugFor(other: CompiledPolicy, policy: CompiledPolicy): boolean 
   const { resourceRules, excludeResourceRules } = other.matchConstraints
   const isForDebug = (rule: ResourceRule) => ruleMismatch(rule, DEBUG) === undefined
   return (
-    resourceRules.some((rule) => isForDebug(rule) && !rule.resourceNames?.length) &&
+    resourceRules.some((rule) => isForDebug(rule) && !hasNames(rule)) &&
     !excludeResourceRules.some(isForDebug) &&
     denies(other) &&
     (other.failurePolicy === 'Fail' || policy.failurePolicy === 'Ignore') &&

@@ -2,6 +2,7 @@ import { CONTROLLERS } from '../../admission/workloads.ts'
 import type { Node } from '../../cel/ast.ts'
 import { findAllChains } from '../../cel/chains.ts'
 import { exceptionsByCreator, mayTrustControllers } from '../../policy/controllers.ts'
+import { hasNames } from '../../policy/match.ts'
 import { selectsObjects } from '../../policy/update/affected.ts'
 import { checksImages, mutates, type PolicySource } from './sources.ts'
 import type { WebhookCondition, WebhookPhase } from './types.ts'
@@ -78,7 +79,7 @@ export function parseNotOwned({
  */
 function alsoMatchesPods({ base, variants }: PolicySource): boolean {
   const { resourceRules, excludeResourceRules } = base.matchConstraints
-  const unnamed = resourceRules.filter(({ resourceNames = [] }) => resourceNames.length === 0)
+  const unnamed = resourceRules.filter((rule) => !hasNames(rule))
   return (
     matchesWorkload(unnamed, PODS, ['CREATE']) &&
     !matchesWorkload(excludeResourceRules, PODS, ['CREATE']) &&

@@ -4,6 +4,7 @@ import { isPinned } from '../../../image/pin.ts'
 import { type JsonObject, type JsonValue, stringifyJson } from '../../../json.ts'
 import { CEL_POLICY_COST } from '../../../limits/cel.ts'
 import { isDecidedByCreation } from '../../../policy/analysis/creation.ts'
+import { hasNames } from '../../../policy/match.ts'
 import {
   everyExpression,
   loadRuntime,
@@ -115,7 +116,7 @@ function createBudget() {
 
 function selectsNames({ matchConstraints }: CompiledPolicy): boolean {
   const { resourceRules, excludeResourceRules } = matchConstraints
-  return [...resourceRules, ...excludeResourceRules].some((rule) => rule.resourceNames?.length)
+  return [...resourceRules, ...excludeResourceRules].some(hasNames)
 }
 
 function selectsNamespaces({ namespace, matchConstraints }: CompiledPolicy): boolean {

@@ -3,7 +3,7 @@ import { listNeeds } from '../../../policy/analysis/list-needs.ts'
 import { listOwnConditions, listOwnKeys } from '../../../policy/analysis/narrowing.ts'
 import { countsAsSigner } from '../../../policy/analysis/signers.ts'
 import { isDefaultDeny, type SignerSetting } from '../../../policy/default-deny.ts'
-import { matchesPodCreation } from '../../../policy/match.ts'
+import { hasNames, matchesPodCreation } from '../../../policy/match.ts'
 import { loadRuntime, preparePolicy } from '../../../policy/prepare.ts'
 import { NAMESPACE_NAME_LABEL } from '../../../policy/selector.ts'
 import type { CompiledPolicy, ResourceRule } from '../../../policy/types.ts'
@@ -146,7 +146,7 @@ function coversPods(own: Constraints, wanted: Constraints): boolean {
     rules.some((each) => JSON.stringify(each) === JSON.stringify(rule))
   const ofPods = (rules: readonly ResourceRule[]) =>
     rules.filter((rule) => matchesWorkload([rule], PODS, ['CREATE']))
-  const resourceRules = own.resourceRules.filter(({ resourceNames }) => !resourceNames?.length)
+  const resourceRules = own.resourceRules.filter((rule) => !hasNames(rule))
   return (
     (matchesPodCreation({ ...own, resourceRules }) ||
       ofPods(wanted.resourceRules).every((rule) => isAmong(rule, own.resourceRules))) &&
