@@ -47,13 +47,13 @@ export function startsWith(path: readonly string[], prefix: readonly string[]): 
 }
 
 /** A field that a value may come from, inside so many lists that the expression has built. */
-interface Origin {
+export interface Origin {
   path: readonly string[]
   lists: number
 }
 
 /** The origins of the loop variables. */
-type Scope = ReadonlyMap<string, readonly Origin[]>
+export type Scope = ReadonlyMap<string, readonly Origin[]>
 
 /** 1 where a true result can only make the whole expression true, -1 where false, otherwise 0. */
 type Sign = number
@@ -67,13 +67,14 @@ const MAX_ORIGINS = 256
 /** The functions whose result is their operand, or is put together from their operands. */
 const PASSING = ['_+_', 'dyn', 'optional.of', 'optional.ofNonZeroValue', 'or', 'orValue', 'value']
 
-class Reader {
+/** Follows values through an expression, and records which fields it uses. */
+export class Reader {
   readonly reads = new Map<string, FieldRead>()
   readonly #variables: CompiledPolicy['variables']
   readonly #nameResult: NameResult | undefined
   readonly #visited = new Map<string, readonly Origin[]>()
 
-  constructor(variables: CompiledPolicy['variables'], nameResult: NameResult | undefined) {
+  constructor(variables: CompiledPolicy['variables'], nameResult?: NameResult) {
     this.#variables = variables
     this.#nameResult = nameResult
   }
@@ -206,12 +207,13 @@ class Reader {
   }
 }
 
-function descend(origins: readonly Origin[], key: string): Origin[] {
+/** The origins of a field or an item of a value. */
+export function descend(origins: readonly Origin[], key: string): Origin[] {
   return origins.map(({ path, lists }) =>
     lists > 0 ? { path, lists: lists - 1 } : { path: [...path, key], lists },
   )
 }
 
-function getText(node: Node | undefined): string | undefined {
+export function getText(node: Node | undefined): string | undefined {
   return node?.k === 'const' && 'string' in node.value ? node.value.string : undefined
 }

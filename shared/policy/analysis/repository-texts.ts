@@ -1,0 +1,48 @@
+// Neither a tag nor a digest has a slash, and each starts with `:` or `@`. So a text that is found in an
+// image's name lies within the registry and the repository if it has neither sign after its last slash.
+
+const HOST = /^(?:localhost|[\w-]+(?:\.[\w-]+)+)(?::\d+)?$/
+
+/** True for a registry, as in `ghcr.io` or `localhost:5000`. */
+export function isHost(text: string): boolean {
+  return HOST.test(text)
+}
+
+/** True if `name.startsWith(text)` depends on no tag or digest. */
+export function isRepositoryPrefix(text: string): boolean {
+  return isHost(text) || !/[:@][^/]*$/.test(text)
+}
+
+/** True if `name.contains(text)` depends on no tag or digest. Without a slash, a tag could hold the text. */
+export function isRepositoryPart(text: string): boolean {
+  return text.includes('/') && isRepositoryPrefix(text)
+}
+
+/** A match ends with the name's start or a slash, and then only with characters of a repository. */
+const ENDS_IN_REPOSITORY = /[/^][\w-]*$/
+
+/**
+ * True if `name.matches(pattern)` certainly depends on no tag or digest. Each escape, class and group is
+ * reduced to `x` for what a repository can hold, to `/x` for what ends in one, or else to `#`.
+ */
+export function isRepositoryPattern(pattern: string): boolean {
+  let rest = pattern
+    .replace(/\\./g, (escaped) => ({ '\\/': '/', '\\.': 'x', '\\-': 'x' })[escaped] ?? '#')
+    .replace(/\[[^\]]*\]/g, '#')
+    .replace(/^\(\?i\)/, '')
+    .replaceAll('(?:', '(')
+  if (pattern.includes('\\Q') || rest.includes(']')) return false
+  for (let before = ''; before !== rest;) {
+    before = rest
+    rest = rest.replace(/\(([^()]*)\)/g, (_, group: string) => reduceGroup(group.split('|')))
+  }
+  // Whatever is left of a name matches a final `.*`, and something is always left after a slash.
+  return rest
+    .split('|')
+    .every((each) => ENDS_IN_REPOSITORY.test(each.replace(/(?:\.\*|(?<=\/)\.\+)\$?$/, '')))
+}
+
+function reduceGroup(choices: readonly string[]): string {
+  if (choices.every((each) => /^[\w-]*$/.test(each))) return 'x'
+  return choices.every((each) => ENDS_IN_REPOSITORY.test(each)) ? '/x' : '#'
+}
