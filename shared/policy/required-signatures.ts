@@ -2,7 +2,7 @@ import type { Host } from '../cel/types.ts'
 import { CEL_POLICY_COST } from '../limits/cel.ts'
 import { namesMaker } from './default-deny.ts'
 import { activationOf } from './evaluate.ts'
-import { COUNTS, IMAGE_CALLS } from './host-functions.ts'
+import { COUNTS } from './host-functions.ts'
 import { AttestorValue } from './image-library.ts'
 import { getImages } from './images.ts'
 import type { ImageLists, PreparedPolicy } from './prepare.ts'
@@ -22,26 +22,17 @@ type Validation = PreparedPolicy['validations'][number]
 
 /**
  * True if the policy has a validation that is false while this image is unsigned, but not once one
- * or all of the attestors have signed it. A block list has no such validation.
- *
- * @param lookUp answers the policy's reads from the cluster. Without it they fail, so the result
- * is false where only the cluster could tell.
+ * or all of the attestors have signed it. A block list has no such validation. Nothing is looked up,
+ * so the result is false where only the cluster could tell.
  */
 export function requiresSignature(
   prepared: PreparedPolicy,
   view: RequestView,
   image: string,
-  lookUp?: Host,
 ): boolean {
   const all = listSignatures(prepared)
   const names = prepared.policy.attestors.map(({ name }) => name)
-  // It does not matter here which key an attestor has, so one from a ConfigMap need not be read.
-  const attestors = () => Object.fromEntries(names.map((name) => [name, new AttestorValue(name)]))
-  const assumed = assumeSignatures(lookUp ? prepared : { ...prepared, attestors }, view, image, {
-    lookUp: (call) =>
-      lookUp && IMAGE_CALLS.get(call.name) !== 'manifest' ? lookUp(call) : NOT_ASKED,
-    ofOther: () => all,
-  })
+  const assumed = assumeWithoutLookups(prepared, view, image, all)
   if (assumed === undefined) return false
   const { holds, allImages } = assumed
   const signed = [all, ...names.map((name) => all.filter(({ attestor }) => attestor === name))]
@@ -51,6 +42,31 @@ export function requiresSignature(
       // This rules out a validation that passes as long as another image is signed.
       holds(each, [], allImages) === false &&
       signed.some((some) => holds(each, some) !== false),
+  )
+}
+
+/**
+ * True if every validation passes an image that has no signature, and only attestations which do not
+ * name its maker, such as a scan. False where only a lookup could tell.
+ */
+export function passesWithoutSigner(
+  prepared: PreparedPolicy,
+  view: RequestView,
+  image: string,
+): boolean {
+  const all = listSignatures(prepared)
+  const scans = all.filter(
+    (each) => each.attestation && !namesMaker(prepared.policy, each.attestation),
+  )
+  const signatures = all.filter(({ attestation }) => attestation === undefined)
+  const assumed = assumeWithoutLookups(prepared, view, image, signatures)
+  if (assumed === undefined) return true
+  const { holds, allImages, readingPayload } = assumed
+  return prepared.validations.every(
+    (each) =>
+      holds(each, scans) ||
+      // A validation may pass as long as another image is signed. That image's payload proves nothing.
+      (holds(each, scans, allImages) && !readingPayload.has(each)),
   )
 }
 
@@ -153,6 +169,8 @@ interface Assumed {
   allImages: ImageLists
   /** The validations that have called `verifyImageSignatures` for the image so far. */
   askingForSignature: ReadonlySet<Validation>
+  /** The validations that have called `extractPayload` so far. */
+  readingPayload: ReadonlySet<Validation>
 }
 
 interface Assumptions extends Pick<Verified, 'lookUp' | 'verify'> {
@@ -161,6 +179,21 @@ interface Assumptions extends Pick<Verified, 'lookUp' | 'verify'> {
 }
 
 const NOT_ASKED = { kind: 'error', message: 'this is not looked up' } as const
+
+function assumeWithoutLookups(
+  prepared: PreparedPolicy,
+  view: RequestView,
+  image: string,
+  ofOthers: Signatures,
+): Assumed | undefined {
+  // It does not matter here which key an attestor has, so one from a ConfigMap need not be read.
+  const attestors = () =>
+    Object.fromEntries(prepared.policy.attestors.map(({ name }) => [name, new AttestorValue(name)]))
+  return assumeSignatures({ ...prepared, attestors }, view, image, {
+    lookUp: () => NOT_ASKED,
+    ofOther: () => ofOthers,
+  })
+}
 
 /** Undefined if the policy cannot list its images. */
 function assumeSignatures(
@@ -175,6 +208,7 @@ function assumeSignatures(
     Object.entries(found.map).map(([name, list]) => [name, list.filter((each) => each === image)]),
   )
   const askingForSignature = new Set<Validation>()
+  const readingPayload = new Set<Validation>()
   const holds: Assumed['holds'] = (validation, own, images = alone) => {
     let readsPayload = false
     const host: Host = (call) => {
@@ -194,10 +228,11 @@ function assumeSignatures(
       host,
       budget: { limit: CEL_POLICY_COST, spent: 0 },
     })
+    if (readsPayload) readingPayload.add(validation)
     // What an attestation says does not change that the policy requires it.
     return result.kind === 'value' ? result.value === true : readsPayload || undefined
   }
-  return { holds, allImages: found.map, askingForSignature }
+  return { holds, allImages: found.map, askingForSignature, readingPayload }
 }
 
 function listSignatures({ policy: { attestors, attestations } }: PreparedPolicy): Signature[] {

@@ -1,4 +1,3 @@
-import type { PartialExemption } from '../../policy/exemption.ts'
 import { getImages, matchesImage } from '../../policy/images.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
 import { createView, type RequestView } from '../../policy/request-view.ts'
@@ -12,21 +11,22 @@ import type { EngineRun } from '../instance.ts'
 export interface Coverage {
   prepared: PreparedPolicy
   view: RequestView
-  exemption: PartialExemption | 'total' | undefined
   /** The key of its namespace selector, if the labels that it reads are not known. */
   undecided?: string
 }
 
 /**
  * Lists the image policies that apply to an object. A policy that matches only Pods also counts for
- * a workload, since the Pods get the template's images.
+ * a workload, since the Pods get the template's images. Exceptions play no part, because one that
+ * was granted for a name says nothing about the registry that a rewrite puts in its place.
  */
 export async function listCoverage(view: RequestView, run: EngineRun): Promise<Coverage[]> {
   const pod = podOf(view.request, creatorsOf(view.request.kind.kind)[0])
+  const withoutExceptions = { ...run, call: { ...run.call, exceptions: new Set<string>() } }
   const found: Coverage[] = []
   for (const each of pod ? [view, createView(pod, view)] : [view]) {
     for (const prepared of await ofAllWebhooks(each.request, run))
-      found.push(...(await matchPolicy(prepared, each, run)))
+      found.push(...(await matchPolicy(prepared, each, withoutExceptions)))
   }
   return found
 }
@@ -37,12 +37,11 @@ async function matchPolicy(
   view: RequestView,
   run: EngineRun,
 ): Promise<Coverage[]> {
-  const { policies, exemptions, findings } = await applyPolicies([prepared], view, run)
-  if (policies.length > 0) return [{ prepared, view, exemption: exemptions.get(prepared) }]
+  const { policies, findings } = await applyPolicies([prepared], view, run)
+  if (policies.length > 0) return [{ prepared, view }]
   const [found] = findings
   if (found === undefined || found.failedOpen) return []
-  if (found.stage !== 'namespaceSelector')
-    return [{ prepared, view, exemption: found.exempt && 'total' }]
+  if (found.stage !== 'namespaceSelector') return [{ prepared, view }]
   const { namespaceSelector, ...matchConstraints } = prepared.policy.matchConstraints
   const anywhere = { ...prepared, policy: { ...prepared.policy, matchConstraints } }
   const matched = await matchPolicy(anywhere, view, run)
@@ -55,8 +54,4 @@ export function coversImage({ prepared, view }: Coverage, image: string): boolea
   if (found.status === 'ok') return found.all.includes(image)
   const match = matchesImage(prepared, view, image)
   return match.status === 'error' || match.matched
-}
-
-export function exemptsImage({ exemption }: Coverage, image: string): boolean {
-  return exemption === 'total' || exemption?.namesImage(image) === true
 }

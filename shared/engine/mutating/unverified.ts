@@ -1,7 +1,8 @@
 import type { JsonObject } from '../../json.ts'
 import { MAX_IMAGES } from '../../limits/review.ts'
+import { namesSigner } from '../../policy/analysis/signers.ts'
 import { denies } from '../../policy/decide.ts'
-import { isDefaultDeny } from '../../policy/default-deny.ts'
+import { countsFor, isDefaultDeny } from '../../policy/default-deny.ts'
 import { matchesImage } from '../../policy/images.ts'
 import {
   ALLOW_UNVERIFIED,
@@ -12,14 +13,13 @@ import {
 } from '../../policy/mutation/rewrites.ts'
 import { isAsStored } from '../../policy/mutation/stored.ts'
 import { createView, type RequestView } from '../../policy/request-view.ts'
-import { requiresSignature } from '../../policy/required-signatures.ts'
+import { passesWithoutSigner } from '../../policy/required-signatures.ts'
 import { policyKey } from '../../policy/types.ts'
 import { ofAllWebhooks } from '../existing/unchanged.ts'
 import type { Finding } from '../finding.ts'
-import { withLookups } from '../host-calls/lookups.ts'
 import type { EngineRun } from '../instance.ts'
 import { locateContainer } from '../messages/containers.ts'
-import { type Coverage, coversImage, exemptsImage, listCoverage } from './coverage.ts'
+import { type Coverage, coversImage, listCoverage } from './coverage.ts'
 
 /** What one MutatingPolicy has made of the object. */
 export interface Step {
@@ -29,8 +29,8 @@ export interface Step {
 }
 
 /**
- * Returns the findings of the steps. A MutatingPolicy fails if it rewrites an image so that a
- * denying image policy no longer verifies it. `object` is the result of all steps.
+ * Returns the findings of the steps. A MutatingPolicy fails if it takes an image out of a denying
+ * image policy, and no signer's policy takes the image over. `object` is the result of all steps.
  */
 export async function failUnverified(
   steps: readonly Step[],
@@ -60,12 +60,12 @@ export async function failUnverified(
     if (rewrites.length === 0) return finding
     const old = await cover(before)
     const findLosses = async (rewrite: Rewrite) => {
-      const own = await findLoss(rewrite, { before: old, after: await cover(after) }, run)
+      const own = findLoss(rewrite, { before: old, after: await cover(after) })
       const image = findAtPlace(final, rewrite.to) ?? rewrite.to.image
       if (own.length === 0 || image === rewrite.to.image) return own
       // A later policy may have given the image a name that is verified.
       const whole = { from: rewrite.from, to: { ...rewrite.to, image } }
-      const lasting = await findLoss(whole, { before: old, after: await cover(object) }, run)
+      const lasting = findLoss(whole, { before: old, after: await cover(object) })
       return lasting.length > 0 ? own : []
     }
     const losses = await Promise.all(rewrites.map(findLosses))
@@ -83,40 +83,36 @@ function mayEndVerification({ finding: { mutated, prepared } }: Step): boolean {
 /** A rewrite after which some policies no longer verify the image, and none takes their place. */
 interface Loss extends Rewrite {
   policies: readonly [Coverage, ...Coverage[]]
-  /** Default deny would deny the new image even if the rewrite were allowed. */
+  /** Default deny matches the new name, so allowing the rewrite would not be enough. */
   needsSigner: boolean
 }
 
-async function findLoss(
+function findLoss(
   rewrite: Rewrite,
   coverage: Record<'before' | 'after', readonly Coverage[]>,
-  run: EngineRun,
-): Promise<Loss[]> {
+): Loss[] {
   const { from, to } = rewrite
   const before = coverage.before.filter((each) => coversImage(each, from.image))
   const after = coverage.after.filter((each) => coversImage(each, to.image))
-  const lost = without(before, after).filter((each) => !exemptsImage(each, from.image))
-  const gained = without(after, before)
-  const successors = await withLookups(run, (lookups) =>
-    gained
-      .filter(isDenying)
-      .filter(({ prepared, view }) =>
-        requiresSignature(prepared, view, to.image, lookups(prepared.policy)),
-      ),
-  )
-  // A new policy whose namespace selector could not be evaluated may not apply. It replaces an old
-  // policy only if both have the same selector.
-  const isReplaced = (old: Coverage) =>
-    (isDenying(old) ? successors : gained).some(
-      ({ undecided }) => undecided === undefined || undecided === old.undecided,
-    )
-  const left = lost.filter((each) => !isReplaced(each))
+  // A signer's policy that had the old name too takes nothing over. Otherwise, a second policy in
+  // which somebody forgets the new name would end without a word.
+  const signers = without(after, before).filter((each) => isSignerOf(each, to.image))
+  const left = without(before, after).filter((old) => !signers.some((each) => takesOver(each, old)))
   const [first, ...others] = left.some(isDenying) ? left.filter(isDenying) : left
-  const needsSigner = after.some(
-    (each) =>
-      isDefaultDeny(each.prepared.policy) && isDenying(each) && !exemptsImage(each, to.image),
-  )
+  const needsSigner = after.some((each) => isDefaultDeny(each.prepared.policy) && isDenying(each))
   return first ? [{ ...rewrite, policies: [first, ...others], needsSigner }] : []
+}
+
+function isSignerOf({ prepared, view }: Coverage, image: string): boolean {
+  return namesSigner(prepared.policy) && !passesWithoutSigner(prepared, view, image)
+}
+
+/** A signer's policy whose namespace selector could not be evaluated may not apply where the old one does. */
+function takesOver({ prepared, undecided }: Coverage, old: Coverage): boolean {
+  return (
+    countsFor(old.prepared.policy, prepared.policy) &&
+    (undecided === undefined || undecided === old.undecided)
+  )
 }
 
 function without(all: readonly Coverage[], others: readonly Coverage[]): Coverage[] {

@@ -43,5 +43,12 @@ export const annotated = (value: string) => ({
   ...REWRITE,
   metadata: { name: 'rewrite', annotations: { [ALLOW]: value } },
 })
+export const SCANNED =
+  'verifyAttestationSignatures(i, attestations.scan, [attestors.release]) > 0 && extractPayload(i, attestations.scan).predicate.ok'
+/** Unlike `all`, `map` ends in an error as soon as one image's payload cannot be read. */
+export const withScan = (test: string) => ({
+  attestations: [{ name: 'scan', intoto: { type: 'https://example.com/scan' } }],
+  validations: [{ expression: `images.containers.map(i, ${test}).all(e, e)` }],
+})
 export const ORIGIN = verifying(['origin'])
 export const withCache = (spec: object) => [REWRITE, ORIGIN, verifying(['cache'], spec)]

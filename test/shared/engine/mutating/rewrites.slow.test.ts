@@ -15,10 +15,12 @@ import {
   ORIGIN,
   POD,
   REWRITE,
+  SCANNED,
   SPEC,
   verifying,
   WHERE,
   withCache,
+  withScan,
 } from './rewrites-setup.ts'
 import { about, mutate, mutating, patch, running } from './setup.ts'
 
@@ -46,10 +48,7 @@ describe('a rewrite that takes an image out of its denying policy', () => {
       'the old policy skips the namespace',
       [REWRITE, verifying(['origin'], when("request.namespace == 'a'"))],
     ],
-    [
-      'the image was exempt',
-      [REWRITE, ORIGIN, exempting('origin', { images: ['origin.test/shop/*'] })],
-    ],
+    ['that policy wants a digest too', withCache(forAll(`i.contains('@') && ${count()} > 0`))],
     [
       'a later policy gives it a name that is verified',
       [
@@ -62,6 +61,39 @@ describe('a rewrite that takes an image out of its denying policy', () => {
     const { status, warnings, object } = await mutate(documents, about(POD))
     expect([status, warnings, object.spec]).toEqual([undefined, [], CACHED])
   })
+
+  const cache = (spec: object, annotations = {}) => ({
+    ...verifying(['cache'], spec),
+    metadata: { name: 'cache', annotations },
+  })
+
+  test.each([
+    ['a signature and a scan', cache(withScan(`${SCANNED} && ${count()} > 0`))],
+    [
+      'a signature and a payload that it reads first',
+      cache(withScan(`extractPayload(i, attestations.scan).predicate.ok && ${count()} > 0`)),
+    ],
+    [
+      'an attestation that names the maker',
+      cache(withScan(SCANNED), { 'countersign.dev/signer': 'scan' }),
+    ],
+  ])('is applied if the new policy requires, of two images, %s', async (_, policy) => {
+    const containers = [...SPEC.containers, { name: 'b', image: 'origin.test/shop/b:1' }]
+    const answer = await mutate([REWRITE, ORIGIN, policy], about(running('Pod', { containers })))
+    expect([answer.status, answer.warnings]).toEqual([undefined, []])
+  })
+
+  test.each([
+    ["a signer's trial", {}, []],
+    ['a scan', withScan(SCANNED), [expect.stringContaining(LOST)]],
+  ])(
+    'gives a trial that %s follows the warnings of its later verdict',
+    async (_, spec, warnings) => {
+      const trial = { validationActions: ['Audit'] }
+      const documents = [REWRITE, verifying(['origin'], trial), cache({ ...spec, ...trial })]
+      expect(await mutate(documents, about(POD))).toMatchObject({ allowed: true, warnings })
+    },
+  )
 
   test('is only warned of if the policy does not deny', async () => {
     const audited = verifying(['origin'], { validationActions: ['Audit'] })
@@ -121,6 +153,24 @@ describe('a rewrite that takes an image out of its denying policy', () => {
       object: running('Pod', {
         containers: [...SPEC.containers, { name: 'b', image: 'cache.test/shop/b:1' }],
       }),
+    },
+    {
+      name: 'a Pod that an exception exempts from the old policy',
+      documents: [REWRITE, ORIGIN, exempting('origin', {})],
+      object: POD,
+    },
+    {
+      name: "a Pod whose new policy is its namespace's own",
+      documents: [
+        REWRITE,
+        ORIGIN,
+        {
+          ...verifying(['cache']),
+          kind: 'NamespacedImageValidatingPolicy',
+          metadata: { name: 'cache', namespace: 'shop' },
+        },
+      ],
+      object: POD,
     },
     {
       name: 'an image that an extractor finds',

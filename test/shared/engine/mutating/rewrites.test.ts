@@ -12,9 +12,11 @@ import {
   ORIGIN,
   POD,
   REWRITE,
+  SCANNED,
   SPEC,
   verifying,
   withCache,
+  withScan,
 } from './rewrites-setup.ts'
 import { about, inContainers, mutate, mutating, running } from './setup.ts'
 
@@ -29,6 +31,8 @@ describe('a rewrite that takes an image out of its denying policy', () => {
     ['where the new name is only audited', withCache({ validationActions: ['Audit'] })],
     ['where the new name only gives a warning', withCache({ validationActions: ['Warn'] })],
     ['where the new name is only on a block list', withCache(forAll(`${count()} == 0`))],
+    ['where the new name only has to be scanned', withCache(withScan(SCANNED))],
+    ['where a scan can replace the signature', withCache(withScan(`${count()} > 0 || ${SCANNED}`))],
     ['where the new policy passes without a signature', withCache(forAll(`${count()} >= 0`))],
     [
       'where the new policy verifies other containers',
@@ -49,8 +53,8 @@ describe('a rewrite that takes an image out of its denying policy', () => {
       [REWRITE, verifying(['origin'], forAll(`${count()} == 0`))],
     ],
     [
-      'where an exception has another image',
-      [REWRITE, ORIGIN, exempting('origin', { images: ['origin.test/a'] })],
+      'although the old name has an exception',
+      [REWRITE, ORIGIN, exempting('origin', { images: ['origin.test/shop/*'] })],
     ],
   ])('is denied %s', async (_, documents) => {
     const { status, patch } = await mutate(documents, about(POD))
