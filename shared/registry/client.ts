@@ -37,7 +37,7 @@ export interface RegistryClientOptions extends AddressOptions {
   noReferrersApi?: readonly string[] | undefined
   /** Default `REGISTRY_CALL_TIMEOUT_MS`. */
   callTimeoutMs?: number
-  /** How long a cluster's reviews remember a descriptor, milliseconds; not at all when absent. */
+  /** How long a rollout keeps a tag's descriptor, and a cluster a digest's, milliseconds; not at all when absent. */
   tagTtlMs?: number
   /** Reviews that ask the same at the same time share the answer: see `shareQuestions`. */
   sharesQuestions?: boolean | undefined
@@ -65,7 +65,7 @@ export function createRegistryClient(options: RegistryClientOptions): RegistryCl
   const shareFor = options.sharesQuestions ? shareQuestions(now) : undefined
   const downloads = options.sharesQuestions ? new SharedDownloads() : undefined
   return {
-    session: (signal, requester, { tries = MAX_TRIES, addLogins, memory } = {}) => {
+    session: (signal, requester, { tries = MAX_TRIES, addLogins, memory, rollout } = {}) => {
       const session = createSession({
         fetch,
         addresses,
@@ -81,6 +81,7 @@ export function createRegistryClient(options: RegistryClientOptions): RegistryCl
         maxAttestationBytes: options.maxAttestationBytes ?? MAX_ATTESTATION_BYTES,
         breaker: requester && getBreaker(requester),
         cluster: requester?.cluster,
+        rollout,
         recent: requester && recent,
         share: requester && shareFor?.({ signal, timeMs: requester.timeMs }),
       })

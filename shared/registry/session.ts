@@ -34,6 +34,7 @@ export interface SessionOptions extends ConnectionOptions {
   breaker: CircuitBreaker | undefined
   maxAttestationBytes: number
   cluster: string | undefined
+  rollout: string | undefined
   recent: RecentDescriptors | undefined
   share: Share | undefined
   downloads: SharedDownloads | undefined
@@ -138,13 +139,18 @@ class Session implements DirectSession {
     const repository = toRepository(reference)
     const requested = reference.digest ?? reference.tag ?? 'latest'
     const keyOf = (name: string) => this.#keyOf('resolve', repository, name)
-    const key = keyOf(requested)
-    const { recent } = this.#options
-    const ask = () => this.#describe(repository, requested)
-    const learn = () => recent?.learn(key, keyOf, ask) ?? ask()
-    const current = () => this.#once(key, () => this.#shared(key, learn, () => 0))
+    const { recent, rollout } = this.#options
+    const isTag = !isDigest(requested)
+    const key = isTag ? `${keyOf(requested)} ${rollout}` : keyOf(requested)
+    // Another request may have asked about a tag before a push, even if it has no answer yet.
+    const isShared = !isTag || rollout !== undefined
+    const ask = () =>
+      isTag ? this.#describeTag(repository, requested) : this.#describeDigest(repository, requested)
+    const learn = () => recent?.learn(isShared ? key : undefined, keyOf, ask) ?? ask()
+    const current = () =>
+      this.#once(key, isShared ? () => this.#shared(key, learn, () => 0) : learn)
     // A digest cannot move. What a tag meant is good only where that digest is also what will run.
-    const descriptor = await (purpose !== undefined || isDigest(requested)
+    const descriptor = await (purpose !== undefined || !isTag
       ? this.#once(`recent ${key}`, () => this.#known(key) ?? current())
       : current())
     this.#absence.noteShown(repository)
@@ -164,12 +170,26 @@ class Session implements DirectSession {
     return found && Promise.resolve(found)
   }
 
-  async #describe(repository: Repository, requested: string): Promise<Descriptor> {
-    const stated = isDigest(requested) ? undefined : await this.#api.head(repository, requested)
-    const found = stated ?? (await this.manifest(repository, requested))?.descriptor
-    if (found !== undefined) return found
-    const kind = isDigest(requested) ? 'digest' : 'tag'
-    throw notFound(repository, `${kind} ${requested} not found`, `${kind}-not-found`)
+  /** It does not go through `manifest`, which shares its answers with all of the cluster's requests. */
+  async #describeTag(repository: Repository, tag: string): Promise<Descriptor> {
+    const stated = await this.#api.head(repository, tag)
+    if (stated !== undefined) return stated
+    const manifest = await this.#api.manifest(repository, tag)
+    if (manifest === undefined) throw notFound(repository, `tag ${tag} not found`, 'tag-not-found')
+    this.#noteManifest(repository, manifest)
+    return manifest.descriptor
+  }
+
+  async #describeDigest(repository: Repository, digest: string): Promise<Descriptor> {
+    const manifest = await this.manifest(repository, digest)
+    if (manifest !== undefined) return manifest.descriptor
+    throw notFound(repository, `digest ${digest} not found`, 'digest-not-found')
+  }
+
+  /** Memoises a manifest under its digest, which saves the next request. */
+  #noteManifest(repository: Repository, manifest: Manifest): void {
+    const key = this.#keyOf('manifest', repository, manifest.descriptor.digest)
+    void this.#once(key, async () => manifest)
   }
 
   manifest(
@@ -187,10 +207,7 @@ class Session implements DirectSession {
         () => this.#api.manifest(repository, reference),
         (found) => found?.bytes.length ?? 0,
       )
-      if (manifest === undefined) return undefined
-      // Memoise it under its digest too, which saves the next request.
-      const { digest } = manifest.descriptor
-      void this.#once(this.#keyOf('manifest', repository, digest), async () => manifest)
+      if (manifest !== undefined) this.#noteManifest(repository, manifest)
       return manifest
     })
   }
@@ -257,7 +274,7 @@ class Session implements DirectSession {
   }
 }
 
-/** Recently resolved tags and digests, keyed by cluster and credentials. */
+/** Recently resolved tags and digests, keyed by cluster and credentials, and a tag also by its rollout. */
 export class RecentDescriptors {
   readonly #known = new Cache<Descriptor>()
   readonly #now: () => number
@@ -273,22 +290,22 @@ export class RecentDescriptors {
   }
 
   /**
-   * Keeps what `ask` gives, under the key and under that of its digest. The time counts from the
-   * question, so a slow answer is not believed for longer. After a failure nothing is left.
+   * Keeps what `ask` gives, under the key, if any, and under that of its digest. The time counts from
+   * the question, so a slow answer is not believed for longer. After a failure nothing is left.
    */
   async learn(
-    key: string,
+    key: string | undefined,
     keyOf: (digest: string) => string,
     ask: () => Promise<Descriptor>,
   ): Promise<Descriptor> {
     const expiresAt = this.#now() + this.#keptMs
     try {
       const found = await ask()
-      this.#known.set(key, found, expiresAt)
+      if (key !== undefined) this.#known.set(key, found, expiresAt)
       this.#known.set(keyOf(found.digest), found, expiresAt)
       return found
     } catch (thrown) {
-      this.#known.delete(key)
+      if (key !== undefined) this.#known.delete(key)
       throw thrown
     }
   }

@@ -107,7 +107,7 @@ export type SourceSearch<T> = (
 export interface RegistrySession {
   /**
    * Tag or digest → manifest descriptor, once for each. A tag is asked for by HEAD first. Only one
-   * that is to be pinned may get the digest that it had some seconds ago.
+   * that is to be pinned may get the digest that it had some seconds ago, in the same rollout.
    */
   resolve(reference: ImageReference, purpose?: ResolvePurpose): Promise<ResolvedImage>
   /**
@@ -180,6 +180,11 @@ export interface SessionSettings {
   tries?: number
   /** Counts the responses in the memory of the instance. */
   memory?: MemoryPort | undefined
+  /**
+   * Sessions with the same key share the digests of tags. Any other asks the registry itself, because
+   * its Pod may have been created after a push.
+   */
+  rollout?: string | undefined
   /** Makes the session try further logins. */
   addLogins?: ((session: DirectSession) => RegistrySession) | undefined
 }

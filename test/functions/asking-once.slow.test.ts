@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { useHeldTimers } from '#test/fakes/timers.ts'
 import { createWorld, type World } from '#test/fakes/world.ts'
-import { configWith, serve } from './serving.ts'
+import { configWith, IN_ROLLOUT, serve } from './serving.ts'
 
 useHeldTimers()
 
@@ -18,13 +18,23 @@ describe('a tag that has moved', () => {
     [{}, 10_000, 'new'],
     [{ tagCacheSeconds: 0 }, 0, 'new'],
     [{ tagCacheSeconds: 60 }, 59_999, 'previous'],
-  ])('under %j is pinned after %i ms to its %s digest', async (registries, ms, which) => {
-    const { image, send, move } = await serve(world, { registries })
-    await send('mutate')
+  ])(
+    'under %j is pinned in one rollout after %i ms to its %s digest',
+    async (registries, ms, which) => {
+      const { image, send, move } = await serve(world, { registries })
+      await send('mutate', image.tagged, IN_ROLLOUT)
+      const moved = await move()
+      world.clock.now += ms
+      const { patch } = await send('mutate', image.tagged, IN_ROLLOUT)
+      expect(patch).toContain(`${image.tagged}@${which === 'new' ? moved : image.digest}`)
+    },
+  )
+
+  test('is pinned to its new digest in a Pod that follows the push', async () => {
+    const { image, send, move } = await serve(world)
+    await Promise.all([send('mutate'), send('mutate', image.tagged, IN_ROLLOUT)])
     const moved = await move()
-    world.clock.now += ms
-    const { patch } = await send('mutate')
-    expect(patch).toContain(`${image.tagged}@${which === 'new' ? moved : image.digest}`)
+    expect((await send('mutate')).patch).toContain(`${image.tagged}@${moved}`)
   })
 
   test('is denied at once where it is judged without being pinned', async () => {
@@ -41,7 +51,7 @@ describe('a tag that has moved', () => {
   })
 })
 
-describe('50 Pods of a new image at once', () => {
+describe('50 Pods of one rollout at once', () => {
   const platform = { sharesQuestions: true }
 
   test.each([
@@ -49,7 +59,9 @@ describe('50 Pods of a new image at once', () => {
     ['by its digest', 'pinned'],
   ] as const)('%s make the registry requests of one', async (_, name) => {
     const { image, send } = await serve(world, { platform })
-    const answers = await Promise.all(Array.from({ length: 50 }, () => send('mutate', image[name])))
+    const answers = await Promise.all(
+      Array.from({ length: 50 }, () => send('mutate', image[name], IN_ROLLOUT)),
+    )
     expect(world.registry.requests.length).toBeLessThanOrEqual(6)
     expect(answers.filter(({ patch }) => /status\W+pass/.test(patch))).toHaveLength(50)
   })

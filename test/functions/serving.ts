@@ -17,6 +17,13 @@ const TOKEN = 'tokentokentokentokentokentoken22'
 
 let pushes = 0
 
+/** The metadata of a Pod that a ReplicaSet has created. */
+export const IN_ROLLOUT = {
+  ownerReferences: [
+    { apiVersion: 'apps/v1', kind: 'ReplicaSet', name: 'web', uid: 'a', controller: true },
+  ],
+}
+
 export const configWith = (world: World, registries: object) =>
   parseConfig({
     policies: 'policies',
@@ -49,9 +56,13 @@ export async function serve(
   onTestFinished(() => server.close())
   const image = await world.push(`app-${++pushes}`, ['release'])
   world.reset()
-  const send = async (phase: Phase, name = image.tagged) => {
+  const send = async (phase: Phase, name = image.tagged, metadata: object = {}) => {
     const url = `http://127.0.0.1:${server.port}/v1/prod/${TOKEN}/ivpol/${phase}?timeout=30s`
-    const body = JSON.stringify(review({ object: pod(name) }))
+    const body = JSON.stringify(
+      review({
+        object: { ...pod(name), metadata: { name: 'web', namespace: 'shop', ...metadata } },
+      }),
+    )
     const headers = { 'content-type': 'application/json' }
     const answer = await fetch(url, { method: 'POST', headers, body })
     const { allowed, patch = '' } = JSON.parse(await answer.text()).response

@@ -168,7 +168,7 @@ export const REGISTRIES = z
     tagCacheSeconds: integer(0, MAX_TAG_TTL_MS / 1000)
       .exactOptional()
       .describe(
-        `How long mutate pins a tag to the same digest before resolving it again, or 0 to resolve it every time. Defaults to ${TAG_TTL_MS / 1000}.`,
+        `How long the Pods of one owner and revision get the same digest for a tag, or 0 to resolve it for each. Any other request resolves its tags. Defaults to ${TAG_TTL_MS / 1000}.`,
       ),
     credentials: listBy(['host'], CREDENTIAL)
       .default([])

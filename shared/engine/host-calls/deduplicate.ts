@@ -12,7 +12,7 @@ type Answer<F extends (...args: never[]) => unknown> = Awaited<ReturnType<F>>
 
 /**
  * Wraps clients so that each call is made once, failures included, and all objects of a scan or
- * an audit see the same registry. The engine itself caches no failures, and tags only for seconds.
+ * an audit see the same registry. The engine itself caches no failures, and tags only for a rollout.
  */
 export function deduplicateCalls({ registry, verifier }: Live): Live {
   const descriptors = memo<Answer<RegistrySession['resolve']>['descriptor']>()

@@ -1,3 +1,4 @@
+import { getRolloutKey } from '../../admission/rollout.ts'
 import { toHostFault } from '../../cel/fault.ts'
 import type { ContextSession } from '../../cluster/session.ts'
 import { AdmissionError, toAdmissionError } from '../../errors.ts'
@@ -282,10 +283,14 @@ export class Resolver {
 
   async #open({ credentials }: CompiledPolicy): Promise<RegistrySession> {
     const { registry } = await this.#live()
-    const { signal, cluster, timeMs, memory } = this.#options
+    const { signal, cluster, timeMs, memory, request } = this.#options
     const { scope = cluster, addLogins } = this.#pullSecrets ?? {}
     const requester = { cluster: scope, timeMs, silent: this.#unresponsiveInSeal }
-    this.#session ??= registry.session(signal, requester, { addLogins, memory })
+    this.#session ??= registry.session(signal, requester, {
+      addLogins,
+      memory,
+      rollout: request && getRolloutKey(request),
+    })
     return credentials === undefined ? this.#session : this.#session.withCredentials(credentials)
   }
 

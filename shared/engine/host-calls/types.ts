@@ -57,7 +57,7 @@ export interface KnownIndexes {
 
 export interface ResolverOptions {
   cluster: string
-  /** The request whose pull secrets may be used. An ImageReview names none. */
+  /** The request, for its pull secrets and its rollout. An ImageReview has neither. */
   request: AdmissionRequest | undefined
   signal: AbortSignal
   timeMs: number | undefined

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
 import { pushImage } from '#cli/emulators/publish/image.ts'
-import type { RegistrySession } from '#shared/registry/types.ts'
+import type { RegistrySession, SessionSettings } from '#shared/registry/types.ts'
 import { client, never, reference, start, target } from './setup.ts'
 
-/** A client that has pinned `app:1` for the cluster `prod`, after which the tag has moved. */
+/** A client that has pinned `app:1` for a rollout in the cluster `prod`, after which the tag has moved. */
 async function moved() {
   const registry = await start()
   const push = async (text: string, tag = '1') =>
@@ -18,7 +18,8 @@ async function moved() {
       return state.isDown ? new Response(null, { status: 403 }) : fetch(url, init)
     },
   })
-  const open = (cluster = 'prod') => pulling.session(never(), { cluster, silent: [], timeMs: 5000 })
+  const open = (cluster = 'prod', settings: SessionSettings = { rollout: 'web' }) =>
+    pulling.session(never(), { cluster, silent: [], timeMs: 5000 }, settings)
   const digestOf = async (session: RegistrySession, purpose?: 'pin', tag = '1') =>
     (await session.resolve(reference(registry, { tag }), purpose)).descriptor.digest
   const before = await push('before')
@@ -32,19 +33,27 @@ test('a tag is pinned, and its digest resolved, without a request', async () => 
   const { registry, open, digestOf, before } = await moved()
   const session = open()
   expect([await digestOf(session, 'pin'), session.calls]).toEqual([before, 0])
-  const other = open()
+  const other = open('prod', {})
   await other.resolve(reference(registry, { digest: before }))
   expect(other.calls).toBe(0)
 })
 
 test.each<[string, (it: Moved) => RegistrySession]>([
   ['another cluster', ({ open }) => open('lab')],
+  ['another rollout', ({ open }) => open('prod', { rollout: 'job' })],
   ['a named Secret', ({ open }) => open().withCredentials({ secrets: ['a'], providers: [] })],
   ['no login', ({ open }) => open().withCredentials({ secrets: [], providers: [] })],
   ['a session of no cluster', ({ pulling }) => pulling.session(never())],
 ])('%s asks for itself', async (_, sessionOf) => {
   const it = await moved()
   expect(await it.digestOf(sessionOf(it), 'pin')).toBe(it.after)
+})
+
+test('a tag is not kept for requests of no rollout', async () => {
+  const { open, digestOf, push } = await moved()
+  await digestOf(open('prod', {}), 'pin')
+  const last = await push('last')
+  expect(await digestOf(open('prod', {}), 'pin')).toBe(last)
 })
 
 test('a tag that is judged is asked for, also in a request that pinned it from memory', async () => {

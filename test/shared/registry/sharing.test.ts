@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { sha256Digest, utf8 } from '#shared/bytes.ts'
+import { parseReference } from '#shared/image/reference.ts'
 import { MAX_SESSION_BYTES } from '#shared/limits/registry.ts'
 import { createCircuitBreakers } from '#shared/registry/circuit-breaker.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
@@ -67,6 +68,41 @@ test.each([
   if (answer === undefined) ending.abort()
   else answerFirst(answer)
   expect([await first, await next]).toEqual([code, BYTES])
+})
+
+test.each([
+  ['the same rollout takes it', 'web', 'web', 'before'],
+  ['another rollout asks for itself', 'web', 'job', 'after'],
+  ['a Pod of no rollout asks for itself', undefined, undefined, 'after'],
+])('while an answer about a tag is under way, %s', async (_, first, next, build) => {
+  const manifestOf = (text: string) => JSON.stringify({ schemaVersion: 2, manifests: [], annotations: { text } })
+  const [asked, answered] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  let pushed = 'before'
+  const client = createRegistryClient({
+    // Without a digest in the answer to HEAD, the manifest is read by its tag.
+    fetch: async (_, { method }) => {
+      if (method === 'HEAD') return new Response(null)
+      const response = new Response(manifestOf(pushed))
+      asked.resolve()
+      await answered.promise
+      return response
+    },
+    now: () => 0,
+    credentials: async () => undefined,
+    sharesQuestions: true,
+  })
+  const resolve = (rollout?: string) =>
+    client
+      .session(never(), { cluster: 'prod', timeMs: 30_000, silent: [] }, { rollout })
+      .resolve(parseReference(`${PLACE.host}/app:1`), 'write')
+  const earlier = resolve(first)
+  await asked.promise
+  pushed = 'after'
+  const later = resolve(next)
+  await new Promise(setImmediate)
+  answered.resolve()
+  await earlier
+  expect((await later).descriptor.digest).toBe(await sha256Digest(utf8(manifestOf(build))))
 })
 
 test('a review that waits ends at its own deadline, and the first one goes on', async () => {

@@ -32,7 +32,7 @@ async function withEachTool(
   for (const result of results) if (result.status === 'rejected') throw result.reason
 }
 
-/** Pushes a build for each released workload. The functions remember a tag for seconds, so they start anew as if time had passed. */
+/** Pushes a build for each released workload. The functions keep a tag for seconds for the Pods of one owner, so they start anew as if time had passed. */
 async function pushBuilds(story: Story, version: string, isSigned: boolean) {
   const pushed = new Map<Workload, Build>()
   for (const each of story.pick(...Object.values(RELEASED).flat())) {
