@@ -23,7 +23,7 @@ import type { ConcurrencyVariables } from './concurrency.ts'
 import { type ReviewContext, type ReviewVariables, respondToUid } from './decision.ts'
 import type { TryLogins } from './dry-run.ts'
 import { type Bindings, type Env, respond, textReply } from './http.ts'
-import { admitOnTrial, isTrialCall, readTrialMark } from './trial.ts'
+import { admitOnTrial, isTrialCall } from './trial.ts'
 import { type CalledUrl, createUrlReader } from './webhook-url.ts'
 
 const loadDryRun = lazy(() => import('./dry-run.ts'))
@@ -85,10 +85,7 @@ export function review(
       }
       if (isStale) {
         const { readStaleUrl, refuseFallback } = await loadStaleWebhook()
-        call.stale = {
-          ...readStaleUrl(url, deployment, granted, hash),
-          isOfTrial: readTrialMark({ call, url }, deployment, c.get('cluster')),
-        }
+        call.stale = readStaleUrl(url, deployment, granted, hash)
         if (c.env.isFallback) c.env.refused ??= refuseFallback()
       }
       return next()
@@ -178,7 +175,6 @@ function engineCall(
     pin: getPinScope(cluster),
     hasPinWorkloads: cluster.pin === 'workloads',
     pinsOldTags: cluster.replacements !== undefined,
-    mutateMayFailOpen: cluster.replacements !== undefined || cluster.webhooks?.forceIgnore === true,
     signal,
     timeMs,
     memory: c.get('slot'),

@@ -1,7 +1,6 @@
-import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { type Deployment, listOutlines } from '#shared/deployment/deployment.ts'
 import type { EngineCall, EngineDecision } from '#shared/engine/types.ts'
-import { AUDIT_FAILED_OPEN, denies, failsOpen } from '#shared/policy/decide.ts'
+import { AUDIT_FAILED_OPEN } from '#shared/policy/decide.ts'
 import { isOnTrial } from '#shared/policy/trial.ts'
 import {
   isMutatingKind,
@@ -76,22 +75,6 @@ export function describeTrial(
   if (!url.unknown.some(isShortName))
     return listNamed(deployment, call).some(failsClosed) ? 'ended' : undefined
   return listNamed(deployment, { ...call, policies: [] }).some(failsClosed) ? 'unknown' : undefined
-}
-
-/**
- * Tells from a stale webhook's URL whether its policies were on trial. A policy on trial can share a
- * webhook with one that denies and fails open, and that URL has no mark.
- */
-export function readTrialMark(
-  { call, url }: Omit<WebhookCall, 'isStale'>,
-  deployment: Deployment,
-  { webhooks }: ClusterConfig,
-): boolean | undefined {
-  if (url.hashes === undefined) return undefined
-  if (hasTrialMark(url.hashes)) return true
-  const mayShare = (policy: PolicyOutline) =>
-    denies(policy) && (failsOpen(policy) || webhooks?.forceIgnore)
-  return listNamed(deployment, call).some(mayShare) ? undefined : false
 }
 
 /** Turns a denial into a warning and an audit annotation. */

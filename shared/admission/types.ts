@@ -37,6 +37,8 @@ export interface AdmissionRequest {
   name?: string
   /** The start of a name that is yet to be generated, while `name` is a stand-in. No review has it. */
   namePrefix?: string
+  /** The object's images whose digests mutate has added, with those digests. No review has it. */
+  addedDigests?: readonly string[] | undefined
   namespace?: string
   operation: Operation
   userInfo: UserInfo

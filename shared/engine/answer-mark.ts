@@ -4,7 +4,7 @@ import { isPod } from '../admission/workloads.ts'
 import { type AdmissionError, isOutage } from '../errors.ts'
 import { deniesBareTags } from '../policy/bare-tags.ts'
 import { setAnnotation } from '../seal/annotation.ts'
-import type { Pin } from './pinning.ts'
+import type { Pin } from './pins.ts'
 
 /** What one call of mutate has found out about a Pod's tags. */
 export interface Resolved {
@@ -29,9 +29,7 @@ export function answerMark(request: AdmissionRequest, resolved: Resolved): JsonP
 
 function toAnswer(earlier: Mark, { pins, digests, errors }: Resolved): Mark {
   // A tag that may stay bare neither needs the map, nor keeps it from the other tags.
-  const required = pins.filter(
-    (pin) => pin.isWritten && !pin.isExempt && deniesBareTags(pin.policy),
-  )
+  const required = pins.filter((pin) => pin.isWritten && !pin.onlyTo && deniesBareTags(pin.policy))
   const failed = errors.filter(({ image }) => required.some((pin) => pin.image === image))
   if (failed.some(({ error }) => !isOutage(error))) return { state: MARK.refused, tags: [] }
   // Another webhook of this request may have left tags to the map that this one does not cover.

@@ -47,6 +47,11 @@ export async function applyPolicies(
   return applied
 }
 
+/** The policies whose conditions hold, with those that an exception skips. */
+export function listMatched({ policies, findings }: Applied): PreparedPolicy[] {
+  return [...policies, ...findings.flatMap(({ exempt, prepared }) => (exempt ? prepared : []))]
+}
+
 export function mergeApplied(all: readonly Applied[]): Applied {
   return {
     policies: all.flatMap(({ policies }) => policies),

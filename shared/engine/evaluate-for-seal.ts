@@ -1,13 +1,22 @@
+import { getPodTemplate } from '../image/extract.ts'
+import { hasNamedDigests } from '../policy/may-pin.ts'
 import type { RequestView } from '../policy/request-view.ts'
+import type { CompiledPolicy } from '../policy/types.ts'
+import { showDigests } from '../policy/written-names.ts'
 import type { IncomingSeal } from '../seal/incoming.ts'
-import type { Applied, CachedRun } from './apply-policies.ts'
+import {
+  type Applied,
+  applyPolicies,
+  type CachedRun,
+  listMatched,
+  mergeApplied,
+} from './apply-policies.ts'
 import { evaluateWithEvidence } from './evaluate-with-evidence.ts'
 import { evaluateAll } from './evaluation.ts'
 import { isPass } from './excuses.ts'
 import { selectSignersToSeal } from './exempt-signers.ts'
 import { withFirstOutageMessage, withPinningFailures } from './failures/explain.ts'
 import type { Finding } from './finding.ts'
-import type { CallCache } from './host-calls/call-cache.ts'
 import { withContainers } from './messages/containers.ts'
 import { withFailingImages } from './messages/failing-images.ts'
 import { withOtherImages } from './messages/other-images.ts'
@@ -17,17 +26,17 @@ import type { SealingOptions } from './sealing.ts'
 /** What mutate has found out, and seals. */
 export interface Evaluation extends Pick<SealingOptions, 'unreported'> {
   findings: readonly Finding[]
-  callCache: CallCache
 }
 
 /** Evaluates the policies in the mutate phase, on the object with its digests. */
 export async function evaluateForSeal(
-  applied: Applied,
+  matched: Applied,
   { view, failures }: Pinning & { view: RequestView },
   incoming: IncomingSeal,
   run: CachedRun,
 ): Promise<Evaluation> {
   const { instance, resolver, callCache } = run
+  const applied = await applyAgain(matched, view, run)
   const { findings, ofSigners, ofExempt, exemptions } = await evaluateWithEvidence(
     applied,
     view,
@@ -39,8 +48,9 @@ export async function evaluateForSeal(
     ...ofSigners.filter(({ exempt, failedOpen }) => !exempt && !failedOpen),
     ...ofExempt,
     ...sealed,
+    ...(await evaluatePodSpelling(applied, view, run)),
   ]
-  if (findings.every(isPass)) return { findings, unreported, callCache }
+  if (findings.every(isPass)) return { findings, unreported }
   const known = { view, callCache, exemptions, resolver }
   const explain = async (some: readonly Finding[]) => {
     const named = withFailingImages(withPinningFailures(some, failures), known)
@@ -52,5 +62,39 @@ export async function evaluateForSeal(
   // Validate words the denial itself, unless it may not verify.
   const isShown = instance.options.outcomes.onMissing === 'deny'
   const classified = await classifyFailures({ ...run, ...known, ...explained }, { isShown })
-  return { findings: withContainers(classified, view), unreported, callCache }
+  return { findings: withContainers(classified, view), unreported }
+}
+
+/** An exception can depend on a digest that it names, and on whose digest it is. */
+async function applyAgain(matched: Applied, view: RequestView, run: CachedRun): Promise<Applied> {
+  const excepted = listMatched(matched).filter(({ policy }) => mayReadDigests(policy))
+  if (excepted.length === 0 || !view.request.addedDigests?.length) return matched
+  const others = {
+    ...matched,
+    policies: matched.policies.filter((each) => !excepted.includes(each)),
+    findings: matched.findings.filter(({ prepared }) => !excepted.includes(prepared)),
+    exemptions: new Map([...matched.exemptions].filter(([each]) => !excepted.includes(each))),
+  }
+  return mergeApplied([others, await applyPolicies(excepted, view, run)])
+}
+
+function mayReadDigests(policy: CompiledPolicy): boolean {
+  return (
+    hasNamedDigests(policy) || policy.exceptions.some(({ images }) => images?.join().includes('@'))
+  )
+}
+
+/** Validate evaluates a pinned template as its Pods spell it too, and may not verify anything itself. */
+async function evaluatePodSpelling(
+  applied: Applied,
+  view: RequestView,
+  run: CachedRun,
+): Promise<Finding[]> {
+  const { request } = view
+  const isNeeded = run.instance.options.outcomes.onMissing === 'deny' && getPodTemplate(request)
+  if (!isNeeded || !request.addedDigests?.length) return []
+  const pinned = showDigests(view)
+  const again = await applyPolicies(listMatched(applied), pinned, run)
+  const { findings, ofSigners, ofExempt } = await evaluateWithEvidence(again, pinned, run)
+  return [...findings, ...ofSigners, ...ofExempt].filter((each) => !each.exempt && !each.failedOpen)
 }

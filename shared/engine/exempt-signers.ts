@@ -1,80 +1,16 @@
-import { hasCustomController } from '../admission/owner.ts'
-import { isPod } from '../admission/workloads.ts'
 import { isPinned } from '../image/pin.ts'
-import type { ImagePlace } from '../image/types.ts'
 import { denies } from '../policy/decide.ts'
 import { isDefaultDeny } from '../policy/default-deny.ts'
 import { getImages } from '../policy/images.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { RequestView } from '../policy/request-view.ts'
-import { findTags } from '../policy/tags.ts'
-import type { CompiledPolicy } from '../policy/types.ts'
-import { type Applied, applyPolicies } from './apply-policies.ts'
+import { applyPolicies } from './apply-policies.ts'
 import { ofAllWebhooks } from './existing/unchanged.ts'
 import { acceptTags, type Finding, isExcepted, splitValidations } from './finding.ts'
 import type { EngineRun } from './instance.ts'
-import { sealsExemptTags } from './on-missing.ts'
-import { keepsTagsOnTrial } from './trial-tags.ts'
 
-// A signer's policy pins and seals for default deny too, even where an exception exempts an image
+// A signer's policy seals for default deny too, even where an exception exempts an image
 // from it. The default-deny policy is usually not among the policies of that mutate call.
-
-/**
- * Selects the policies that an exception skips, and that pin a Pod's tags all the same: a
- * default-deny policy still needs them verified, and a verified tag proves nothing. An operator's
- * Pod is left as it is, because such an exception is how an operator is kept from fighting a digest.
- * Those in `forTrial` are needed only by a default-deny policy on trial, and write no digest.
- */
-export async function selectExemptSigners(
-  { policies, findings }: Applied,
-  view: RequestView,
-  run: EngineRun,
-): Promise<Record<'pinning' | 'forTrial', PreparedPolicy[]>> {
-  const { request } = view
-  const skipped = findings
-    .filter(
-      ({ exempt, prepared: { policy } }) => exempt && policy.mutateDigest && !policy.namespace,
-    )
-    .map(({ prepared }) => prepared)
-    .filter((each) => findTags(each, view).length > 0)
-  if (skipped.length === 0 || !isPod(request) || hasCustomController(request.object))
-    return { pinning: [], forTrial: [] }
-  const selectNeeded = async (defaultDeny: readonly PreparedPolicy[]) => {
-    const needed = await listNeededImages(defaultDeny, view, run)
-    return skipped.filter((each) =>
-      findTags(each, view).some(({ image }) => needed.includes(image)),
-    )
-  }
-  const keepsTags = ({ policy }: PreparedPolicy) =>
-    isDefaultDeny(policy) && keepsTagsOnTrial(policy, view, run.call)
-  const all = await selectDefaultDeny(view, run)
-  const pinning = await selectNeeded(all.filter((each) => !keepsTags(each)))
-  const forTrial = await selectNeeded(policies.filter(keepsTags))
-  return { pinning, forTrial: forTrial.filter((each) => !pinning.includes(each)) }
-}
-
-/** Lists a workload's tags that stay as written because of an exception, and whose digests default deny needs. */
-export async function listExemptTagsToSeal(
-  { findings, exemptions }: Applied,
-  view: RequestView,
-  run: EngineRun,
-): Promise<(ImagePlace & { policy: CompiledPolicy })[]> {
-  if (!sealsExemptTags(view, run)) return []
-  const skipped = findings.filter(({ exempt }) => exempt).map(({ prepared }) => prepared)
-  const tags = [...skipped, ...exemptions.keys()]
-    .filter(({ policy }) => policy.mutateDigest)
-    .flatMap((each) =>
-      findTags(each, view)
-        .filter(({ image }) => exemptions.get(each)?.exemptsTag(image) ?? true)
-        .map(({ image, pointer }) => ({ image, pointer, policy: each.policy })),
-    )
-  if (tags.length === 0) return []
-  const denying = (await selectDefaultDeny(view, run)).filter(({ policy }) => denies(policy))
-  const needed = await listNeededImages(denying, view, run)
-  if (needed.length === 0) return []
-  const { namesSigner } = await import('../policy/analysis/signers.ts')
-  return tags.filter(({ image, policy }) => needed.includes(image) && namesSigner(policy))
-}
 
 /** Selects the signers' policies that mutate runs without their exceptions, to seal what they verify. */
 export async function selectSignersToSeal(

@@ -37,8 +37,6 @@ export interface Finding extends Pick<EvaluationError, 'stage' | 'fault'> {
   platform?: string | undefined
   /** The policy failed because that image has no digest. */
   isUnpinned?: true
-  /** Mutate has evaluated digests that it does not write, so validate cannot repeat this finding. */
-  isLeftUnpinned?: true
   /** A default-deny policy failed because no signer's policy has verified `images`, which lists no others. */
   lacksSigner?: true
   /** The policy fails whatever a registry answers, so no error of a registry decides anything. */
@@ -53,7 +51,7 @@ export interface Finding extends Pick<EvaluationError, 'stage' | 'fault'> {
   exempted?: ReadonlyMap<string, string>
   /** Why exceptions that might have applied could not be evaluated; never empty. */
   unjudged?: readonly string[]
-  /** A text for each exception that would have applied but for its expiry or a digest; never empty. */
+  /** Remarks on what would have passed, such as an exception that has expired; never empty. */
   ended?: readonly string[]
   /** The names of those that have expired. */
   endedExceptions?: readonly string[]

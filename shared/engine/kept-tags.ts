@@ -1,4 +1,3 @@
-import { pinPatches } from '../image/pin.ts'
 import { isDefaultDeny } from '../policy/default-deny.ts'
 import { getPinScopeOf } from '../policy/pin-scope.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
@@ -14,17 +13,10 @@ import type { Finding } from './finding.ts'
 import type { EngineRun } from './instance.ts'
 import { checkMirroredTags } from './mirrored-tags.ts'
 import { canCarrySeal, sealsExemptTags } from './on-missing.ts'
-import {
-  groupByTag,
-  listPins,
-  type Pin,
-  type Pinning,
-  patchView,
-  planPins,
-  resolvePins,
-} from './pinning.ts'
-import { readSealedDigests } from './tag-facts.ts'
-import { selectLeftByTrial } from './trial-tags.ts'
+import { groupByTag, type Pinning, patchView, resolvePins } from './pinning.ts'
+import { applyPins, isResolved, type Pin } from './pins.ts'
+import { planPins } from './plan-pins.ts'
+import { readLeftDigests, readSealedDigests } from './tag-facts.ts'
 import { needsNoSeal } from './unsealed-workloads.ts'
 
 /**
@@ -36,7 +28,7 @@ export function withSealedDigests(
   { digests }: Pinning,
   facts: FactSet,
 ): ReadonlyMap<string, string> {
-  if (pins.every(({ policy }) => policy.mutateDigest)) return digests
+  if (pins.every(isResolved)) return digests
   const resolved = groupByTag(pins)
   return new Map([
     ...[...readSealedDigests(facts)].filter(([tag]) => !resolved.has(tag)),
@@ -61,12 +53,9 @@ export async function evaluateAsPinned(
   // has. So that seal is not treated as complete.
   const hasSeal =
     seal.opened !== undefined && canCarrySeal(view.request) && !needsNoSeal(view.request, run)
-  const left = selectLeftByTrial(policies, view, run, seal.facts)
-  const { pins, open, demanding } = await planKeptTags(applied, view, run, {
-    sealed,
-    hasSeal,
-    left,
-  })
+  const left = readLeftDigests(seal.facts)
+  const known = { sealed, left, hasSeal }
+  const { pins, open, demanding } = await planKeptTags(applied, view, run, known)
   const wanted = run.call.forCommand?.standsInForMutate ? asWritten(open) : open
   const { digests: found, failures } = await resolvePins(wanted, resolver)
   const digests = await checkMirroredTags(found, {
@@ -76,12 +65,15 @@ export async function evaluateAsPinned(
     resolver,
     callCache,
   })
-  const pinnedView = patchView(view, pinPatches(pins, new Map([...sealed, ...digests])))
+  const all = new Map([...sealed, ...digests])
+  const pinnedView = patchView(view, applyPins(pins, all))
+  const forBlocks = pins.filter(({ isForBlock }) => isForBlock)
+  const storedView = patchView(view, applyPins(forBlocks, all))
   const others = policies.filter((each) => !demanding.includes(each))
   const options = { callCache, resolver, exemptions }
   const findings = [
     ...withPinningFailures(await evaluateAll(others, pinnedView, options), failures),
-    ...(await evaluateAll(demanding, view, options)),
+    ...(await evaluateAll(demanding, storedView, options)),
   ]
   return { findings, view: pinnedView }
 }
@@ -102,8 +94,8 @@ interface KeptTags {
 interface SealedTags {
   sealed: ReadonlyMap<string, string>
   hasSeal: boolean
-  /** The policies whose tags mutate has left as written, even if they would normally pin them. */
-  left: readonly PreparedPolicy[]
+  /** The digests that mutate has only compared with named ones. */
+  left: ReadonlyMap<string, string>
 }
 
 /** Finds the tags that stay as written, but are evaluated as if they had their digests. */
@@ -111,10 +103,15 @@ export async function planKeptTags(
   applied: Applied,
   view: RequestView,
   run: EngineRun,
-  { sealed, hasSeal, left }: SealedTags = { sealed: new Map(), hasSeal: false, left: [] },
+  { sealed, hasSeal, left }: SealedTags = { sealed: new Map(), hasSeal: false, left: new Map() },
 ): Promise<KeptTags> {
-  const { pins: all, keeping } = await planPins(applied, view, run, left)
-  const pins = all.filter(({ isWritten }) => !isWritten)
+  const { pins: all, keeping } = await planPins(applied, view, run)
+  const isLeft = ({ image, onlyTo }: Pin) => {
+    const digest = left.get(image)
+    return onlyTo !== undefined && digest !== undefined && !onlyTo.includes(digest)
+  }
+  // A blocked digest is denied also if mutate has missed it.
+  const pins = all.filter((pin) => (!pin.isWritten || pin.isForBlock) && !isLeft(pin))
   const unsealed = pins.filter(({ image }) => !sealed.has(image))
   const elsewhere = hasSeal ? [] : await planPinsOfOtherWebhooks(unsealed, view, run)
   // A digest that was resolved only for a policy on trial must not change what other policies see.
@@ -131,8 +128,8 @@ export async function planKeptTags(
 /** Marks the pins as written, as mutate would, so that registry mirrors may resolve them. */
 function asWritten(kept: readonly Pin[]): Pin[] {
   return kept
-    .filter(({ policy }) => policy.mutateDigest)
-    .map((pin) => ({ ...pin, isWritten: true, staysTag: false }))
+    .filter(isResolved)
+    .map((pin) => ({ ...pin, isWritten: true, needsOrigin: pin.onlyTo !== undefined }))
 }
 
 /**
@@ -154,5 +151,6 @@ async function planPinsOfOtherWebhooks(
     ({ policy }) => policy.mutateDigest && (isForTrials || !isOnTrial(policy)),
   )
   const applied = await applyPolicies(pinning, view, run)
-  return listPins(applied, view, applied.policies, run.call).filter(({ image }) => tags.has(image))
+  const { pins: theirs } = await planPins(applied, view, run)
+  return theirs.filter(({ image, onlyTo }) => tags.has(image) && !onlyTo)
 }

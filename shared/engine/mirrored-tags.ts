@@ -1,11 +1,11 @@
-import { pinPatches } from '../image/pin.ts'
 import { withDigest } from '../image/reference.ts'
 import type { RequestView } from '../policy/request-view.ts'
 import type { Applied } from './apply-policies.ts'
 import { evaluateAll } from './evaluation.ts'
 import type { CallCache } from './host-calls/call-cache.ts'
 import type { Resolver } from './host-calls/resolver.ts'
-import { findDigest, groupByTag, type Pin, patchView } from './pinning.ts'
+import { findDigest, groupByTag, patchView } from './pinning.ts'
+import { applyPins, type Pin } from './pins.ts'
 
 export interface MirroredTags {
   applied: Pick<Applied, 'policies' | 'exemptions'>
@@ -27,7 +27,7 @@ export async function checkMirroredTags(
   { applied: { policies, exemptions }, view, pins, resolver, callCache }: MirroredTags,
 ): Promise<ReadonlyMap<string, string>> {
   if (digests.size === 0 || !resolver.hasMirrors) return digests
-  const pinnedView = patchView(view, pinPatches(pins, digests))
+  const pinnedView = patchView(view, applyPins(pins, digests))
   const findings = await evaluateAll(policies, pinnedView, { callCache, resolver, exemptions })
   // An error names no image, so it casts doubt on all.
   const isDoubtful = (image: string) =>

@@ -6,15 +6,13 @@ import { isOutage, toAdmissionError } from '../errors.ts'
 import { lazy, startEarly } from '../lazy.ts'
 import { decide, denies } from '../policy/decide.ts'
 import { withStandInName } from '../policy/generated-name.ts'
-import type { PreparedPolicy } from '../policy/prepare.ts'
 import { createView, type RequestView } from '../policy/request-view.ts'
 import { isMutatingScope } from '../policy/types.ts'
+import { listSealedAdded, listUnsealedAdded } from '../seal/added-digests.ts'
 import { dropIfAging, type IncomingSeal, openIncomingSeal } from '../seal/incoming.ts'
 import { withEarlierWebhooks } from '../seal/record.ts'
 import { answerMark, NOTHING_RESOLVED } from './answer-mark.ts'
-import { type Applied, applyPolicies, type CachedRun } from './apply-policies.ts'
-import { findDigestEffects } from './digest-effects/find.ts'
-import type { Guarded, Unguarded } from './digest-effects/guard.ts'
+import type { Applied } from './apply-policies.ts'
 import { evaluateForSeal } from './evaluate-for-seal.ts'
 import { appliedPolicies } from './event-data.ts'
 import { recordDigestManagers } from './existing/digest-managers.ts'
@@ -34,7 +32,9 @@ import { warnOfIgnoredAnnotation, warnOfUnwantedPins } from './messages/pin-anno
 import { exceptionErrorWarnings, toRecord, unpinnedWarnings } from './messages/reporting.ts'
 import { annotationsOn, keepAnnotations, unmutated } from './own-annotations.ts'
 import { type Pinned, pinTags } from './pin-tags.ts'
-import { leavesTagsToPods, type Pin, patchView, policiesToPin, writePins } from './pinning.ts'
+import { patchView, withPatches } from './pinning.ts'
+import { writePins } from './pins.ts'
+import { matchForMutate } from './plan-pins.ts'
 import { selectMatching } from './policies-to-evaluate.ts'
 import { isLeftOut, listReported } from './reported.ts'
 import { type Sealed, type SealingOptions, sealFindings } from './sealing.ts'
@@ -45,7 +45,6 @@ import { toResults } from './verdict.ts'
 
 const loadMutating = lazy(() => import('./mutating/request.ts'))
 const loadOldTags = lazy(() => import('./existing/old-tags.ts'))
-const loadGuard = lazy(() => import('./digest-effects/guard.ts'))
 
 /**
  * The mutate phase: pins digests, evaluates the policies on the pinned object and seals what that
@@ -63,7 +62,7 @@ export function createMutate(instance: InstanceState): Engine['mutate'] {
       return (await loadMutating()).applyMutatingPolicies(request, call, instance)
     try {
       return request.object !== null && isPatchable(request)
-        ? await mutate(createView(withStandInName(request)), {
+        ? await mutate(withStandInName(request), {
             call,
             instance,
             resolver: instance.createResolver(call, request),
@@ -78,19 +77,17 @@ export function createMutate(instance: InstanceState): Engine['mutate'] {
   }
 }
 
-type Forms = Pick<Unguarded, 'written' | 'view'>
-type Mutation = EngineDecision & Partial<Pick<Guarded, 'staysAsWritten'>>
-
 /** Writes stored digests back, and asks about their tags while the rest of the phase runs. */
-async function mutate(sent: RequestView, run: EngineRun): Promise<EngineDecision> {
+async function mutate(request: AdmissionRequest, run: EngineRun): Promise<EngineDecision> {
+  const incoming = await openEarlierSeal(request, run)
+  const sent = createView({ ...request, addedDigests: incoming.added })
   const kept = await keepDigests(sent, run)
   const restored = restoreDigests(kept)
   const view = patchView(sent, restored)
-  const [{ staysAsWritten, ...decision }, warnings] = await Promise.all([
-    pinAllAndSeal({ written: sent, view }, run),
+  const [decision, warnings] = await Promise.all([
+    pinAllAndSeal(view, incoming, run),
     warnOfOldDigests(view, kept, run),
   ])
-  if (staysAsWritten) return decision
   const { calls } = run.resolver
   const hasAsked = view.update !== undefined && (kept.length > 0 || calls.registry !== 0)
   return {
@@ -107,15 +104,15 @@ async function mutate(sent: RequestView, run: EngineRun): Promise<EngineDecision
 }
 
 /** The old tags that an update pins are new images to the rest of the phase. */
-async function pinAllAndSeal({ written, view }: Forms, run: EngineRun): Promise<Mutation> {
+async function pinAllAndSeal(
+  view: RequestView,
+  incoming: EarlierSeal,
+  run: EngineRun,
+): Promise<EngineDecision> {
   if (!run.call.pinsOldTags || view.update === undefined)
-    return pinAndSeal({ written, view: await renewTags(view, run) }, run)
+    return pinAndSeal(await renewTags(view, run), incoming, run)
   const { patch, warnings } = await (await loadOldTags()).pinOldTags(view, run)
-  const decision = await pinAndSeal(
-    { written, view: await renewTags(patchView(view, patch), run) },
-    run,
-  )
-  if (decision.staysAsWritten) return decision
+  const decision = await pinAndSeal(await renewTags(patchView(view, patch), run), incoming, run)
   return {
     ...decision,
     patch: [...patch, ...decision.patch],
@@ -138,35 +135,40 @@ async function recordManagers(
   return recordDigestManagers(view, pinned, await ofAllWebhooks(request, run))
 }
 
-async function pinAndSeal({ written, view }: Forms, run: EngineRun): Promise<Mutation> {
+async function pinAndSeal(
+  view: RequestView,
+  incoming: EarlierSeal,
+  run: EngineRun,
+): Promise<EngineDecision> {
   if (await addsNoImage(view, run))
     return mustStayAsSent(view.request, run)
       ? admitted()
       : withAnswer(keepAnnotations(view.request), view.request)
   const matched = await matchForMutate(await selectMatching(view, run), view, run)
   if (matched === undefined) return withAnswer(admitted(), view.request)
-  const incoming = await openEarlierSeal(view.request, run)
   const key = startFetchingKey(matched, view, incoming, run)
-  const callCache = new CallCache(incoming.facts, { isSealed: () => false })
-  const guarded = await pinAndEvaluate({ written, view, matched, incoming }, { callCache, ...run })
-  const { pinned, evaluation, staysAsWritten } = guarded
+  const cached = { callCache: new CallCache(incoming.facts, { isSealed: () => false }), ...run }
+  const pinned = await pinTags(matched, view, incoming, cached)
+  const evaluation = await evaluateForSeal(matched, pinned, incoming, cached)
   const reported = listReported(evaluation.findings, pinned.view, run.call)
-  const sealed = await sealFacts(guarded, { incoming, key, reported }, run)
-  const decision = respond({ pinned, findings: reported, sealed, incoming }, run)
-  return { ...withAnswer(decision, view.request, pinned), staysAsWritten }
-}
-
-/** Takes the longer way only if a digest would change what a denying policy applies to. */
-async function pinAndEvaluate(unguarded: Unguarded, run: CachedRun): Promise<Guarded> {
-  const { written, view, matched, incoming } = unguarded
-  const pinned = await pinTags(matched, view, incoming, run)
-  const stored = pinned.pins.every(({ isWritten }) => isWritten)
-    ? pinned.view
-    : patchView(view, writePins(pinned.pins, pinned.digests))
-  if ((await findDigestEffects({ written, pinned: stored }, run)).length > 0)
-    return (await loadGuard()).pinAndGuard(unguarded, run)
-  const evaluation = await evaluateForSeal(matched, pinned, incoming, run)
-  return { pinned, evaluation, passed: [], staysAsWritten: false }
+  const written = writePins(pinned.pins, pinned.digests)
+  const { addedDigests: added = [] } = withPatches(view.request, written)
+  const sealed = await sealFindings(evaluation.findings, pinned.view.request, run.call, {
+    callCache: cached.callCache,
+    reported,
+    unreported: evaluation.unreported,
+    incoming,
+    key,
+    silent: run.resolver.silent,
+    tags: toTagFacts(pinned.pins, pinned.digests),
+    added,
+    ...run.instance.options,
+  })
+  const hasFailed = run.instance.options.keyRing && sealed.annotations.seal === undefined
+  const unsealed = [...incoming.unsealed, ...(hasFailed ? added : [])].join(' ')
+  if (unsealed !== '') sealed.annotations.unsealed = unsealed
+  const decision = respond({ pinned, written, findings: reported, sealed, incoming }, run)
+  return withAnswer(decision, view.request, pinned)
 }
 
 /** Adds mutate's answer to the mark of the digest map, if the Pod has one. */
@@ -179,30 +181,26 @@ function withAnswer(
   return answer.length === 0 ? decision : { ...decision, patch: [...decision.patch, ...answer] }
 }
 
-/**
- * Selects the policies whose results are sealed. If the selection is empty, mutate only removes any
- * seal and outcomes that came with the object. Undefined means that the object must not be changed.
- */
-export async function matchForMutate(
-  matching: readonly PreparedPolicy[],
-  view: RequestView,
-  run: EngineRun,
-): Promise<Applied | undefined> {
-  const selected = await policiesToPin(matching, view, run)
-  if (selected.length === 0 && matching.length > 0) return undefined
-  const applied = await applyPolicies(selected, view, run)
-  if (!(await leavesTagsToPods(applied.policies, view, run))) return applied
-  return mustStayAsSent(view.request, run) ? undefined : applyPolicies([], view, run)
+/** The seal that came with the object, and the images that earlier calls of this request have pinned. */
+interface EarlierSeal extends IncomingSeal {
+  added: readonly string[]
+  unsealed: readonly string[]
 }
 
 /** Opens the seal that an earlier webhook of this request, or an earlier request, has left. */
 async function openEarlierSeal(
   request: AdmissionRequest,
   { call, instance: { options }, resolver }: EngineRun,
-): Promise<IncomingSeal> {
+): Promise<EarlierSeal> {
   const seal = await withEarlierWebhooks(await openIncomingSeal(request, call, options), request)
   resolver.noteSeal(seal.opened)
-  return dropIfAging(seal, options.now(), options.outcomes.lifetimeMs)
+  // A seal that is refused was made for another object, as in an exported manifest.
+  const isForeign = seal.use.status === 'refused'
+  return {
+    added: listSealedAdded(request, seal),
+    unsealed: isForeign ? [] : listUnsealedAdded(request, seal),
+    ...dropIfAging(seal, options.now(), options.outcomes.lifetimeMs),
+  }
 }
 
 /** Asks for the sealing key beside the registry's calls. An open seal may be reused, and needs none. */
@@ -216,43 +214,18 @@ function startFetchingKey(
   return options.keyRing && startEarly(options.keyRing.current(options.now(), call.signal))
 }
 
-function sealFacts(
-  {
-    evaluation: { findings, unreported, callCache },
-    pinned: { view, pins, digests },
-    passed,
-  }: Guarded,
-  { incoming, key, reported }: Pick<SealingOptions, 'incoming' | 'key' | 'reported'>,
-  { call, instance, resolver: { silent } }: EngineRun,
-): Promise<Sealed> {
-  // Default deny has to know which digests a signer's match conditions would not have seen.
-  const isWanted = ({ isWritten, policy }: Pin) =>
-    !isWritten || passed.some((each) => each.policy.hash === policy.hash)
-  const tags = toTagFacts(pins.filter(isWanted), digests)
-  return sealFindings(findings, view.request, call, {
-    callCache,
-    reported,
-    unreported,
-    incoming,
-    key,
-    silent,
-    tags,
-    ...instance.options,
-  })
-}
-
 interface Results {
   pinned: Pinned
+  written: readonly JsonPatchOperation[]
   findings: readonly Finding[]
   sealed: Sealed
   incoming: IncomingSeal
 }
 
 function respond(
-  { pinned, findings, sealed, incoming }: Results,
+  { pinned, written, findings, sealed, incoming }: Results,
   { instance, resolver }: EngineRun,
 ): EngineDecision {
-  const written = writePins(pinned.pins, pinned.digests)
   // Deny policies are reported by validate, their warnings included.
   const { warnings, warnsOfFailure } = decide(toResults(findings).filter((each) => !denies(each)))
   const decision = admitted({

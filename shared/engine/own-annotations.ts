@@ -1,13 +1,16 @@
 import { admitted } from '../admission/response.ts'
 import type { AdmissionRequest, Decision, JsonPatchOperation } from '../admission/types.ts'
 import { type AdmissionError, toPublicError } from '../errors.ts'
+import { listUnsealedAdded } from '../seal/added-digests.ts'
 import {
   annotationPatch,
   getAnnotation,
   OUTCOMES_ANNOTATION,
   type OutcomeAnnotations,
   SEAL_ANNOTATION,
+  UNSEALED_ANNOTATION,
 } from '../seal/annotation.ts'
+import { emptySeal } from '../seal/incoming.ts'
 import type { EngineDecision } from './types.ts'
 
 // These functions say which outcomes and seal an object has after the mutate phase.
@@ -20,6 +23,7 @@ export function keepAnnotations(request: AdmissionRequest): EngineDecision {
   const annotations = {
     outcomes: getAnnotation(request.oldObject, OUTCOMES_ANNOTATION),
     seal: getAnnotation(request.oldObject, SEAL_ANNOTATION),
+    unsealed: getAnnotation(request.oldObject, UNSEALED_ANNOTATION),
   }
   return admitted({
     patch: annotationsOn(request, annotations),
@@ -35,10 +39,11 @@ export function annotationsOn(
   return (request.subResource ?? '') === '' ? annotationPatch(request.object, values) : []
 }
 
-/** After an error nothing was proved, so incoming outcomes and seal are removed. */
+/** After an error nothing was proved, so incoming outcomes and seal are removed. The digests of earlier calls stay. */
 export function unmutated(request: AdmissionRequest, error: AdmissionError): Decision {
+  const added = listUnsealedAdded(request, emptySeal({ status: 'unused' }))
   return admitted({
-    patch: annotationsOn(request, {}),
+    patch: annotationsOn(request, { unsealed: added.join(' ') || undefined }),
     warnings: [`images were not pinned: ${toPublicError(error).message}`],
     record: { error: error.code, message: error.message },
   })

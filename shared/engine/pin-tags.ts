@@ -1,11 +1,12 @@
-import { pinPatches } from '../image/pin.ts'
 import type { RequestView } from '../policy/request-view.ts'
 import type { IncomingSeal } from '../seal/incoming.ts'
 import type { Resolved } from './answer-mark.ts'
 import type { Applied, CachedRun } from './apply-policies.ts'
 import { withSealedDigests } from './kept-tags.ts'
 import { checkMirroredTags } from './mirrored-tags.ts'
-import { type Pinning, patchView, planPins, resolvePins } from './pinning.ts'
+import { type Pinning, patchView, resolvePins } from './pinning.ts'
+import { applyPins } from './pins.ts'
+import { planPins } from './plan-pins.ts'
 
 export interface Pinned extends Pinning, Resolved {
   /** The object with all digests, those that are not written included. */
@@ -26,6 +27,6 @@ export async function pinTags(
   const resolved = await resolve(pins, run.resolver)
   const mirrored = { applied: matched, view, pins, ...run }
   const pinning = { ...resolved, digests: await checkMirroredTags(resolved.digests, mirrored) }
-  const patches = pinPatches(pins, withSealedDigests(pins, pinning, facts))
+  const patches = applyPins(pins, withSealedDigests(pins, pinning, facts))
   return { pins, view: patchView(view, patches), ...pinning }
 }

@@ -1,6 +1,5 @@
 import { isControllerOwned, isEmptyReplicaSet } from '../admission/owner.ts'
 import { isPatchableIfUnowned } from '../admission/patchable.ts'
-import { isPod } from '../admission/workloads.ts'
 import { lazy } from '../lazy.ts'
 import { getPinScopeOf } from '../policy/pin-scope.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
@@ -37,6 +36,16 @@ export async function selectMatching(
   return (await loadDebug()).limitToAddedContainers(matching, view)
 }
 
+/** The image policies of all webhooks whose rules match. */
+export async function selectOfAllWebhooks(
+  view: RequestView,
+  run: EngineRun,
+): Promise<PreparedPolicy[]> {
+  const select = (scope: 'ivpol' | 'nivpol') =>
+    selectMatching(view, { ...run, call: { ...run.call, scope, policies: [], stale: undefined } })
+  return [...(await select('ivpol')), ...(await select('nivpol'))]
+}
+
 /**
  * Selects the image policies of a call. For a workload that a controller owns, or a ReplicaSet
  * without replicas, it skips the policies that will evaluate the Pods instead. For an update
@@ -62,17 +71,7 @@ export async function selectImagePolicies(view: RequestView, run: EngineRun): Pr
     getPinScopeOf(request.object, run.call.pin) !== 'workloads' ||
     isControllerOwned(request) ||
     sealsExemptTags(view, run) ||
-    mayMeetTrial(selected, view, run)
+    selected.some(({ policy }) => isOnTrial(policy) || policy.isBlock)
   const keepsTags = leavesTags && isNew && isPatchableIfUnowned(request)
   return { concerned, skipped, isNew, keepsTags }
-}
-
-/** True if a trial, in these policies or in those that mutate ran, may have left the object's tags. */
-function mayMeetTrial(
-  selected: readonly PreparedPolicy[],
-  { request }: RequestView,
-  { call }: EngineRun,
-): boolean {
-  if (!isPod(request) || call.stale) return true
-  return selected.some(({ policy }) => isOnTrial(policy))
 }

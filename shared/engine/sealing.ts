@@ -36,8 +36,10 @@ export interface SealingOptions {
   silent: readonly UnresponsiveTarget[]
   /** The digests of tags that were resolved and left as written. */
   tags: readonly Fact[]
-  /** The incoming seal, which is reused if it proves the same. */
-  incoming: IncomingSeal
+  /** The images to which this call, or an earlier one of the request, has added their digests. */
+  added: readonly string[]
+  /** The incoming seal, which is reused if it proves the same, with what it says that this request has pinned. */
+  incoming: IncomingSeal & { added: readonly string[] }
   policies: readonly PolicyOutline[]
   /** The findings to record and to seal. */
   reported: readonly Finding[]
@@ -67,14 +69,16 @@ export async function sealFindings(
   call: EngineCall,
   options: SealingOptions,
 ): Promise<Sealed> {
-  const { keyRing, incoming } = options
+  const { keyRing, incoming, added, tags } = options
+  const hasTags = added.length + tags.length > 0
   const others = ofOthers(incoming, findings)
   // A policy that failed open was not evaluated, so there is nothing to record.
   const reported = options.reported.filter((finding) => !finding.failedOpen)
   const records = new Map(incoming.records)
   for (const { prepared } of findings) records.delete(recordKey(prepared.policy, options.policies))
   for (const key of records.keys()) if (isSkipped(key, findings)) records.delete(key)
-  if (reported.length === 0 && records.size === 0 && isEmpty(others)) return { annotations: {} }
+  if (reported.length === 0 && records.size === 0 && isEmpty(others) && !hasTags)
+    return { annotations: {} }
   for (const finding of reported)
     records.set(recordKey(finding.prepared.policy, options.policies), record(finding, options))
   const outcomes = formatOutcomes(records)
@@ -85,6 +89,7 @@ export async function sealFindings(
     call.policies.length === 0 &&
     evaluated.length === 0 &&
     incoming.records.size === 0 &&
+    !hasTags &&
     isEmpty(others)
   if (isAlone || keyRing === undefined) return { annotations: { outcomes } }
   const context = sealContext(request, call.cluster)
@@ -92,6 +97,7 @@ export async function sealFindings(
     const beside = {
       ...(outcomes !== undefined && { record: await recordHash(outcomes) }),
       silent: options.silent.slice(0, MAX_UNRESPONSIVE_TARGETS),
+      added,
     }
     const proven = provenBy(evaluated, options, others)
     const key = () => options.key ?? keyRing.current(options.now(), call.signal)
@@ -126,15 +132,17 @@ export async function sealFindings(
  */
 async function sealed(
   { facts, isBorrowed }: Proven,
-  beside: Pick<Outcomes, 'record' | 'silent'>,
+  beside: Pick<Outcomes, 'record' | 'silent' | 'added'>,
   context: SealContext,
   currentKey: () => ReturnType<KeyRing['current']>,
   { incoming, outcomes, now }: SealingOptions,
 ): Promise<string | undefined> {
   const { opened: seal } = incoming
-  if (seal !== undefined && seal.record === beside.record && isSame(facts, incoming.facts)) {
-    return seal.text
-  }
+  const isReusable =
+    seal !== undefined &&
+    seal.record === beside.record &&
+    String(incoming.added) === String(beside.added)
+  if (isReusable && isSame(facts, incoming.facts)) return seal.text
   const at = now()
   const lifetime = isBorrowed
     ? Math.min(outcomes.lifetimeMs, (seal?.expiresAt ?? at) - at)
@@ -281,10 +289,7 @@ function record(finding: Finding, { outcomes }: SealingOptions): OutcomeRecord {
   const warns = isBad && prepared.policy.validationActions.includes('Warn')
   // Validate can rebuild the summary of a failure, unless it lacks the digests or may not verify.
   const needsSummary =
-    status === 'error' ||
-    finding.isByName === true ||
-    finding.isLeftUnpinned === true ||
-    outcomes.onMissing === 'deny'
+    status === 'error' || finding.isByName === true || outcomes.onMissing === 'deny'
   return {
     name: getRuleName(finding),
     ruleType: finding.exempt ? 'Validation' : 'ImageVerify',

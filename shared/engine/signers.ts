@@ -5,7 +5,6 @@ import { mayMatchImage } from '../policy/images.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { RequestView } from '../policy/request-view.ts'
 import { type Applied, type CachedRun, mergeApplied } from './apply-policies.ts'
-import { selectMatchingAsTags } from './digest-effects/signers.ts'
 import { acceptTags, type Finding, isExcepted, splitValidations } from './finding.ts'
 import { createPass } from './host-calls/call-cache.ts'
 import type { EngineRun } from './instance.ts'
@@ -56,12 +55,7 @@ export async function findSigners(
   for (const { policy } of added)
     if (!selectsAll(call) && !toNameSet(call.policies).has(policy.name))
       callCache.noteOtherWebhook(policy)
-  const more = await apply(added, wider)
-  const matched = [...more.policies, ...more.findings.map(({ prepared }) => prepared)]
-  const unmatched = added.filter((each) => !matched.includes(each))
-  const asTags = await selectMatchingAsTags(unmatched, sent, wider)
-  const all = mergeApplied([applied, more, await apply(asTags, wider)])
-  return { applied: all, added: [...added, ...asTags], run: wider }
+  return { applied: mergeApplied([applied, await apply(added, wider)]), added, run: wider }
 }
 
 /**

@@ -53,8 +53,6 @@ export interface EngineCall extends SignerSetting {
   hasPinWorkloads?: boolean
   /** The cluster has `replacements`, so an update that changes a Pod template also pins its old tags. */
   pinsOldTags?: boolean
-  /** A mutating webhook may fail open whatever its policies say, as a twin does. */
-  mutateMayFailOpen?: boolean
   /** The API server calls mutate first, so validate checks whether a denial is due to a call that was missed. */
   followsMutate?: boolean
   /** Absent at admission. */
@@ -105,8 +103,6 @@ export interface StaleWebhook {
   selector: string | undefined
   /** Policies that select by other labels have webhooks that send them all that they need. */
   hasOtherSelectors: boolean
-  /** Whether the policies that it names were on trial when it was generated. Absent if its URL cannot tell. */
-  isOfTrial?: boolean | undefined
   /** Set for a webhook of MutatingPolicies, which must not run those of another webhook again. */
   share?: WebhookShare
 }

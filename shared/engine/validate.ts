@@ -1,16 +1,21 @@
 import { isControllerOwned } from '../admission/owner.ts'
+import { denied } from '../admission/response.ts'
+import type { AdmissionRequest } from '../admission/types.ts'
 import { toAdmissionError } from '../errors.ts'
+import { getPodTemplate } from '../image/extract.ts'
 import { lazy } from '../lazy.ts'
 import { getImages } from '../policy/images.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import { createView, type RequestView } from '../policy/request-view.ts'
+import { isOnTrial } from '../policy/trial.ts'
 import { isImageScope, isValidatingKind, type PolicyScope } from '../policy/types.ts'
+import { listSealedAdded, listUnsealedAdded } from '../seal/added-digests.ts'
 import { emptySeal, type IncomingSeal, openIncomingSeal } from '../seal/incoming.ts'
 import { type Applied, applyPolicies, type CachedRun } from './apply-policies.ts'
 import { mayWarnOfEnding, withEndingWarnings } from './ending-warnings.ts'
 import { type Evaluation, evaluateWithEvidence } from './evaluate-with-evidence.ts'
 import { isPass } from './excuses.ts'
-import { blameStaleSelector, denyUnsealed } from './failures/out-of-step.ts'
+import { blameStaleSelector } from './failures/out-of-step.ts'
 import type { Finding } from './finding.ts'
 import { CallCache } from './host-calls/call-cache.ts'
 import type { EngineRun, InstanceState } from './instance.ts'
@@ -23,7 +28,6 @@ import {
 import { type Selection, selectImagePolicies } from './policies-to-evaluate.ts'
 import { isLeftOut, listReported } from './reported.ts'
 import { isSignedFor } from './required.ts'
-import { keepsTagsOnTrial } from './trial-tags.ts'
 import type { Engine, EngineDecision } from './types.ts'
 import { needsNoSeal } from './unsealed-workloads.ts'
 import { toDecision, unvalidated } from './verdict.ts'
@@ -32,6 +36,7 @@ const loadCustomWorkloads = lazy(() => import('./custom-workloads.ts'))
 const loadValidating = lazy(() => import('./validating.ts'))
 const loadKeptTags = lazy(() => import('./kept-tags.ts'))
 const loadFailures = lazy(() => import('./failures/conclude.ts'))
+const loadBothSpellings = lazy(() => import('./both-spellings.ts'))
 const loadMissedMutate = lazy(() => import('./failures/missed-mutate.ts'))
 
 /**
@@ -42,75 +47,97 @@ export function createValidate(instance: InstanceState): Engine['validate'] {
   const hasCustom = instance.options.policies.some(({ autogen }) => autogen === 'extract')
   return async (request, call) => {
     try {
-      const view = createView(request)
       const selected = !call.forCommand && mayWarnOfEnding(request, instance) ? [] : undefined
       const run = { call, instance, resolver: instance.createResolver(call, request), selected }
+      const seal = await openIncomingSeal(request, call, instance.options)
+      // A command that has pinned the request itself says so in the request.
+      const addedDigests = request.addedDigests ?? listSealedAdded(request, seal)
+      const view = createView({ ...request, addedDigests })
       const custom = hasCustom
         ? await (await loadCustomWorkloads()).evaluateCustomWorkload(view, run, evaluateTemplatePod)
         : []
-      const decision = await validate(view, run, custom)
+      const { findings, use, warnings, refusal } = await validateSpellings(view, seal, run)
+      const all = [...findings, ...custom].map((each) => blameStaleSelector(each, view, call))
+      const decision: EngineDecision = refusal
+        ? denied(refusal)
+        : toDecision(all, run.resolver, use, call)
+      if (warnings?.length) decision.warnings = [...decision.warnings, ...warnings]
       if (selected && decision.allowed)
         return await withEndingWarnings(decision, selected, request, run)
       if (decision.status?.code !== 403 || !call.followsMutate) return decision
-      const { redoMissedMutate } = await loadMissedMutate()
-      return await redoMissedMutate(decision, view, run, (copy) => validate(copy, run, custom))
+      const { blameMissedMutate } = await loadMissedMutate()
+      return await blameMissedMutate(decision, { view, seal, findings: refusal ? [] : all }, run)
     } catch (thrown) {
       return unvalidated(toAdmissionError(thrown, 'validating'))
     }
   }
 }
 
-/** Chooses the flow. `custom` are the findings about the Pod templates of a custom workload. */
-function validate(
+/** What the policies of a call have found. */
+interface Validated {
+  findings: readonly Finding[]
+  use: IncomingSeal['use']
+  warnings?: readonly string[]
+  /** The denial of an object that lacks the annotations which `onMissing: deny` requires. */
+  refusal?: string
+}
+
+/**
+ * Evaluates the request with the names that its sender wrote. A pinned template, and an object with
+ * digests that mutate could not seal, is evaluated with the pinned names too.
+ */
+async function validateSpellings(
   view: RequestView,
+  seal: IncomingSeal,
   run: EngineRun,
-  custom: readonly Finding[],
-): Promise<EngineDecision> {
+): Promise<Validated> {
+  const { request } = view
+  const { addedDigests: sealed = [] } = request
+  const unsealed = run.call.forCommand ? [] : listUnsealedAdded(request, seal)
+  const isTemplate = getPodTemplate(request) !== undefined
+  const images = isTemplate ? [...sealed, ...unsealed] : unsealed
+  if (images.length === 0) return validate(view, seal, run)
+  const spell = (addedDigests: AdmissionRequest['addedDigests']) =>
+    createView({ ...request, addedDigests }, view)
+  const written = await validate(spell([...sealed, ...unsealed]), seal, run)
+  if (written.refusal) return written
+  const pinned = await validate(spell(isTemplate ? [] : sealed), seal, {
+    ...run,
+    selected: undefined,
+  })
+  if (pinned.refusal) return pinned
+  const { joinSpellings } = await loadBothSpellings()
+  const both = { written: written.findings, pinned: pinned.findings, images }
+  return { ...written, findings: joinSpellings(both, view) }
+}
+
+/** Chooses the flow. A stale webhook may be the only one that sends the request, so it gets the policies of every kind. */
+async function validate(view: RequestView, seal: IncomingSeal, run: EngineRun): Promise<Validated> {
   const { scope, stale } = run.call
-  if (stale !== undefined) return validateStale(view, run, custom)
-  return isImageScope(scope) ? validateImages(view, run, custom) : validateOthers(view, run, custom)
-}
-
-/** Decides for image policies. `others` are findings of other kinds of policy, which count too. */
-async function validateImages(
-  view: RequestView,
-  run: EngineRun,
-  others: readonly Finding[],
-): Promise<EngineDecision> {
-  const matched = await matchPolicies(view, run)
-  const refusal = matched.needsSeal && checkOutcomesAnnotation(view.request, matched.sealed)
-  if (refusal) return denyUnsealed(refusal, matched.sealed, run.call)
-  const seal = await openSeal(matched, view, run)
-  const findings = await evaluateMatched(matched, view, seal, run)
-  const all = [...findings, ...others].map((each) => blameStaleSelector(each, view, run.call))
-  const decision = toDecision(all, run.resolver, seal.use, run.call)
-  const warnings = warnOfSkipped(matched, view)
-  return warnings.length === 0
-    ? decision
-    : { ...decision, warnings: [...decision.warnings, ...warnings] }
-}
-
-async function validateOthers(
-  view: RequestView,
-  run: EngineRun,
-  custom: readonly Finding[],
-): Promise<EngineDecision> {
-  const { evaluateValidatingPolicies } = await loadValidating()
-  const findings = [...(await evaluateValidatingPolicies(view, run)), ...custom]
-  return toDecision(findings, run.resolver, { status: 'unused' }, run.call)
-}
-
-/** A stale webhook may be the only one that sends the request, so it gets the policies of every kind. */
-async function validateStale(
-  view: RequestView,
-  run: EngineRun,
-  custom: readonly Finding[],
-): Promise<EngineDecision> {
+  if (stale === undefined && isImageScope(scope)) return validateImages(view, seal, run)
+  if (stale === undefined) {
+    const { evaluateValidatingPolicies } = await loadValidating()
+    return { findings: await evaluateValidatingPolicies(view, run), use: { status: 'unused' } }
+  }
   const under = (scope: PolicyScope): EngineRun => ({ ...run, call: { ...run.call, scope } })
   const others = !run.instance.options.policies.some(({ kind }) => isValidatingKind(kind))
     ? []
     : await (await loadValidating()).evaluateValidatingPolicies(view, under('vpol'))
-  return validateImages(view, under('ivpol'), [...others, ...custom])
+  const images = await validateImages(view, seal, under('ivpol'))
+  return { ...images, findings: [...images.findings, ...others] }
+}
+
+async function validateImages(
+  view: RequestView,
+  incoming: IncomingSeal,
+  run: EngineRun,
+): Promise<Validated> {
+  const matched = await matchPolicies(view, run)
+  const refusal = matched.needsSeal && checkOutcomesAnnotation(view.request, matched.sealed)
+  if (refusal) return { findings: [], use: incoming.use, refusal }
+  const seal = useSeal(incoming, matched, view, run)
+  const findings = await evaluateMatched(matched, view, seal, run)
+  return { findings, use: seal.use, warnings: warnOfSkipped(matched, view) }
 }
 
 /** Evaluates the Pod of a custom workload's template. Mutate leaves such workloads alone, so there is no seal. */
@@ -128,8 +155,7 @@ async function evaluateMatched(
   run: EngineRun,
 ): Promise<readonly Finding[]> {
   // A trial seals no result for the other policies, which get the tag as it is written.
-  const listPinning = () =>
-    matched.policies.filter(({ policy }) => !keepsTagsOnTrial(policy, view, run.call))
+  const listPinning = () => matched.policies.filter(({ policy }) => !isOnTrial(policy))
   const callCache = new CallCache(seal.facts, {
     isSealed: (image) => matched.needsSeal && canBeSealed(image, view, listPinning()),
   })
@@ -165,14 +191,17 @@ async function matchPolicies(view: RequestView, run: EngineRun): Promise<Matched
   return { needsSeal, sealed, ...selection, ...applied }
 }
 
-async function openSeal(
+function useSeal(
+  seal: IncomingSeal,
   { policies }: Matched,
   view: RequestView,
   run: EngineRun,
-): Promise<IncomingSeal> {
+): IncomingSeal {
   const { request } = view
-  if (policies.every((each) => isLeftOut(each, view))) return emptySeal({ status: 'unused' })
-  const seal = await openIncomingSeal(request, run.call, run.instance.options)
+  // A block that matches no image still needs the digests of exempt tags.
+  const isIdle = (each: PreparedPolicy) =>
+    isLeftOut(each, view) && !(each.policy.isBlock && seal.opened)
+  if (policies.every(isIdle)) return emptySeal({ status: 'unused' })
   run.resolver.noteSeal(seal.opened)
   // The metrics and alarms about seals are for requests that should have had one.
   const isLacking = seal.use.status === 'absent' || seal.use.status === 'refused'

@@ -102,18 +102,32 @@ export function copyJson(value: JsonValue): JsonValue {
   return out
 }
 
-/** Copies an object with each string replaced. `path` has the keys and indices that lead to it. */
+/** Returns the object with each string replaced. During a call of `replace`, `path` has the keys and indices that lead to it. */
 export function mapStrings(
   object: JsonObject,
   replace: (text: string, path: readonly (string | number)[]) => string,
-  path: readonly (string | number)[] = [],
 ): JsonObject {
-  const visit = (value: JsonValue, at: typeof path): JsonValue => {
-    if (typeof value === 'string') return replace(value, at)
-    if (Array.isArray(value)) return value.map((item, index) => visit(item, [...at, index]))
-    return isJsonObject(value) ? mapStrings(value, replace, at) : value
+  const path: (string | number)[] = []
+  const visitAt = (key: string | number, value: JsonValue) => {
+    path.push(key)
+    const result = visit(value)
+    path.pop()
+    return result
   }
-  return Object.fromEntries(
-    Object.entries(object).map(([key, value]) => [key, visit(value, [...path, key])]),
-  )
+  // What has no replaced string is shared, since every pinned Pod comes through here.
+  const visitObject = (fields: JsonObject) => {
+    let result = fields
+    for (const [key, value] of Object.entries(fields)) {
+      const mapped = visitAt(key, value)
+      if (mapped !== value) result = { ...result, [key]: mapped }
+    }
+    return result
+  }
+  const visit = (value: JsonValue): JsonValue => {
+    if (typeof value === 'string') return replace(value, path)
+    if (!Array.isArray(value)) return isJsonObject(value) ? visitObject(value) : value
+    const items = value.map((item, index) => visitAt(index, item))
+    return items.every((item, index) => item === value[index]) ? value : items
+  }
+  return visitObject(object)
 }

@@ -1,19 +1,20 @@
-import type { Activation, EvaluateOptions } from '../cel/run/frame.ts'
+import type { EvaluateOptions } from '../cel/run/frame.ts'
 import type { Host } from '../cel/types.ts'
 import { CEL_POLICY_COST } from '../limits/cel.ts'
 import type { PreparedPolicy } from './prepare.ts'
 import type { EvaluationError } from './types.ts'
+import type { Evaluator } from './written-names.ts'
 
 /** Audit annotations are computed whether the policy passed or failed; empty text and null are left out. */
 export function evaluateAnnotations(
   prepared: PreparedPolicy,
-  activation: Activation,
+  evaluate: Evaluator,
   host: Host,
   { budget = { limit: CEL_POLICY_COST, spent: 0 }, guess }: EvaluateOptions = {},
 ): { status: 'pending' } | EvaluationError | { status: 'done'; values: Record<string, string> } {
   const values: Record<string, string> = {}
   for (const { key, program } of prepared.auditAnnotations) {
-    const result = program.evaluate(activation, { host, budget, guess })
+    const result = evaluate(program, { host, budget, guess })
     if (result.kind === 'error') {
       if (result.code === 'pending') return { status: 'pending' }
       return {

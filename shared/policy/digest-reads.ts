@@ -1,6 +1,5 @@
-import { findAllChains } from '../cel/chains.ts'
-import type { CheckedExpression } from '../cel/types.ts'
 import { type JsonValue, stringifyJson } from '../json.ts'
+import { listReached } from './digest-use.ts'
 import type { RequestView } from './request-view.ts'
 import type { CompiledCondition, CompiledPolicy } from './types.ts'
 
@@ -11,11 +10,6 @@ export const STAND_IN_DIGEST = `sha256:${'5ca9'.repeat(16)}`
 
 export function withoutStandIns(text: string): string {
   return text.replaceAll(`@${STAND_IN_DIGEST}`, '').replaceAll(STAND_IN_DIGEST, 'sha256:…')
-}
-
-/** The distinct digests that these texts spell out. */
-export function listDigests(texts: readonly string[]): string[] {
-  return [...new Set(texts.flatMap((text) => text.match(/sha256:[0-9a-f]{64}/g) ?? []))]
 }
 
 /** False if these conditions certainly have the same result whatever the object's images are. */
@@ -35,19 +29,10 @@ export function getSource(policy: CompiledPolicy, index: number): string {
   if (root === undefined) return ''
   const sources = known.get(policy) ?? []
   known.set(policy, sources)
-  sources[index] ??= withVariables(root, policy.variables)
+  sources[index] ??= listReached(root, policy.variables)
+    .map(({ source }) => source)
+    .join('\n')
   return sources[index]
-}
-
-function withVariables(root: CheckedExpression, variables: CompiledPolicy['variables']): string {
-  const reached = new Set([root])
-  for (const { ast } of reached) {
-    for (const { steps } of findAllChains(ast, 'variables')) {
-      const read = variables.filter(({ name }) => name === (steps[0]?.key ?? name))
-      for (const { expression } of read) reached.add(expression)
-    }
-  }
-  return [...reached].map(({ source }) => source).join('\n')
 }
 
 /**

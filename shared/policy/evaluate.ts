@@ -8,10 +8,11 @@ import type { PartialExemption } from './exemption.ts'
 import { COUNTS } from './host-functions.ts'
 import { getImages, hasDigest, matchesImage } from './images.ts'
 import { evaluateEachPlatform } from './platforms.ts'
-import type { PreparedPolicy } from './prepare.ts'
+import type { ImageLists, PreparedPolicy } from './prepare.ts'
 import { type RequestView, runsImages } from './request-view.ts'
 import { type EvaluationError, isImagePolicy, type PlannedExpression } from './types.ts'
 import { isNewImage } from './update/new-images.ts'
+import { createEvaluator, type Evaluator } from './written-names.ts'
 
 /** The result of a policy whose match conditions hold. */
 export type EvaluationResult =
@@ -68,8 +69,8 @@ export function evaluate(
   if (digests !== undefined) return digests
   const about = { images: images.all, ...(images.exempted && { exempted: images.exempted }) }
   const runWith = (own: Host) => {
-    const activation = activationOf(prepared, view, images.map, exemption)
-    const run = new ValidationPass(prepared, activation, matchedOnly(prepared, view, own), options)
+    const evaluator = createValidationEvaluator(prepared, view, images.map, exemption)
+    const run = new ValidationPass(prepared, evaluator, matchedOnly(prepared, view, own), options)
     return decide(run, about)
   }
   if (!prepared.policy.isPerPlatform) return runWith(host)
@@ -110,7 +111,8 @@ function evaluateValidating(
   host: Host,
   exemption: PartialExemption | undefined,
 ): EvaluationResult {
-  const run = new ValidationPass(prepared, activationOf(prepared, view, {}, exemption), host)
+  const evaluator = createValidationEvaluator(prepared, view, {}, exemption)
+  const run = new ValidationPass(prepared, evaluator, host)
   const verdict = run.validations()
   if (verdict.status === 'pending' || verdict.status === 'error') return verdict
   if (prepared.auditAnnotations.length === 0) return verdict
@@ -130,11 +132,31 @@ export const CONTEXT_ERROR = 'failed to load context'
 const NO_EXCEPTIONS: PartialExemption['variable'] = { allowedImages: [], allowedValues: [] }
 const NO_VARIABLES = new Variables([], {})
 
+/** Returns the function that evaluates validations, with their messages, and audit annotations. */
+export function createValidationEvaluator(
+  prepared: PreparedPolicy,
+  view: RequestView,
+  images: ImageLists,
+  exemption: PartialExemption | undefined,
+): Evaluator {
+  return createEvaluator(view, {
+    isValidation: true,
+    variables: prepared.policy.variables,
+    exceptions: exemption?.variable,
+    activate: (seen, toSeen) => {
+      if (seen === view) return activationOf(prepared, view, images, exemption)
+      const lists: Record<string, string[]> = Object.create(null)
+      for (const [name, list] of Object.entries(images)) lists[name] = list.map(toSeen)
+      return activationOf(prepared, seen, lists, exemption)
+    },
+  })
+}
+
 /** Variables are evaluated at most once per pass: what waited for the host in one pass is asked again in the next. */
 export function activationOf(
   prepared: PreparedPolicy,
   view: RequestView,
-  images: Readonly<Record<string, readonly string[]>>,
+  images: ImageLists,
   exemption: PartialExemption | undefined,
 ): Activation {
   const { attestations } = prepared
@@ -190,13 +212,13 @@ function matchedOnly(prepared: PreparedPolicy, view: RequestView, host: Host): H
 class ValidationPass {
   readonly options: CaseOptions | undefined
   readonly #prepared: PreparedPolicy
-  readonly #activation: Activation
+  readonly #evaluator: Evaluator
   readonly #host: Host
 
-  constructor(prepared: PreparedPolicy, activation: Activation, host: Host, options?: CaseOptions) {
+  constructor(prepared: PreparedPolicy, evaluator: Evaluator, host: Host, options?: CaseOptions) {
     this.options = options
     this.#prepared = prepared
-    this.#activation = activation
+    this.#evaluator = evaluator
     this.#host = host
   }
 
@@ -265,11 +287,11 @@ class ValidationPass {
   }
 
   auditAnnotations() {
-    return evaluateAnnotations(this.#prepared, this.#activation, this.#host, this.options)
+    return evaluateAnnotations(this.#prepared, this.#evaluator, this.#host, this.options)
   }
 
   #evaluate(program: PlannedExpression, budget: Budget) {
-    return program.evaluate(this.#activation, {
+    return this.#evaluator(program, {
       host: this.#host,
       budget,
       guess: this.options?.guess,

@@ -9,6 +9,7 @@ import { holdsForOtherName } from './generated-name.ts'
 import { matchesPodCreation } from './match.ts'
 import type { RequestView } from './request-view.ts'
 import type { CompiledPolicy, PlannedExpression } from './types.ts'
+import { createEvaluator, type Scope } from './written-names.ts'
 
 export interface PreparedCondition {
   name: string
@@ -59,26 +60,31 @@ function matchObject(
   const hasTemplate = getPodTemplate(view.request) !== undefined
   if (!hasTemplate || policy.autogen === undefined) {
     // A policy that lists workloads itself keeps the answer that Kyverno gives, where it gives one.
-    const written = evaluateConditions(conditions, view.activation)
+    const written = evaluateConditions(conditions, view, (seen) => seen.activation)
     if (typeof written === 'boolean' || !hasTemplate || !isAskedBesidePods(policy, view))
       return written
   }
-  const { asWorkload, asPod } = getTemplateActivations(view)
-  const own = evaluateConditions(conditions, asWorkload)
+  const own = evaluateConditions(
+    conditions,
+    view,
+    (seen) => getTemplateActivations(seen).asWorkload,
+  )
   if (own === true) return own
-  const ofPods = evaluateConditions(conditions, asPod)
+  const ofPods = evaluateConditions(conditions, view, (seen) => getTemplateActivations(seen).asPod)
   return typeof ofPods === 'boolean' ? ofPods : own
 }
 
 /** Any `false` decides, even after an error, as for a policy's conditions. */
 function evaluateConditions(
   conditions: readonly PreparedCondition[],
-  activation: Activation,
+  view: RequestView,
+  activate: Scope['activate'],
 ): ExceptionMatch {
+  const evaluate = createEvaluator(view, { activate })
   const budget: Budget = { limit: CEL_MATCH_CONDITIONS_COST, spent: 0 }
   let first: ConditionError | undefined
   for (const { name, program } of conditions) {
-    const result = program.evaluate(activation, { budget })
+    const result = evaluate(program, { budget })
     if (result.kind === 'error')
       first ??= { error: `match condition ${name}: ${result.message}`, fault: result.fault }
     else if (result.value !== true) return false

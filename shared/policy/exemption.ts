@@ -1,8 +1,8 @@
 import { nestFaults } from '../cel/fault.ts'
 import type { Host, HostAnswer } from '../cel/types.ts'
+import { withDigest } from '../image/reference.ts'
 import { toPlainGlob } from '../image/spelling.ts'
 import { failsOpen } from './decide.ts'
-import { readsObject } from './digest-reads.ts'
 import {
   type ConditionError,
   isAskedBesidePods,
@@ -12,6 +12,7 @@ import {
 import { digestIn, spellsPin, textsOf } from './exception-spellings.ts'
 import { compileGlob, type Glob } from './glob.ts'
 import { TAG_CALL } from './host-functions.ts'
+import { listConditionDigests, listDigests } from './may-pin.ts'
 import type { RequestView } from './request-view.ts'
 import { isNamespace, namespaceOf } from './selector.ts'
 import {
@@ -60,12 +61,13 @@ export type RemainingImages = { status: 'pending' } | MatchedImages
 export interface Exceptions {
   /** `now` is epoch milliseconds; `enabled` names the cluster's exceptions, all when absent. */
   about(view: RequestView, now: number, enabled?: ReadonlySet<string>): Exemption
-  /** The valid exceptions whose conditions read the object, and hold for this one. */
-  listMetByObject(
+  /** The digests that the valid exceptions spell out, and that would matter if the tag had one of them. */
+  listNamedDigests(
+    tag: string,
     view: RequestView,
     now: number,
     enabled?: ReadonlySet<string>,
-  ): CompiledException[]
+  ): Record<'inImages' | 'inConditions', string[]>
 }
 
 /** An exception whose expressions are planned. */
@@ -97,9 +99,15 @@ export function prepareExceptions(
       globs: (exception.images ?? []).map(toPlainGlob).map(compileGlob),
     }),
   )
-  const readingObject = all.filter(({ matchConditions }) => readsObject(matchConditions))
-  const selectValid = (
-    some: readonly Prepared[],
+  const naming = all
+    .map((each) => ({
+      ...each,
+      inImages: listDigests(each.images ?? []),
+      inConditions: listConditionDigests(each),
+    }))
+    .filter(({ inImages, inConditions }) => inImages.length + inConditions.length > 0)
+  const selectValid = <Some extends Prepared>(
+    some: readonly Some[],
     { request }: RequestView,
     now: number,
     enabled?: ReadonlySet<string>,
@@ -113,10 +121,19 @@ export function prepareExceptions(
     )
   }
   return {
-    listMetByObject: (view, now, enabled) =>
-      selectValid(readingObject, view, now, enabled).filter(
-        ({ conditions }) => matchException(conditions, policy, view) === true,
-      ),
+    listNamedDigests(tag, view, now, enabled) {
+      const valid = selectValid(naming, view, now, enabled)
+      const inImages = valid.flatMap((each) => {
+        const named = each.inImages.filter((digest) => {
+          const image = withDigest(tag, digest)
+          return isExempt(image, { applying: [each], added: [image] }, { kind: 'pending' })
+        })
+        const mayApply = () =>
+          each.inConditions.length > 0 || matchException(each.conditions, policy, view) === true
+        return named.length > 0 && mayApply() ? named : []
+      })
+      return { inImages, inConditions: valid.flatMap(({ inConditions }) => inConditions) }
+    },
     about(view, now, enabled) {
       const valid = selectValid(all, view, now, enabled)
       const applying: Prepared[] = []
@@ -127,18 +144,21 @@ export function prepareExceptions(
         else if (match !== false) errors.set(exception.name, match)
       }
       if (applying.length + errors.size === 0) return { status: 'none' }
-      if (isImagePolicy(policy)) return applyToImages({ applying, errors })
+      const matches = { applying, errors, added: view.request.addedDigests ?? [] }
+      if (isImagePolicy(policy)) return applyToImages(matches)
       // A template lacks what admission adds to a Pod, so an error there says nothing about the Pods.
-      return applyToValidating(
-        { applying, errors },
-        failsOpen(policy) || isAskedBesidePods(policy, view),
-      )
+      return applyToValidating(matches, failsOpen(policy) || isAskedBesidePods(policy, view))
     },
   }
 }
 
-interface Matches {
+interface Applying {
   applying: readonly Prepared[]
+  /** The images whose digests mutate has added. */
+  added: readonly string[]
+}
+
+interface Matches extends Applying {
   /** The errors of the exceptions that could not be evaluated, by their names. */
   errors: ReadonlyMap<string, ConditionError>
 }
@@ -148,7 +168,8 @@ interface Matches {
  * `failurePolicy`, unless another exception skips the policy, and the first exception of the
  * highest priority says what is reported.
  */
-function applyToValidating({ applying, errors }: Matches, ignoresErrors: boolean): Exemption {
+function applyToValidating(matches: Matches, ignoresErrors: boolean): Exemption {
+  const { applying, errors } = matches
   const exceptions = applying.map(({ name }) => name)
   if (applying.some(skipsPolicy)) {
     const { reportResult: result } = applying.reduce((highest, each) =>
@@ -167,7 +188,7 @@ function applyToValidating({ applying, errors }: Matches, ignoresErrors: boolean
     }
   }
   // Only the expressions know what `images` exempts here.
-  return { ...partial({ applying, errors }), withValues: exceptions }
+  return { ...partial(matches), withValues: exceptions }
 }
 
 function applyToImages(matches: Matches): Exemption {
@@ -201,31 +222,33 @@ function skipped(total: readonly Prepared[]): Exemption {
   }
 }
 
-function partial({ applying, errors }: Matches): PartialExemption {
+function partial(matches: Matches): PartialExemption {
+  const { applying, errors } = matches
   const unjudged = new Set([...errors].map(([name, { error }]) => notApplied(name, error)))
   const merged = (field: 'images' | 'allowedValues') => [
     ...new Set(applying.flatMap((exception) => exception[field] ?? [])),
   ]
-  const isExempt = (image: string, tagAnswer: HostAnswer) => {
-    const answer = exceptionOf(image, applying, () => tagAnswer)
-    return answer.status === 'known' && answer.by !== undefined
-  }
   return {
     status: 'partial',
     exceptions: applying.map(({ name }) => name).sort(),
     withValues: applying.flatMap(({ name, allowedValues }) => (allowedValues ? [name] : [])),
     variable: { allowedImages: merged('images'), allowedValues: merged('allowedValues') },
-    removeExempt: (images, host) => removeExempt(images, applying, host, unjudged),
-    exemptsTag: (image) => isExempt(image, { kind: 'pending' }),
-    namesImage: (image) => isExempt(image, { kind: 'value', value: true }),
+    removeExempt: (images, host) => removeExempt(images, matches, host, unjudged),
+    exemptsTag: (image) => isExempt(image, matches, { kind: 'pending' }),
+    namesImage: (image) => isExempt(image, matches, { kind: 'value', value: true }),
     unjudged,
   }
+}
+
+function isExempt(image: string, applying: Applying, tagAnswer: HostAnswer): boolean {
+  const answer = exceptionOf(image, applying, () => tagAnswer)
+  return answer.status === 'known' && answer.by !== undefined
 }
 
 /** Visits every image before deciding, so that all tags are resolved concurrently. */
 function removeExempt(
   images: MatchedImages,
-  applying: readonly Prepared[],
+  applying: Applying,
   host: Host,
   unjudged: Set<string>,
 ): RemainingImages {
@@ -254,12 +277,15 @@ type Answer =
  * a tag pattern applies only once the registry confirms that the tag resolves to this digest.
  * Otherwise `repo:excused@sha256:…` would admit every image of the repository.
  */
-function exceptionOf(image: string, applying: readonly Prepared[], host: Host): Answer {
+function exceptionOf(image: string, { applying, added }: Applying, host: Host): Answer {
   const texts = textsOf(image)
   // An invalid reference is never exempt.
   if (texts === undefined) return { status: 'known', by: undefined }
-  const find = (isExempt: (glob: Glob) => boolean) =>
-    applying.find(({ globs }) => globs.some(isExempt))?.name
+  // A pattern such as `repo@sha256:*` is for senders who name a build, and any tag can get a digest.
+  const isForImage = ({ pattern }: Glob) =>
+    !pattern.includes('@') || !added.includes(image) || pattern.includes(digestIn(image))
+  const find = (matches: (glob: Glob) => boolean) =>
+    applying.find(({ globs }) => globs.some((glob) => isForImage(glob) && matches(glob)))?.name
   const direct = find(
     (glob) =>
       texts.direct.some((text) => glob.matches(text)) ||

@@ -234,3 +234,8 @@ function isJoined(first: string, middle: readonly string[], last: string, text: 
   }
   return text.length - last.length >= at && text.endsWith(last)
 }
+
+/** False for a glob of images that is about names. It is matched without an image's digest. */
+export function isAboutDigests(pattern: string): boolean {
+  return /@|sha(256|512):|[0-9a-f]{64}/.test(pattern)
+}

@@ -2,14 +2,17 @@ import { Program } from '../cel/run/program.ts'
 import type { Budget } from '../cel/types.ts'
 import { AdmissionError } from '../errors.ts'
 import { getPodTemplate } from '../image/extract.ts'
+import { withoutDigest } from '../image/pin.ts'
 import { parseReference } from '../image/reference.ts'
 import { plainSpellings, spellings } from '../image/spelling.ts'
 import { CEL_POLICY_COST } from '../limits/cel.ts'
 import { MAX_IMAGES, MAX_REFERENCE_CHARS } from '../limits/review.ts'
-import type { Glob } from './glob.ts'
+import { mayTestText } from './analysis/extractors.ts'
+import { type Glob, isAboutDigests } from './glob.ts'
 import type { ImageLists, PreparedPolicy } from './prepare.ts'
-import type { RequestView } from './request-view.ts'
-import type { ImagesResult } from './types.ts'
+import { type RequestView, remember } from './request-view.ts'
+import type { ImagesResult, PlannedExpression } from './types.ts'
+import { hideDigests, listImagesNamed } from './written-names.ts'
 
 /** Whether an image matches a policy's `matchImageReferences`. */
 export type ImageMatch = { status: 'ok'; matched: boolean } | { status: 'error'; message: string }
@@ -69,7 +72,7 @@ function collect(prepared: PreparedPolicy, view: RequestView): ImagesResult {
   const found: Record<string, readonly string[]> = { ...view.extraction.found.map }
   const budget = budgetOf(prepared, view)
   for (const { name, program } of prepared.extractors) {
-    const result = program.evaluate(view.activation, { budget })
+    const result = extract(program, view, budget)
     if (result.kind === 'error') {
       const message = `failed to evaluate images.${name}: ${result.message}`
       return { status: 'error', message, fault: result.fault }
@@ -83,6 +86,23 @@ function collect(prepared: PreparedPolicy, view: RequestView): ImagesResult {
   return count > MAX_IMAGES
     ? { status: 'error', message: `${count} images; the limit is ${MAX_IMAGES}` }
     : filter(prepared, view, prepared.debug?.selectImages(found, view) ?? found)
+}
+
+/** An extractor selects among the names that the sender wrote, and gives the images that run. */
+function extract(program: PlannedExpression, view: RequestView, budget: Budget) {
+  const result = program.evaluate(view.activation, { budget })
+  const added = view.request.addedDigests ?? []
+  if (added.length === 0 || !mayTestText(program.checked.ast)) return result
+  const written = program.evaluate(hideDigests(view, added).activation, { budget })
+  if (written.kind === 'error' || !isStrings(written.value)) return written
+  const pinned = result.kind === 'value' && isStrings(result.value) ? result.value : []
+  const images = written.value.map((name) => {
+    const named = listImagesNamed(name, added, view)
+    // A name that the extractor makes from another has a digest only if it is made from the pinned one.
+    const made = pinned.filter((image) => withoutDigest(image) === name)
+    return [named, made].find(({ length }) => length > 0) ?? [name]
+  })
+  return { ...written, value: images.flat() }
 }
 
 function filter(prepared: PreparedPolicy, view: RequestView, found: ImageLists): ImagesResult {
@@ -128,7 +148,8 @@ function match(prepared: PreparedPolicy, view: RequestView, image: string): Imag
     : { status: 'error', message: `failed to match image ${image}: ${error}` }
 }
 
-function matchesGlob(glob: Glob, view: RequestView, image: string): boolean {
+function matchesGlob(glob: Glob, view: RequestView, reference: string): boolean {
+  const image = isAboutDigests(glob.pattern) ? reference : withoutDigest(reference)
   // Most images match as they are written, which saves making their spellings.
   if (glob.matches(image)) return true
   return remember(SPELLINGS, view, image, () => spellings(image)).some((text) => glob.matches(text))
@@ -157,20 +178,4 @@ function isStrings(value: unknown): value is string[] {
 /** Everything that finds and matches the images of one request for one policy draws from one budget. */
 function budgetOf(prepared: PreparedPolicy, view: RequestView): Budget {
   return remember(prepared, view, 'budget', () => ({ limit: CEL_POLICY_COST, spent: 0 }))
-}
-
-/**
- * Memoizes `make` for the request. Keys are scoped by `owner`, so one key always holds one type.
- */
-export function remember<T>(owner: object, view: RequestView, key: string, make: () => T): T {
-  let known = view.memo.get(owner)
-  if (known === undefined) {
-    known = new Map()
-    view.memo.set(owner, known)
-  }
-  const found = known.get(key)
-  if (found !== undefined || known.has(key)) return found as T
-  const made = make()
-  known.set(key, made)
-  return made
 }

@@ -14,6 +14,7 @@ import {
   isValidatingKind,
   type PlannedExpression,
 } from './types.ts'
+import { createEvaluator, type Scope } from './written-names.ts'
 
 /** The result of a policy's namespace selector and match conditions. */
 export type ConditionsResult =
@@ -40,14 +41,19 @@ export function matchConditions(
   if (selected !== undefined) return selected
   if (prepared.matchConditions.length === 0) return { status: 'matched' }
   const isImages = isImagePolicy(prepared.policy)
-  const activation = isImages ? view.activation : activationOf(prepared, view, {}, exemption)
+  const scope: Scope = {
+    variables: prepared.policy.variables,
+    exceptions: exemption?.variable,
+    activate: (seen) => (isImages ? seen.activation : activationOf(prepared, seen, {}, exemption)),
+  }
+  const evaluate = createEvaluator(view, scope)
   const budget: Budget = { limit: CEL_MATCH_CONDITIONS_COST, spent: 0 }
   const errors: (Faulted & { message: string })[] = []
   for (const { name, program } of prepared.matchConditions) {
-    const result = program.evaluate(activation, { host, budget })
+    const result = evaluate(program, { host, budget })
     if (result.kind === 'error')
       errors.push({ message: `match condition ${name}: ${result.message}`, fault: result.fault })
-    else if (result.value !== true && !mayHoldOnceNamed(program, view, host))
+    else if (result.value !== true && !mayHoldOnceNamed(program, view, scope, host))
       return { status: 'unmatched', condition: name }
   }
   if (errors.length === 0) return { status: 'matched' }
@@ -57,10 +63,15 @@ export function matchConditions(
   return { status, message, fault: nestFaults(errors) }
 }
 
-function mayHoldOnceNamed(program: PlannedExpression, view: RequestView, host: Host): boolean {
-  return holdsForOtherName(view, program, ({ activation }) => {
+function mayHoldOnceNamed(
+  program: PlannedExpression,
+  view: RequestView,
+  scope: Scope,
+  host: Host,
+): boolean {
+  return holdsForOtherName(view, program, (renamed) => {
     const budget: Budget = { limit: CEL_MATCH_CONDITIONS_COST, spent: 0 }
-    const result = program.evaluate(activation, { host, budget })
+    const result = createEvaluator(renamed, scope)(program, { host, budget })
     return result.kind === 'value' && result.value === true
   })
 }

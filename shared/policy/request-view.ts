@@ -146,3 +146,19 @@ function extractionOf(request: AdmissionRequest): RequestView['extraction'] {
     throw error
   }
 }
+
+/**
+ * Memoizes `make` for the request. Keys are scoped by `owner`, so one key always holds one type.
+ */
+export function remember<T>(owner: object, view: RequestView, key: string, make: () => T): T {
+  let known = view.memo.get(owner)
+  if (known === undefined) {
+    known = new Map()
+    view.memo.set(owner, known)
+  }
+  const found = known.get(key)
+  if (found !== undefined || known.has(key)) return found as T
+  const made = make()
+  known.set(key, made)
+  return made
+}

@@ -1,7 +1,7 @@
 import type { Host } from '../cel/types.ts'
 import { CEL_POLICY_COST } from '../limits/cel.ts'
 import { namesMaker } from './default-deny.ts'
-import { activationOf } from './evaluate.ts'
+import { createValidationEvaluator } from './evaluate.ts'
 import { COUNTS } from './host-functions.ts'
 import { AttestorValue } from './image-library.ts'
 import { getImages } from './images.ts'
@@ -224,7 +224,8 @@ function assumeSignatures(
       const signing = attestors.filter((attestor) => includes(has, { attestor, attestation }))
       return { kind: 'value', value: signing.length }
     }
-    const result = validation.program.evaluate(activationOf(prepared, view, images, undefined), {
+    const evaluate = createValidationEvaluator(prepared, view, images, undefined)
+    const result = evaluate(validation.program, {
       host,
       budget: { limit: CEL_POLICY_COST, spent: 0 },
     })

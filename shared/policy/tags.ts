@@ -1,12 +1,12 @@
 import { toPointer } from '../admission/pointer.ts'
 import { findOldText } from '../image/change.ts'
-import { isPinned, withoutDigest } from '../image/pin.ts'
+import { isPinned } from '../image/pin.ts'
 import type { ImagePlace } from '../image/types.ts'
 import { mapStrings } from '../json.ts'
 import { MAX_IMAGES } from '../limits/review.ts'
-import { getImages, remember } from './images.ts'
+import { getImages } from './images.ts'
 import type { PreparedPolicy } from './prepare.ts'
-import { createView, type RequestView } from './request-view.ts'
+import { createView, type RequestView, remember } from './request-view.ts'
 import { isNewImage } from './update/new-images.ts'
 
 /**
@@ -23,14 +23,6 @@ export function findTags(prepared: PreparedPolicy, view: RequestView): ImagePlac
   // Locating runs the extractors again, and an update asks more than once.
   const locate = () => locateExtracted(prepared, view, images.map)
   return [...containers, ...remember(prepared, view, 'tags', locate)]
-}
-
-/** The request as it would be if these pinned images had no digests. */
-export function withoutDigestsOf(images: readonly string[], view: RequestView): RequestView {
-  const { request } = view
-  if (request.object === null) return view
-  const unpin = (text: string) => (images.includes(text) ? withoutDigest(text) : text)
-  return createView({ ...request, object: mapStrings(request.object, unpin) }, view)
 }
 
 /** True if the request writes this image into this place. Pinning any other restarts containers. */

@@ -9,13 +9,16 @@ import { MAX_ANNOTATIONS_BYTES } from '../limits/seal.ts'
 export const OUTCOMES_ANNOTATION = 'kyverno.io/image-verification-outcomes'
 /** The sealed facts of the mutate phase. */
 export const SEAL_ANNOTATION = 'countersign.dev/seal'
+/** The images to which mutate has added digests that it could not seal, separated by spaces. */
+export const UNSEALED_ANNOTATION = 'countersign.dev/unsealed-digests'
 /** Which field manager supplied each digest of a workload. */
 export const DIGEST_MANAGERS_ANNOTATION = 'countersign.dev/digest-managers'
 
-/** The desired values of the two annotations; undefined removes one. */
+/** The desired values of mutate's annotations; undefined removes one. */
 export interface OutcomeAnnotations {
   outcomes?: string | undefined
   seal?: string | undefined
+  unsealed?: string | undefined
 }
 
 /** The text of an annotation of an object, or undefined. */
@@ -31,12 +34,12 @@ export function hasAnnotations(object: JsonObject | null): boolean {
 }
 
 /**
- * Patches that leave exactly these values under our two keys, overwriting or removing whatever came
+ * Patches that leave exactly these values under our keys, overwriting or removing whatever came
  * in. `/metadata/annotations` is created only where it is absent or null. Empty without an object
  * (DELETE) and when nothing would change.
  *
  * A value that would exceed the API server's limit for annotations, and get the object refused, is
- * dropped: the outcomes first, then the seal.
+ * dropped: the outcomes first, and the seal last.
  */
 export function annotationPatch(
   object: JsonObject | null,
@@ -48,6 +51,7 @@ export function annotationPatch(
   return withAnnotations(object, [
     ...setOrRemove(current, OUTCOMES_ANNOTATION, expected.outcomes),
     ...setOrRemove(current, SEAL_ANNOTATION, expected.seal),
+    ...setOrRemove(current, UNSEALED_ANNOTATION, expected.unsealed),
   ])
 }
 
@@ -91,13 +95,18 @@ function setOrRemove(
   return [{ op: found === undefined ? 'add' : 'replace', path, value: expected }]
 }
 
-function fitting(current: JsonObject, { outcomes, seal }: OutcomeAnnotations): OutcomeAnnotations {
-  let free = getFreeBytes(current, [OUTCOMES_ANNOTATION, SEAL_ANNOTATION])
-  const sealSize = sizeOf(SEAL_ANNOTATION, seal)
-  const sealFits = seal !== undefined && sealSize <= free
-  if (sealFits) free -= sealSize
-  const outcomesFit = outcomes !== undefined && sizeOf(OUTCOMES_ANNOTATION, outcomes) <= free
-  return { outcomes: outcomesFit ? outcomes : undefined, seal: sealFits ? seal : undefined }
+function fitting(current: JsonObject, values: OutcomeAnnotations): OutcomeAnnotations {
+  let free = getFreeBytes(current, [OUTCOMES_ANNOTATION, SEAL_ANNOTATION, UNSEALED_ANNOTATION])
+  const take = (key: string, value: string | undefined) => {
+    if (value === undefined || sizeOf(key, value) > free) return undefined
+    free -= sizeOf(key, value)
+    return value
+  }
+  return {
+    seal: take(SEAL_ANNOTATION, values.seal),
+    unsealed: take(UNSEALED_ANNOTATION, values.unsealed),
+    outcomes: take(OUTCOMES_ANNOTATION, values.outcomes),
+  }
 }
 
 /** The room for the annotations with these keys, beside all others. */

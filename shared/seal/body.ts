@@ -27,7 +27,8 @@ export interface SealBody {
  *
  * A fact about an attestation has two more indices, into `attestations` and `blobs: [[digest,
  * size]]`. These tables exist only with such facts, and a reader that predates them refuses the
- * body. `record` and `silent: [[name, milliseconds]]` are optional, and older readers ignore them.
+ * body. `record`, `silent: [[name, milliseconds]]` and `added: [image]` are optional, and older
+ * readers ignore them.
  *
  * A fact's digest is the suffix of its image; facts about unpinned images are left out. Throws
  * `SEAL_TOO_LARGE`.
@@ -58,6 +59,7 @@ export function encodeBody({ outcomes, issuedAt, expiresAt }: SealBody): Bytes {
           ]),
     ]
   })
+  const added = outcomes.added?.map((image) => images.index(image))
   const bytes = utf8(
     stringifyJson({
       iat: issuedAt,
@@ -70,6 +72,7 @@ export function encodeBody({ outcomes, issuedAt, expiresAt }: SealBody): Bytes {
       facts,
       ...(outcomes.record !== undefined && { record: outcomes.record }),
       ...(outcomes.silent?.length && { silent: outcomes.silent.map((row) => [...row]) }),
+      ...(added?.length && { added }),
     }),
   )
   if (bytes.length > MAX_SEAL_BYTES) {
@@ -114,8 +117,10 @@ export function decodeBody(bytes: Uint8Array): SealBody {
   const evaluated = policies.filter(([, , flag]) => flag === 1)
   const record = getOwn(body, 'record')
   const silent = getOwn(body, 'silent') === undefined ? [] : list(body, 'silent').map(readSilent)
+  const added = getOwn(body, 'added') === undefined ? [] : list(body, 'added')
   return {
     outcomes: {
+      ...(added.length > 0 && { added: added.map((index) => at(images, index)) }),
       ...(record !== undefined && { record: text(record) }),
       ...(silent.length > 0 && { silent }),
       policies: evaluated.map(([policy, hash]) => ({

@@ -15,7 +15,7 @@ export interface IncomingSeal {
   /** The annotation's text and validity in epoch milliseconds; present only if it opened. */
   opened?: { text: string; issuedAt: number; expiresAt: number } & Pick<
     Outcomes,
-    'record' | 'silent'
+    'record' | 'silent' | 'added'
   >
   /**
    * The outcomes annotation by `recordKey`; empty until `withRecords` reads it. Used for messages
@@ -53,6 +53,7 @@ export async function openIncomingSeal(
       expiresAt,
       ...(outcomes.record !== undefined && { record: outcomes.record }),
       ...(outcomes.silent && { silent: outcomes.silent }),
+      ...(outcomes.added && { added: outcomes.added }),
     },
     records: NO_RECORDS,
   }

@@ -70,6 +70,15 @@ export async function openSeal(
   }
 }
 
+/** What a seal's body says, whoever has made it. It must never admit anything. */
+export function readUnverified(annotation: string): Outcomes | undefined {
+  try {
+    return annotation === '' ? undefined : decodeToken(splitToken(annotation).body).outcomes
+  } catch {
+    return undefined
+  }
+}
+
 interface Token {
   kid: string
   body: string

@@ -12,7 +12,8 @@ export interface Fact {
   policyHash: string
   /**
    * Host function: `verifyImageSignatures`, `verifyAttestationSignatures`, `listPlatforms`, or
-   * `resolveTag` of an image that is exempt by its tag. `rejected` says that the attestor has not signed.
+   * `resolveTag` of an image that is exempt by its tag. `rejected` says that the attestor has not
+   * signed, and `leaveTag` that no exception or block names the tag's digest.
    */
   function: string
   /** The image string exactly as the object has it after our patch, or with the digest of one of its platforms. */
@@ -42,6 +43,8 @@ export interface Outcomes {
   record?: string
   /** Repositories and registries that did not answer. */
   silent?: readonly UnresponsiveTarget[]
+  /** The images to which mutate has added their digests. */
+  added?: readonly string[]
 }
 
 /** The values that a seal is bound to besides its body; recomputed from the request to open it. */

@@ -1,13 +1,13 @@
 import { listFieldOwners } from '../../admission/field-manager.ts'
 import { isControllerOwned } from '../../admission/owner.ts'
 import type { JsonPatchOperation } from '../../admission/types.ts'
-import { pinPatches } from '../../image/pin.ts'
 import { denies } from '../../policy/decide.ts'
 import { getPinScopeOf } from '../../policy/pin-scope.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
 import type { RequestView } from '../../policy/request-view.ts'
 import { findTags, isNewAt } from '../../policy/tags.ts'
 import { type PolicyScope, policyKey } from '../../policy/types.ts'
+import { showDigests } from '../../policy/written-names.ts'
 import { FactSet } from '../../seal/facts.ts'
 import { cancelled, withTimeout } from '../../timeout.ts'
 import { type Applied, applyPolicies } from '../apply-policies.ts'
@@ -16,7 +16,9 @@ import type { Finding } from '../finding.ts'
 import { CallCache } from '../host-calls/call-cache.ts'
 import type { EngineRun } from '../instance.ts'
 import { checkMirroredTags } from '../mirrored-tags.ts'
-import { type Pin, patchView, planPins, policiesToPin, resolvePins } from '../pinning.ts'
+import { patchView, resolvePins } from '../pinning.ts'
+import { applyPins, type Pin } from '../pins.ts'
+import { planPins, policiesToPin } from '../plan-pins.ts'
 import type { EngineCall } from '../types.ts'
 import { isFromTerraform, listManagers } from '../unsealed-workloads.ts'
 import { changesTemplate, mayUnpin } from './unchanged.ts'
@@ -52,7 +54,7 @@ export async function pinOldTags(view: RequestView, run: EngineRun): Promise<Old
   const pins = mayPinOldTags(view, run) ? await planOldPins(view, run) : []
   if (pins.length === 0) return { patch: [], warnings: [] }
   const outcome = findSharedField(pins, view) ?? (await tryInTime(view, run))
-  if ('digests' in outcome) return { patch: pinPatches(pins, outcome.digests), warnings: [] }
+  if ('digests' in outcome) return { patch: applyPins(pins, outcome.digests), warnings: [] }
   const tags = [...new Set(pins.map(({ image }) => image))].join(', ')
   const warning = `no digest was added to ${tags}, so this workload does not come back in an outage: ${outcome.obstacle}`
   return { patch: [], warnings: [warning] }
@@ -96,7 +98,7 @@ async function planOldPins(view: RequestView, run: EngineRun): Promise<Pin[]> {
   const { applied, pins } = await planAsNew(withTags, view, run)
   const isOld = (pin: Pin) =>
     applied.policies.some((each) => each.policy === pin.policy && !isNewAt(each, view, pin))
-  return pins.filter((pin) => pin.isWritten && isOld(pin))
+  return pins.filter((pin) => pin.isWritten && !pin.onlyTo && isOld(pin))
 }
 
 async function planAsNew(
@@ -138,25 +140,27 @@ async function tryPins(view: RequestView, run: EngineRun): Promise<PinOutcome> {
   const { applied, pins } = await planAsNew(policies, view, run)
   const resolved = await resolvePins(pins, resolver)
   const unresolved = resolved.errors.find(({ image }) =>
-    pins.some((pin) => pin.isWritten && pin.image === image),
+    pins.some((pin) => pin.isWritten && !pin.onlyTo && pin.image === image),
   )
   if (unresolved !== undefined) return { obstacle: `${unresolved.image} could not be resolved` }
   const callCache = new CallCache(new FactSet(), { isSealed: () => false })
   const mirrored = { applied, view, pins, resolver, callCache }
   const digests = await checkMirroredTags(resolved.digests, mirrored)
-  const pinned = patchView(view, pinPatches(pins, digests))
-  // A digest can change which conditions and exceptions apply.
-  const again = await applyPolicies(policies, pinned, run)
+  const pinned = patchView(view, applyPins(pins, digests))
   const call = { ...run.call, scope: 'ivpol', policies: [], stale: undefined } as const
-  const { findings } = await evaluateWithEvidence(again, pinned, { ...run, call, callCache })
   const isPinning = ({ prepared }: Finding) =>
     pins.some(({ policy, isWritten }) => isWritten && policy === prepared.policy)
-  const failed =
-    findings.find((each) => isFailure(each) && (denies(each.prepared.policy) || isPinning(each))) ??
-    (await findValidatingDenial(pinned, run))
-  return failed === undefined
-    ? { digests }
-    : { obstacle: `its images do not pass policy ${policyKey(failed.prepared.policy)}` }
+  for (const spelled of [pinned, showDigests(pinned)]) {
+    const again = await applyPolicies(policies, spelled, run)
+    const { findings } = await evaluateWithEvidence(again, spelled, { ...run, call, callCache })
+    const failed =
+      findings.find(
+        (each) => isFailure(each) && (denies(each.prepared.policy) || isPinning(each)),
+      ) ?? (await findValidatingDenial(spelled, run))
+    if (failed)
+      return { obstacle: `its images do not pass policy ${policyKey(failed.prepared.policy)}` }
+  }
+  return { digests }
 }
 
 /**

@@ -2,9 +2,11 @@ import { isControllerOwned } from '../../admission/owner.ts'
 import type { AdmissionRequest, JsonPatchOperation } from '../../admission/types.ts'
 import { isPod } from '../../admission/workloads.ts'
 import { getPodTemplate } from '../../image/extract.ts'
+import { pinnedDigest } from '../../image/pin.ts'
 import type { ImagePlace } from '../../image/types.ts'
 import { isJsonEqual } from '../../json.ts'
 import { matchConditions } from '../../policy/match-conditions.ts'
+import { mayPin } from '../../policy/may-pin.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
 import { createView, type RequestView } from '../../policy/request-view.ts'
 import { findOldImage, findTags } from '../../policy/tags.ts'
@@ -46,9 +48,14 @@ export async function keepDigests(view: RequestView, run: EngineRun): Promise<Ke
   for (const each of [view, created]) {
     for (const prepared of await ofAllWebhooks(each.request, run)) {
       const { policy } = prepared
-      for (const place of policy.mutateDigest ? findTags(prepared, each) : []) {
+      for (const place of mayPin(policy) ? findTags(prepared, each) : []) {
         const stored = findOldImage(view, place)
         if (!stored?.startsWith(`${place.image}@`)) continue
+        const isNamed = () =>
+          policy.exceptions.some(({ images }) =>
+            images?.join().includes(pinnedDigest(stored) ?? stored),
+          )
+        if (!policy.mutateDigest && !isNamed()) continue
         const entry = found.get(place.pointer) ?? { kept: { ...place, stored, policy }, claims: [] }
         entry.claims.push({ prepared, view: each })
         found.set(place.pointer, entry)

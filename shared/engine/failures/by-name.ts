@@ -5,7 +5,6 @@ import type { JsonValue } from '../../json.ts'
 import { isDefaultDeny } from '../../policy/default-deny.ts'
 import {
   getSource,
-  listDigests,
   mayCompareDigests,
   STAND_IN_DIGEST,
   withoutStandIns,
@@ -14,6 +13,7 @@ import { describeFailedValidation, evaluate } from '../../policy/evaluate.ts'
 import type { PartialExemption } from '../../policy/exemption.ts'
 import { IMAGE_CALLS } from '../../policy/host-functions.ts'
 import { getImages, mayMatchImage } from '../../policy/images.ts'
+import { listDigests } from '../../policy/may-pin.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
 import type { RequestView } from '../../policy/request-view.ts'
 import { findTags } from '../../policy/tags.ts'

@@ -1,5 +1,4 @@
 import { type AdmissionError, isOutage } from '../../errors.ts'
-import { isPinned } from '../../image/pin.ts'
 import { countsFor, isDefaultDeny } from '../../policy/default-deny.ts'
 import { TAG_CALL } from '../../policy/host-functions.ts'
 import { mayMatchImage } from '../../policy/images.ts'
@@ -15,11 +14,9 @@ import {
   findOwn,
 } from '../messages/default-deny.ts'
 import { withFailures } from '../messages/summary.ts'
-import { isSignedFor } from '../required.ts'
 import { selectSigners } from '../signers.ts'
 import { type NameContext, rejectByName } from './by-name.ts'
 import { isOnlyOutage } from './causes.ts'
-import { toPassingError } from './out-of-step.ts'
 import { pointToPlatforms } from './platforms.ts'
 
 // A failure and an error both deny. But a failure is answered with 403, and an error that may pass
@@ -88,32 +85,12 @@ export async function classifyMissingSigner(
   const reasons = [...new Set(failing.map(({ summary, message }) => summary ?? message))]
   const ended = [...new Set([finding, ...failing].flatMap((each) => each.ended ?? []))]
   const message = await describeDefaultDeny(failed, context)
-  if (context.call.stale && certain.every((each) => lacksOnlyDigest(each, signers, context)))
-    return toPassingError(
-      failed,
-      `${message}, or ask the platform team to run \`countersign sync\``,
-    )
   return {
     ...failed,
     message,
     ...(ended.length > 0 && { ended }),
     ...(reasons.length > 0 && { summary: reasons.join('; ') }),
   }
-}
-
-/** True for a signed tag under an exception to its signer's policy, whose webhook would have pinned it. */
-function lacksOnlyDigest(
-  image: string,
-  signers: readonly PreparedPolicy[],
-  context: DenialContext,
-): boolean {
-  return (
-    !isPinned(image) &&
-    signers.some((each) => {
-      const own = findOwn(each, context)
-      return (own?.exempt || own?.exempted?.has(image)) && isSignedFor(each, image, context)
-    })
-  )
 }
 
 /** Leaves out the images that lack evidence only because another image fails their signer's policy. */

@@ -10,7 +10,6 @@ import { policyKey } from '../../policy/types.ts'
 import { getAnnotation, OUTCOMES_ANNOTATION } from '../../seal/annotation.ts'
 import type { IncomingSeal } from '../../seal/incoming.ts'
 import { withRecords } from '../../seal/record.ts'
-import { evaluateAll } from '../evaluation.ts'
 import type { Finding } from '../finding.ts'
 import type { EngineRun, InstanceState } from '../instance.ts'
 import { withEndedExceptions } from '../messages/ended-exceptions.ts'
@@ -20,9 +19,9 @@ import { describeUnpinned, NO_SEALING_KEY } from '../messages/outage.ts'
 import type { Evaluated } from '../messages/reevaluate.ts'
 import { recordKey } from '../messages/reporting.ts'
 import { withFailures } from '../messages/summary.ts'
-import { listPins, type PinningFailure, patchView, resolvePins, writePins } from '../pinning.ts'
-import { listLeftByOtherVersion } from '../trial-tags.ts'
-import { blameMissingMutate, mayLackMutate, toPassingError } from './out-of-step.ts'
+import { type PinningFailure, resolvePins } from '../pinning.ts'
+import { planPins } from '../plan-pins.ts'
+import { toPassingError } from './out-of-step.ts'
 import { withRecordedFailure } from './recorded.ts'
 
 /** In the mutate phase, replaces "does not have a digest" by the reason why pinning failed. */
@@ -97,12 +96,10 @@ export async function explain(
         return isSealedByOtherVersion(finding, seal)
           ? toVersionError(finding)
           : withRecordedFailure(finding, record)
-      if (isOfOtherVersion(finding, known)) return toVersionError(finding)
-      const isSkipped = record === undefined && mayLackMutate(finding.prepared, known.call)
       if (finding.isUnpinned)
-        return whyUnpinned(finding, known, isSkipped).then((each) => withOtherImages(each, known))
-      if (unsealed !== undefined) return toPassingError(finding, unsealed)
-      return isSkipped ? toPassingError(finding, blameMissingMutate(finding.message)) : finding
+        return whyUnpinned(finding, known).then((each) => withOtherImages(each, known))
+      if (isSealedByOtherVersion(finding, seal)) return toVersionError(finding)
+      return unsealed === undefined ? finding : toPassingError(finding, unsealed)
     }),
   )
 }
@@ -121,7 +118,12 @@ function withPinningError(finding: Finding, { records }: IncomingSeal): Finding 
   return record ? withRecordedFailure(rest, record) : finding
 }
 
-function needsMutateResult({ status, isUnpinned, isMissing, learned = [] }: Finding): boolean {
+export function needsMutateResult({
+  status,
+  isUnpinned,
+  isMissing,
+  learned = [],
+}: Finding): boolean {
   if (status !== 'fail' && status !== 'error') return false
   return (
     Boolean(isUnpinned || isMissing) || learned.some((each) => each.settled.status === 'uncovered')
@@ -151,13 +153,6 @@ async function whyUnsealed({
   }
 }
 
-/** True if mutate has left the finding's tag, or sealed its policy, under other policies than validate has. */
-function isOfOtherVersion(finding: Finding, known: Circumstances): boolean {
-  const { isUnpinned, image = '' } = finding
-  if (isUnpinned) return listLeftByOtherVersion(known.seal.facts, known).has(image)
-  return isSealedByOtherVersion(finding, known.seal)
-}
-
 function isSealedByOtherVersion(
   { prepared: { policy } }: Finding,
   { facts }: IncomingSeal,
@@ -177,35 +172,20 @@ function toVersionError(finding: Finding): Finding {
 
 /**
  * Where the mutate phase could not record its reason, as with `kubectl debug` or without a sealing
- * key, the tags are resolved once more, and the policy is evaluated with their digests.
- *
- * @param isSkipped mutate may not have answered at all
+ * key, the tags are resolved once more.
  */
-async function whyUnpinned(
-  finding: Finding,
-  known: Circumstances,
-  isSkipped: boolean,
-): Promise<Finding> {
-  const { request, view, seal, resolver, call } = known
-  const { image, prepared } = finding
-  if (image === undefined || !prepared.policy.mutateDigest) return finding
+async function whyUnpinned(finding: Finding, known: Circumstances): Promise<Finding> {
+  const { request, view, seal, exemptions, resolver } = known
   const isUnsealed =
     (seal.use.status === 'absent' || seal.use.status === 'unavailable') &&
     getAnnotation(request.object, OUTCOMES_ANNOTATION) !== undefined
-  const cannotRecord = isUnsealed || Boolean(request.subResource)
-  if (!cannotRecord && !isSkipped) return finding
-  const pins = listPins({ ...known, policies: [prepared] }, view, [], call)
-  const { digests, errors } = await resolvePins(pins, resolver)
+  if (!isUnsealed && !request.subResource) return finding
+  const applied = { policies: [finding.prepared], exemptions, findings: [] }
+  const { pins } = await planPins(applied, view, known)
+  const required = pins.filter(({ onlyTo }) => !onlyTo)
+  const { errors } = await resolvePins(required, resolver)
   const images = errors.filter(({ error }) => error.code !== 'INTERNAL')
-  if (images.length > 0)
-    return withUnresolved(finding, { message: describeUnpinned(images), images })
-  const unseen = isSkipped ? toPassingError(finding, blameMissingMutate(finding.message)) : finding
-  // The view has no such tag if a trial has been evaluated with its digest.
-  if (!digests.has(image) || known.callCache.isSealed(image)) return unseen
-  const pinned = { ...known, view: patchView(view, writePins(pins, digests)) }
-  const found = withFailingImages(await evaluateAll([prepared], pinned.view, known), pinned)
-  const failure = found.find(({ status }) => status !== 'pass')
-  if (failure === undefined) return unseen
-  // The denial's cause names the image as the request has it, as it does if mutate has recorded the failure.
-  return cannotRecord ? failure : { ...failure, image, reasons: [] }
+  return images.length > 0
+    ? withUnresolved(finding, { message: describeUnpinned(images), images })
+    : finding
 }

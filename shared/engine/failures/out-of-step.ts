@@ -1,6 +1,3 @@
-import { denied } from '../../admission/response.ts'
-import type { Decision } from '../../admission/types.ts'
-import type { PreparedPolicy } from '../../policy/prepare.ts'
 import type { RequestView } from '../../policy/request-view.ts'
 import type { Finding } from '../finding.ts'
 import type { EngineCall } from '../types.ts'
@@ -11,30 +8,6 @@ import type { EngineCall } from '../types.ts'
 export function toPassingError(finding: Finding, message: string): Finding {
   const cleared = { summary: undefined, failures: undefined }
   return { ...finding, ...cleared, status: 'error', message, failureCauses: ['outage'] }
-}
-
-/**
- * True if the API server may have come to validate without an answer of mutate for this policy. One
- * that pins nothing gets a mutating webhook only with the sync that follows `onMissing: deny`.
- */
-export function mayLackMutate({ policy }: PreparedPolicy, call: EngineCall): boolean {
-  const mayBeSkipped = policy.failurePolicy === 'Ignore' || !policy.mutateDigest
-  return mayBeSkipped || Boolean(call.stale || call.mutateMayFailOpen)
-}
-
-export function blameMissingMutate(message: string): string {
-  return `${message}, because the mutate function is busy or down, or its webhook is not synced yet: try again, and if this lasts, an operator has to run \`countersign status\``
-}
-
-/** The denial of an object without the outcomes annotation, under `onMissing: deny`. */
-export function denyUnsealed(
-  message: string,
-  policies: readonly PreparedPolicy[],
-  call: EngineCall,
-): Decision {
-  return policies.every((each) => mayLackMutate(each, call))
-    ? denied(blameMissingMutate(message), { code: 503, reason: 'ServiceUnavailable' })
-    : denied(message)
 }
 
 /** A stale webhook has not applied a policy's `namespaceSelector`, and the next sync gives it one that does. */

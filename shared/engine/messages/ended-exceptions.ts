@@ -3,9 +3,8 @@ import type { RequestView } from '../../policy/request-view.ts'
 import type { CompiledException } from '../../policy/types.ts'
 import type { Finding } from '../finding.ts'
 import type { EngineRun } from '../instance.ts'
-import { describeDigestExceptions } from './digest-exceptions.ts'
 
-/** Names, in each failure, the exceptions that would have applied but for their expiry or a digest. */
+/** Names, in each failure, the exceptions that would have applied but for their expiry. */
 export function withEndedExceptions(
   findings: readonly Finding[],
   view: RequestView,
@@ -13,18 +12,13 @@ export function withEndedExceptions(
 ): Finding[] {
   return findings.map((finding) => {
     if (finding.status !== 'fail' && finding.status !== 'error') return finding
-    const valid = { now: instance.options.now(), enabled: call.exceptions }
-    const expired = listEndedExceptions(finding, view, valid.now, valid.enabled)
-    const ended = [
-      ...expired.map(
-        ({ name, expiresAt }) =>
-          `exception ${name} expired at ${new Date(expiresAt).toISOString().replace('.000', '')}`,
-      ),
-      ...describeDigestExceptions(finding.prepared, view, valid),
-    ]
-    if (ended.length === 0) return finding
-    const names = expired.map(({ name }) => name)
-    return { ...finding, ended, ...(names.length > 0 && { endedExceptions: names }) }
+    const expired = listEndedExceptions(finding, view, instance.options.now(), call.exceptions)
+    if (expired.length === 0) return finding
+    const ended = expired.map(
+      ({ name, expiresAt }) =>
+        `exception ${name} expired at ${new Date(expiresAt).toISOString().replace('.000', '')}`,
+    )
+    return { ...finding, ended, endedExceptions: expired.map(({ name }) => name) }
   })
 }
 

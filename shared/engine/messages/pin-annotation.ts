@@ -3,7 +3,7 @@ import { isPod } from '../../admission/workloads.ts'
 import { getPodTemplate } from '../../image/extract.ts'
 import { PIN_ANNOTATION } from '../../policy/pin-scope.ts'
 import { getAnnotation } from '../../seal/annotation.ts'
-import type { Pin } from '../pinning.ts'
+import { type Pin, takesDigest } from '../pins.ts'
 
 /** Warns of a workload's annotation that has an unknown value, or that is in its Pod template. */
 export function warnOfIgnoredAnnotation(request: AdmissionRequest): string[] {
@@ -27,7 +27,7 @@ export function warnOfUnwantedPins(
   digests: ReadonlyMap<string, string>,
 ): string[] {
   if (isPod(request) || getAnnotation(request.object, PIN_ANNOTATION) !== 'pods') return []
-  const written = pins.filter(({ image, isWritten }) => isWritten && digests.has(image))
+  const written = pins.filter((pin) => pin.isWritten && takesDigest(pin, digests))
   return written.map(
     ({ policy, image }) =>
       `policy ${policy.name} has pinned ${image} despite ${PIN_ANNOTATION}: pods, because it does not verify that image in every Pod of this object`,

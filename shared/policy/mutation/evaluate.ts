@@ -76,7 +76,11 @@ export function evaluateMutations(
     }
     activation = { ...activation, object: toVariable(object) }
   }
-  const annotations = evaluateAnnotations(prepared, activation, host)
+  const annotations = evaluateAnnotations(
+    prepared,
+    (program, options) => program.evaluate(activation, options),
+    host,
+  )
   if (annotations.status === 'done')
     return { status: 'pass', object, auditAnnotations: annotations.values }
   return annotations.status === 'error' ? failure(annotations) : annotations

@@ -1,6 +1,6 @@
-import { getImages, remember } from '../images.ts'
+import { getImages } from '../images.ts'
 import type { PreparedPolicy } from '../prepare.ts'
-import type { RequestView } from '../request-view.ts'
+import { type RequestView, remember } from '../request-view.ts'
 
 /**
  * True when a request adds an image; then all its images are evaluated as on creation. An UPDATE does

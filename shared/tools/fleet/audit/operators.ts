@@ -1,7 +1,8 @@
 import pLimit from 'p-limit'
 import { applyPolicies } from '../../../engine/apply-policies.ts'
 import type { InstanceState } from '../../../engine/instance.ts'
-import { type Pin, planPins } from '../../../engine/pinning.ts'
+import type { Pin } from '../../../engine/pins.ts'
+import { planPins } from '../../../engine/plan-pins.ts'
 import type { AppliedPolicy } from '../../../engine/types.ts'
 import { createValidate } from '../../../engine/validate.ts'
 import { toAdmissionError } from '../../../errors.ts'
@@ -127,8 +128,12 @@ async function listPins(
     const call = { ...planned, ...plan.pinning }
     const run = { call, instance, resolver: instance.createResolver(call, request) }
     const applied = await applyPolicies(await instance.select(request, call), view, run)
-    const { pins: all } = await planPins(applied, view, run, applied.policies)
-    exempt.push(...all.filter(({ isExemptByTag }) => isExemptByTag))
+    const { pins: all } = await planPins(applied, view, run)
+    exempt.push(
+      ...all.filter(({ image }) =>
+        [...applied.exemptions.values()].some((each) => each.exemptsTag(image)),
+      ),
+    )
   }
   return { pins: pins.filter(({ isWritten }) => isWritten), exempt }
 }

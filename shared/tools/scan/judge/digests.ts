@@ -1,6 +1,7 @@
 import { isPinned, withoutDigest } from '../../../image/pin.ts'
 import { type JsonObject, mapStrings } from '../../../json.ts'
-import { listDigests, withoutStandIns } from '../../../policy/digest-reads.ts'
+import { withoutStandIns } from '../../../policy/digest-reads.ts'
+import { listDigests } from '../../../policy/may-pin.ts'
 import { blameAddedDigests, mayReadImageNames } from '../../name-rules.ts'
 import { NO_REGISTRY } from '../kyverno/unknown.ts'
 import type { PolicyJudgement, UnplacedFinding } from '../ports.ts'

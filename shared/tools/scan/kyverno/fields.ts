@@ -39,7 +39,7 @@ function getSteps(pointer: string): FieldSteps {
 function findPaths(texts: ReadonlySet<string>, object: JsonObject | null): FieldSteps[] {
   const paths: FieldSteps[] = []
   mapStrings(object ?? {}, (text, path) => {
-    if (texts.has(text)) paths.push(path)
+    if (texts.has(text)) paths.push([...path])
     return text
   })
   return paths

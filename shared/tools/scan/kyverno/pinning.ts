@@ -1,17 +1,11 @@
 import { isPatchable } from '../../../admission/patchable.ts'
 import type { AdmissionRequest } from '../../../admission/types.ts'
 import type { Applied } from '../../../engine/apply-policies.ts'
-import { type ForetoldPins, foretellPins } from '../../../engine/digest-effects/foretell.ts'
+import { foretellPins } from '../../../engine/foretell-pins.ts'
 import { planKeptTags } from '../../../engine/kept-tags.ts'
 import { describeUnpinned } from '../../../engine/messages/outage.ts'
-import {
-  groupByTag,
-  type Pin,
-  resolvePins,
-  withPatches,
-  writePins,
-} from '../../../engine/pinning.ts'
-import { pinPatches } from '../../../image/pin.ts'
+import { groupByTag, resolvePins, withPatches } from '../../../engine/pinning.ts'
+import { applyPins, type Pin, writePins } from '../../../engine/pins.ts'
 import { withDigest } from '../../../image/reference.ts'
 import { STAND_IN_DIGEST } from '../../../policy/digest-reads.ts'
 import { hasDigest } from '../../../policy/images.ts'
@@ -21,7 +15,7 @@ import type { ScanRun } from './types.ts'
 import { NO_REGISTRY, ScanCallCache } from './unknown.ts'
 
 /** A request as the mutating webhooks leave it, apart from their annotations. */
-export interface PinnedRequest extends Pick<ForetoldPins, 'takenOut'> {
+export interface PinnedRequest {
   /** It has the digests that are known. */
   known: AdmissionRequest
   /** It also has placeholders for the other digests. */
@@ -29,13 +23,13 @@ export interface PinnedRequest extends Pick<ForetoldPins, 'takenOut'> {
 }
 
 export function leaveUnpinned(sent: AdmissionRequest): PinnedRequest {
-  return { known: sent, judged: sent, takenOut: [] }
+  return { known: sent, judged: sent }
 }
 
 export async function pinRequest(sent: AdmissionRequest, run: ScanRun): Promise<PinnedRequest> {
   if (!isPatchable(sent)) return leaveUnpinned(sent)
   const written = createView(sent)
-  const { view, pins, digests, takenOut } = await foretellPins(
+  const { view, pins, digests } = await foretellPins(
     written,
     { ...run, callCache: new ScanCallCache(run) },
     async (planned) => ({
@@ -50,7 +44,7 @@ export async function pinRequest(sent: AdmissionRequest, run: ScanRun): Promise<
     ({ image, isWritten }) => isWritten && digests.get(image) === STAND_IN_DIGEST,
   )
   const judged = isGuessed ? withPatches(view.request, writePins(pins, digests)) : known
-  return { known, judged, takenOut }
+  return { known, judged }
 }
 
 /**
@@ -60,7 +54,7 @@ export async function pinRequest(sent: AdmissionRequest, run: ScanRun): Promise<
 export async function pinKeptTags(applied: Applied, exam: Examination) {
   const { view, callCache } = exam
   const { pins, open, demanding } = await planKeptTags(applied, view, exam)
-  const patches = pinPatches(pins, await resolveTags(open, view, exam))
+  const patches = applyPins(pins, await resolveTags(open, view, exam))
   return { view: callCache.viewOf(withPatches(view.request, patches), view), demanding }
 }
 

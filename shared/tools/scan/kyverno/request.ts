@@ -2,10 +2,9 @@ import { isControllerOwned } from '../../../admission/owner.ts'
 import type { AdmissionRequest } from '../../../admission/types.ts'
 import { toListItem } from '../../../cluster/list.ts'
 import type { ClusterSession, Collection } from '../../../cluster/types.ts'
-import { matchTakenOut, needsWrittenTags } from '../../../engine/digest-effects/foretell.ts'
 import { createInstanceState, type InstanceState } from '../../../engine/instance.ts'
 import { selectImagePolicies } from '../../../engine/policies-to-evaluate.ts'
-import { type EngineCall, getPinScope } from '../../../engine/types.ts'
+import { getPinScope } from '../../../engine/types.ts'
 import { AdmissionError } from '../../../errors.ts'
 import { fieldAt, objectAt } from '../../../json/fields.ts'
 import { SEAL_TTL_MS } from '../../../limits/seal.ts'
@@ -63,17 +62,11 @@ export async function admitImages(
       ? await pinRequest(sent, start({ scope: 'ivpol', policies: [] }))
       : leaveUnpinned(sent)
   const { known, judged } = pins
-  // Validate evaluates the tags with their digests if nothing is pinned.
-  const [object, call]: [AdmissionRequest['object'], Partial<EngineCall>] = needsWrittenTags(pins)
-    ? [sent.object, { pin: 'nothing' }]
-    : [judged.object, { forCommand: { adjustMatch: (match) => matchTakenOut(match, pins) } }]
   const outcomes: RequestOutcomes['outcomes'] = []
   for (const { route, resource } of called) {
-    const run = start(route)
-    const started = startCall({ ...run, call: { ...run.call, ...call } }, resource, object)
+    const started = startCall(start(route), resource, judged.object, judged.addedDigests)
     const found = await examineCall(started, examineImages)
-    for (const [policy, outcome] of found)
-      outcomes.push({ policy, outcome, request: { ...judged, object } })
+    for (const [policy, outcome] of found) outcomes.push({ policy, outcome, request: judged })
   }
   return {
     outcomes,
@@ -110,6 +103,7 @@ export function startCall(
   run: ScanRun,
   resource: ServedResource,
   object = run.asked.request.object,
+  addedDigests?: readonly string[],
 ): WebhookCall {
   const { asked, settings } = run
   const guesses: PolicyOutcome[] = []
@@ -124,7 +118,7 @@ export function startCall(
   )
   const reach = getReach(request, asked, settings.cluster)
   const callCache = new ScanCallCache(run)
-  const exam = { ...run, callCache, view: callCache.viewOf(request) }
+  const exam = { ...run, callCache, view: callCache.viewOf({ ...request, addedDigests }) }
   return { exam, fixed: reach === 'called' ? guesses[0] : reach }
 }
 

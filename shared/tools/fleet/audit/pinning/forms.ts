@@ -171,16 +171,13 @@ async function pinOrGuess(
   guess: (tag: string) => string,
   ports: EvaluationPorts,
 ): Promise<{ object: JsonObject; isTakenOut: boolean }> {
-  const { object, pins, takenOut } = await withWorkTimeout(
-    ports,
-    POD_TIMEOUT_MS,
-    'pinning a Pod',
-    (signal) => pin(pod, signal),
+  const { object, pins } = await withWorkTimeout(ports, POD_TIMEOUT_MS, 'pinning a Pod', (signal) =>
+    pin(pod, signal),
   )
-  const needed = pins.filter(({ isWritten, isExempt }) => isWritten && !isExempt)
+  const needed = pins.filter(({ isWritten, onlyTo }) => isWritten && !onlyTo)
   const isNeeded = (tag: string) => needed.some(({ image }) => image === tag)
   return {
     object: mapImages(object, (image) => (isNeeded(image) ? guess(image) : image)),
-    isTakenOut: takenOut.length > 0,
+    isTakenOut: false,
   }
 }

@@ -1,4 +1,3 @@
-import { matchTakenOut } from '../../../../engine/digest-effects/foretell.ts'
 import type { InstanceState } from '../../../../engine/instance.ts'
 import type { Engine, PolicyMatch } from '../../../../engine/types.ts'
 import { createValidate } from '../../../../engine/validate.ts'
@@ -9,7 +8,6 @@ import { mayTestText } from '../../../../policy/analysis/extractors.ts'
 import { denies } from '../../../../policy/decide.ts'
 import { createView } from '../../../../policy/request-view.ts'
 import { isOnTrial } from '../../../../policy/trial.ts'
-import { policyKey } from '../../../../policy/types.ts'
 import { mayReadImageNames } from '../../../name-rules.ts'
 import { hasPlaced, listPlacedImages, mapPlaced } from '../../../pod-images.ts'
 import { type RunningPod, toCreateRequest } from '../pod.ts'
@@ -87,10 +85,7 @@ export async function foretellAdmission(
     )
     const object = unseen.length > 0 && mapPlaced(objectAt(request.object), unseen, withoutDigest)
     const view = object ? createView({ ...request, object }, match.view) : match.view
-    return matchTakenOut({ ...match, view }, pinned)
+    return { ...match, view }
   }
-  const losing = pinned.takenOut
-    .filter(({ losesImage }) => losesImage)
-    .map(({ prepared }) => policyKey(prepared.policy))
-  return { images, object: pinned.object, adjustMatch, losing }
+  return { images, object: pinned.object, adjustMatch, losing: [] }
 }
