@@ -1,4 +1,5 @@
 // Runs before each file of `npm test`, and measures the CPU time of its tests. Unlike wall time, that hardly grows on a busy machine.
+import './resolve.ts'
 import { afterAll, beforeAll } from 'vitest'
 import { IS_SCALED } from './random.ts'
 
