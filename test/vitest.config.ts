@@ -4,5 +4,7 @@ import { SLOW_FILES, SUITE_FILES } from './runner/suites.ts'
 export default suiteConfig('test', {
   exclude: [...SUITE_FILES, SLOW_FILES],
   setupFiles: ['test/runner/cpu-time.ts'],
+  // The modules of all files stay loaded, so a heap that starts small is collected again and again while it grows.
+  execArgv: ['--min-semi-space-size=32', '--initial-old-space-size=512'],
   ...SHARED_PROCESS,
 })
