@@ -2,12 +2,28 @@ import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { doctorAt, only } from './doctor-endpoints-setup.ts'
-import { CONFIG, deploy, doctor, folder, useDoctorProject } from './doctor-setup.ts'
+import { CONFIG, deploy, doctor, folder, POLICY, useDoctorProject } from './doctor-setup.ts'
 
 useDoctorProject()
 
 describe('doctor', () => {
   describe('an endpoint with a host for each function', () => {
+    test('functions with policies of their own time are seen', async () => {
+      const mutate = await deploy(only('mutate'))
+      await writeFile(path.join(folder, 'policies/names.yaml'), POLICY.replace('"taken"', '"free"'))
+      const validate = await deploy(only('validate'))
+      const each = `endpoint: { mutate: '${mutate}', validate: '${validate}' }`
+      await writeFile(path.join(folder, 'countersign.yaml'), CONFIG.replace(/endpoint: .*/, each))
+      const { code, of } = await doctor(undefined)
+      expect([code, of('policies')?.status]).toEqual([1, 'ok'])
+      expect(of('policies of mutate')).toMatchObject({
+        status: 'fail',
+        found: expect.stringMatching(
+          /^the functions run policy set \w{12}, but your files have policy set \w{12}$/,
+        ),
+      })
+    })
+
     test('is looked at host by host', async () => {
       const ran = await doctorAt({ mutate: only('mutate'), validate: only('validate') })
       expect(ran.checks.map(({ check, status }) => `${check} ${status}`)).toEqual([

@@ -95,3 +95,24 @@ export const WAYS: Record<string, Way> = {
 }
 
 export const SCANNER = readPolicy('scanned')
+
+export const forbidding = (glob = '*') =>
+  define('ImageValidatingPolicy', 'forbidden', {
+    matchImageReferences: [{ glob }],
+    attestors: [],
+    validationConfigurations: { mutateDigest: false, verifyDigest: false, required: false },
+    validations: [{ expression: 'images.containers.size() == 0' }],
+  })
+
+export const exception = (images: string[], namespace = 'default') => ({
+  apiVersion: 'policies.kyverno.io/v1',
+  kind: 'PolicyException',
+  metadata: { name: 'waiver', namespace },
+  spec: {
+    policyRefs: [{ kind: 'ImageValidatingPolicy', name: 'forbidden' }],
+    images,
+    ...(namespace === 'default' && {
+      matchConditions: [{ name: 'own', expression: "request.namespace == 'default'" }],
+    }),
+  },
+})

@@ -1,5 +1,17 @@
 import { describe, expect, test } from 'vitest'
-import { define, POD, readPolicy, SCANNER, spec, WAYS } from './no-config-setup.ts'
+import { SIGNER_ANNOTATION } from '#shared/policy/default-deny.ts'
+import {
+  define,
+  exception,
+  forbidding,
+  IMAGE,
+  POD,
+  readPolicy,
+  SCANNER,
+  spec,
+  WAYS,
+  WITH_REGISTRY,
+} from './no-config-setup.ts'
 
 const labels = { app: 'api' }
 const DEPLOYMENT = {
@@ -23,3 +35,19 @@ describe.each(['scan --registry', 'simulate'])('a rule that wants a digest, in %
     expect(await WAYS[way]?.([policy, WANTS_DIGEST], object)).toMatchObject({ code })
   })
 })
+
+test.each(Object.entries(WAYS))("%s applies another namespace's exception", async (_, run) => {
+  expect(await run([forbidding(), exception([IMAGE], 'kyverno')], POD)).toMatchObject({ code: 0 })
+})
+
+const ANNOTATED = {
+  ...SCANNER,
+  metadata: { name: 'scanned', annotations: { [SIGNER_ANNOTATION]: 'scan' } },
+}
+
+test.each(Object.entries(WITH_REGISTRY))(
+  'default deny in %s counts an attestation that the annotation lists',
+  async (_, run) => {
+    expect(await run([readPolicy('default-deny'), ANNOTATED], POD)).toMatchObject({ code: 0 })
+  },
+)

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
-import { SIGNER_ANNOTATION } from '#shared/policy/default-deny.ts'
 import {
-  define,
+  exception,
+  forbidding,
   IMAGE,
   POD,
   readPolicy,
@@ -11,31 +11,9 @@ import {
   WITH_REGISTRY,
 } from './no-config-setup.ts'
 
-const forbidding = (glob = '*') =>
-  define('ImageValidatingPolicy', 'forbidden', {
-    matchImageReferences: [{ glob }],
-    attestors: [],
-    validationConfigurations: { mutateDigest: false, verifyDigest: false, required: false },
-    validations: [{ expression: 'images.containers.size() == 0' }],
-  })
-
-const exception = (images: string[], namespace = 'default') => ({
-  apiVersion: 'policies.kyverno.io/v1',
-  kind: 'PolicyException',
-  metadata: { name: 'waiver', namespace },
-  spec: {
-    policyRefs: [{ kind: 'ImageValidatingPolicy', name: 'forbidden' }],
-    images,
-    ...(namespace === 'default' && {
-      matchConditions: [{ name: 'own', expression: "request.namespace == 'default'" }],
-    }),
-  },
-})
-
 describe.each(Object.entries(WAYS))('%s', (_, run) => {
   test.each<[string, object[], number, string]>([
     ['denies an image that no exception lists', [forbidding(), exception(['other:1'])], 1, ''],
-    ["applies another namespace's exception", [forbidding(), exception([IMAGE], 'kyverno')], 0, ''],
     ['refuses a policy with a variable', [forbidding(`\${REGISTRY}/*`)], 2, 'does not fill in'],
   ])('%s', async (_, policies, code, says) => {
     expect(await run(policies, POD)).toMatchObject({ code, said: expect.stringContaining(says) })
@@ -65,17 +43,9 @@ describe.each(['scan app.yaml --policies policies', 'simulate -f app.yaml polici
   },
 )
 
-const DEFAULT_DENY = readPolicy('default-deny')
-const ANNOTATED = {
-  ...SCANNER,
-  metadata: { name: 'scanned', annotations: { [SIGNER_ANNOTATION]: 'scan' } },
-}
-
-describe.each(Object.entries(WITH_REGISTRY))('default deny in %s', (_, run) => {
-  test.each([
-    ['fails an image that has only a scan', SCANNER, 1],
-    ['counts an attestation that the annotation lists', ANNOTATED, 0],
-  ])('%s', async (_, policy, code) => {
-    expect(await run([DEFAULT_DENY, policy], POD)).toMatchObject({ code })
-  })
-})
+test.each(Object.entries(WITH_REGISTRY))(
+  'default deny in %s fails an image that has only a scan',
+  async (_, run) => {
+    expect(await run([readPolicy('default-deny'), SCANNER], POD)).toMatchObject({ code: 1 })
+  },
+)

@@ -14,6 +14,7 @@ import { at, aws, run, TWO_CLUSTERS, testDoctor, useStoredSecrets } from './stor
 useStoredSecrets()
 
 testDoctor([
+  ['is good', sealingSecret('a'), undefined, 'ok', 'read SEAL with your AWS credentials'],
   ['is missing', undefined, undefined, 'fail', 'secret seal: answered 400 ResourceNotFound'],
   ['is closed to the user', undefined, 'AccessDeniedException', 'warn', 'AccessDeniedException'],
 ])

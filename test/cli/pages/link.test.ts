@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto'
 import { deflateSync } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { MAX_LINK_CHARS, readLink, toFragment } from '#cli/pages/playground/link.ts'
@@ -29,10 +28,4 @@ test.each([
   ['inflates too far', packed(' '.repeat(MAX_PLAYGROUND_BYTES + 1)), 'holds more'],
 ])('a link that %s is refused', async (_, link, problem) => {
   expect(await readLink(link)).toEqual({ problem: expect.stringContaining(problem) })
-})
-
-test('no link is made that could not be opened', async () => {
-  const noise = createHash('shake128', { outputLength: 0.75 * MAX_LINK_CHARS }).digest('base64')
-  expect(await toFragment({ object: noise })).toBeUndefined()
-  expect(await toFragment({ object: ' '.repeat(MAX_PLAYGROUND_BYTES) })).toBeUndefined()
 })

@@ -51,3 +51,8 @@ test('an update without a new image stays excused', async () => {
     [expect.stringMatching(/^Policy shop .*already failing/)],
   ])
 })
+
+test("default deny counts a signer's policy that denies", async () => {
+  const { admit } = await start(world, [shopWith([BOTH], {}), defaultDeny()])
+  expect((await admit(podWith([approved.pinned]))).denial).toBeUndefined()
+})

@@ -33,15 +33,9 @@ test("default deny cannot tell while the signer's policy ends in an error", asyn
   expect((await admit(podWith([built.pinned]))).denial).toMatch(/^Policy default-deny error: /)
 })
 
-test.each([
-  ["counts a signer's policy that denies", {}, true],
-  ['does not count one that only audits', AUDIT, false],
-])('default deny %s', async (_, spec, counts) => {
-  const { admit } = await start(world, [shopWith([BOTH], spec), defaultDeny()])
-  const { denial } = await admit(podWith([approved.pinned]))
-  expect(denial).toEqual(
-    counts ? undefined : expect.stringMatching(/^Policy default-deny failed: /),
-  )
+test("default deny does not count a signer's policy that only audits", async () => {
+  const { admit } = await start(world, [shopWith([BOTH], AUDIT), defaultDeny()])
+  expect((await admit(podWith([approved.pinned]))).denial).toMatch(/^Policy default-deny failed: /)
 })
 
 test("a sealed signature does not stand for its policy's verdict", async () => {

@@ -166,4 +166,14 @@ describe('a dump', () => {
       { result: 'pass', source: 'countersign' },
     ])
   })
+
+  test.each([
+    ['opts out', { spec: { evaluation: { background: { enabled: false } } } }, /background/],
+    ['matches no creation', { operations: ['UPDATE', 'DELETE'] }, /does not match the creation/],
+  ])('a policy that %s is named, and alone it is an error', async (_, options, why) => {
+    const report = await audit([services(options), requireTeam('z', [ROLES])], [service('a'), role])
+    expect(summarize(report)).toEqual(['ClusterRole admin fail', 1])
+    expect(report.policies.find(({ key }) => key === 'team')?.skipped).toMatch(why)
+    expect((await run([services(options)], [service('a'), pod('b')])).code).toBe(2)
+  })
 })

@@ -12,7 +12,6 @@ import { requireTeam } from '#test/fakes/validating.ts'
 import {
   audit,
   folder,
-  pod,
   ROLES,
   role,
   run,
@@ -52,16 +51,6 @@ describe('a dump', () => {
     ],
   ])('%s', async (_, policies, objects, expected) => {
     expect(summarize(await audit(policies, objects))).toEqual(expected)
-  })
-
-  test.each([
-    ['opts out', { spec: { evaluation: { background: { enabled: false } } } }, /background/],
-    ['matches no creation', { operations: ['UPDATE', 'DELETE'] }, /does not match the creation/],
-  ])('a policy that %s is named, and alone it is an error', async (_, options, why) => {
-    const report = await audit([services(options), requireTeam('z', [ROLES])], [service('a'), role])
-    expect(summarize(report)).toEqual(['ClusterRole admin fail', 1])
-    expect(report.policies.find(({ key }) => key === 'team')?.skipped).toMatch(why)
-    expect((await run([services(options)], [service('a'), pod('b')])).code).toBe(2)
   })
 
   test('a dump with nothing that a policy matches is refused', async () => {

@@ -1,4 +1,4 @@
-import { manifest } from './releases.ts'
+import { manifest, REPO_URL } from './releases.ts'
 import { bad, good } from './samples.ts'
 
 export const FOLDERS = { 'apps/a/map.yaml': bad('one'), 'apps/b/map.yaml': good('two') }
@@ -8,3 +8,9 @@ export const POD = manifest('v1', 'Pod', 'web', {
 })
 
 export const LOCKED = { labels: { 'pod-security.kubernetes.io/enforce': 'restricted' } }
+
+export const UNAPPLIED = ['default/one fail', 'default/two pass']
+export const remote = (url: string) => ({ '.git/config': `[remote "origin"]\n\turl = ${url}\n` })
+export const git = (more: object) => ({ git: { repoURL: REPO_URL, ...more } })
+export const DIRECTORIES = git({ directories: [{ path: 'apps/*' }] })
+export const LIST = { list: { elements: [{ env: 'dev' }, { env: 'prod' }] } }

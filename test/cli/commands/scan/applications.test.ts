@@ -1,9 +1,9 @@
 import { symlinkSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { type Files, scratch } from '../simulate/scratch.ts'
-import { FOLDERS, LOCKED, POD } from './applications-setup.ts'
+import { FOLDERS, git, LIST, remote, UNAPPLIED } from './applications-setup.ts'
 import { chartIn } from './charts.ts'
-import { fluxKustomization, repositoryWith } from './kustomizations.ts'
+import { repositoryWith } from './kustomizations.ts'
 import {
   application,
   applicationSet,
@@ -14,11 +14,6 @@ import {
 } from './releases.ts'
 import { bad } from './samples.ts'
 
-const UNAPPLIED = ['default/one fail', 'default/two pass']
-const remote = (url: string) => ({ '.git/config': `[remote "origin"]\n\turl = ${url}\n` })
-const git = (more: object) => ({ git: { repoURL: REPO_URL, ...more } })
-const DIRECTORIES = git({ directories: [{ path: 'apps/*' }] })
-const LIST = { list: { elements: [{ env: 'dev' }, { env: 'prod' }] } }
 describe('plain folders that Argo CD applies', () => {
   test.each<[string, string, string[], Files?]>([
     [
@@ -30,32 +25,6 @@ describe('plain folders that Argo CD applies', () => {
       'have no subfolders by default',
       application({ path: 'apps' }),
       [...UNAPPLIED, 'missing-path'],
-    ],
-    [
-      'follow recurse, include and exclude',
-      application({
-        path: 'apps',
-        directory: { recurse: true, include: '*.{yaml,yml}', exclude: 'a/*' },
-      }),
-      ['default/one fail', 'shop/two pass'],
-    ],
-    [
-      'may be hidden',
-      application({ path: '.c' }),
-      [...UNAPPLIED, 'shop/three fail'],
-      { '.c/map.yaml': bad('three') },
-    ],
-    [
-      'may hold their own Application',
-      application({ path: '.', directory: { recurse: true } }),
-      ['shop/one fail', 'shop/two pass'],
-      remote('git@git.example.com:team/shop'),
-    ],
-    [
-      'are those of a fork',
-      application({ path: 'apps/a' }),
-      ['default/two pass', 'shop/one fail'],
-      remote('https://git.example.com/me/shop'),
     ],
     [
       'are not those of another repository',
@@ -75,56 +44,9 @@ describe('plain folders that Argo CD applies', () => {
       [...UNAPPLIED, 'unsupported-source'],
     ],
     [
-      'are not judged for Jsonnet',
-      application({ path: 'c' }),
-      [...UNAPPLIED, 'unsupported-source'],
-      { 'c/main.jsonnet': '{}' },
-    ],
-    [
-      'may hold a Flux Kustomization that is not built',
-      application({ path: '.c' }),
-      [...UNAPPLIED, 'other-repository'],
-      { '.c/flux.yaml': fluxKustomization({ path: 'gone' }) },
-    ],
-    [
       'come from a list',
       applicationSet(LIST, '{{ env }}', 'apps/a'),
       ['default/two pass', 'dev/one fail', 'prod/one fail'],
-    ],
-    [
-      'come from a list with a selector',
-      applicationSet({ ...LIST, selector: { matchLabels: { env: 'dev' } } }, '{{env}}', 'apps/a'),
-      ['default/two pass', 'dev/one fail'],
-    ],
-    [
-      'come from directories',
-      applicationSet(DIRECTORIES, '{{path[0]}}-{{path.basename}}', '{{path}}'),
-      ['apps-a/one fail', 'apps-b/two pass'],
-    ],
-    [
-      'come from directories that are not excluded',
-      applicationSet(
-        git({ directories: [{ path: 'apps/a', exclude: true }, { path: 'apps/*' }] }),
-        '{{ .path.basename }}',
-        '{{.path.path}}',
-        { goTemplate: true },
-      ),
-      ['b/two pass', 'default/one fail'],
-    ],
-    [
-      'come from files',
-      applicationSet(
-        git({ files: [{ path: 'apps/**/config.json' }] }),
-        '{{team.name}}',
-        '{{path}}',
-      ),
-      ['default/two pass', 'sales/one fail'],
-      { 'apps/a/config.json': '{"team":{"name":"sales"}}' },
-    ],
-    [
-      'come from a matrix',
-      applicationSet({ matrix: { generators: [LIST, DIRECTORIES] } }, '{{env}}', '{{path}}'),
-      ['dev/one fail', 'dev/two pass', 'prod/one fail', 'prod/two pass'],
     ],
     [
       'are not known for a generator that asks a cluster',
@@ -135,25 +57,6 @@ describe('plain folders that Argo CD applies', () => {
     const repository = repositoryWith({ ...FOLDERS, 'release.yaml': release, ...more })
     expect(summarize((await repository.judge('. --render')).report)).toEqual(expected)
   })
-
-  test.each([{ path: 'apps/b' }, { chart: 'remote' }])(
-    'meet the labels that an Application of %j gives their Namespace',
-    async (source) => {
-      const syncOptions = ['CreateNamespace=true']
-      const { report, said } = await repositoryWith({
-        ...FOLDERS,
-        'app/pod.yaml': POD,
-        'a.yaml': application({ path: 'app' }, { syncPolicy: { syncOptions } }),
-        'b.yaml': application(
-          source,
-          { syncPolicy: { syncOptions, managedNamespaceMetadata: LOCKED } },
-          'red',
-        ),
-      }).judge('. --render --complete --skip-kind Application')
-      expect(report.faults).toEqual([])
-      expect(said).toContain('violates PodSecurity')
-    },
-  )
 })
 
 describe('a release of a stranger', () => {

@@ -135,4 +135,11 @@ describe('a second signature that comes while the first is cached', () => {
       'built elsewhere',
     )
   })
+
+  test.each([
+    ['passes a policy that wants two', `${SIGNATURES} >= 2`, true],
+    ['does not pass one that wants three', `${SIGNATURES} >= 3`, false],
+  ])('%s', async (_, condition, isAllowed) => {
+    expect((await admitAfterSecond(forAll(condition))).allowed).toBe(isAllowed)
+  })
 })

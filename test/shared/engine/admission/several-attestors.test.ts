@@ -27,9 +27,7 @@ describe('a known signature that passes the policy', () => {
 
 describe('a second signature that comes while the first is cached', () => {
   test.each([
-    ['passes a policy that wants two', `${SIGNATURES} >= 2`, true],
-    ['does not pass one that wants three', `${SIGNATURES} >= 3`, false],
-    ['fails one that wants exactly one', `${SIGNATURES} == 1`, false],
+    ['fails a policy that wants exactly one', `${SIGNATURES} == 1`, false],
     [
       'fails a block list',
       `${SIGNATURES} > 0 && verifyImageSignatures(image, [attestors.other]) == 0`,

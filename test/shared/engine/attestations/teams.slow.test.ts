@@ -74,3 +74,16 @@ describe('a seal that was made before the object got its label', () => {
     expect(said(await engine.validate(labelled, callFor()))).toMatch(message)
   })
 })
+
+test('a policy that wants the tests of two teams admits an image that both have passed', async () => {
+  const text = withConditions([passedBy('release'), passedBy('audit')])
+  expect(await decideTwice(text, [await pushTested({ release: 'PASSED', audit: 'PASSED' })])).toBe(
+    'admitted',
+  )
+})
+
+test('a policy with a key that cannot be read admits an image that does not need it', async () => {
+  const sum = `${signedBy('retired')} + ${signedBy('release')} > 0`
+  const text = withConditions([sum, passedBy('release', 'retired')])
+  expect(await decideTwice(text, [await pushTested({ release: 'PASSED' })])).toBe('admitted')
+})

@@ -4,21 +4,17 @@ import { decideTwice, passedBy, pushTested, signedBy, withConditions } from './t
 
 useWorld()
 
-test.each([
-  ['admits an image that both have passed', 'PASSED', 'admitted'],
-  ['denies one that the second has failed', 'FAILED', '403'],
-] as const)('a policy that wants the tests of two teams %s', async (_, audit, expected) => {
+test('a policy that wants the tests of two teams denies an image that the second has failed', async () => {
   const text = withConditions([passedBy('release'), passedBy('audit')])
-  expect(await decideTwice(text, [await pushTested({ release: 'PASSED', audit })])).toBe(expected)
+  expect(await decideTwice(text, [await pushTested({ release: 'PASSED', audit: 'FAILED' })])).toBe(
+    '403',
+  )
 })
 
-test.each([
-  ['admits an image that does not need it', ['release', 'retired'], 'admitted'],
-  ['admits none whose payload could be its own', ['retired', 'release'], '503'],
-])('a policy with a key that cannot be read %s', async (_, teams, expected) => {
+test('a policy with a key that cannot be read admits no image whose payload could be its own', async () => {
   const sum = `${signedBy('retired')} + ${signedBy('release')} > 0`
-  const text = withConditions([sum, passedBy(...teams)])
-  expect(await decideTwice(text, [await pushTested({ release: 'PASSED' })])).toBe(expected)
+  const text = withConditions([sum, passedBy('retired', 'release')])
+  expect(await decideTwice(text, [await pushTested({ release: 'PASSED' })])).toBe('503')
 })
 
 test.each([

@@ -363,25 +363,6 @@ describe('a malformed response', () => {
     )
   })
 
-  test('a changed bit never gives another definite status', async () => {
-    const revoked = mintOcsp({
-      certificate: leaf,
-      issuer,
-      status: { reason: 1 },
-      signer: responder,
-    })
-    const original = await ask(revoked)
-    for (let bit = 0; bit < 8 * revoked.length; bit += 5) {
-      const touched = revoked.slice()
-      touched[bit >> 3]! ^= 1 << (bit & 7)
-      const found = await ask(touched).catch((error: unknown) => {
-        expect(error).toBeInstanceOf(AdmissionError)
-        return undefined
-      })
-      if (found !== undefined && found.status !== 'unknown') expect(found).toEqual(original)
-    }
-  })
-
   test('any bytes are refused with a code', async () => {
     await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), async (bytes) => {

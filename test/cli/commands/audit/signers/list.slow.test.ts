@@ -19,6 +19,7 @@ import { certificateOf } from '#test/fakes/signers.ts'
 import { policyText } from '#test/fakes/world.ts'
 import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { policyDocument } from '#test/shared/policy/documents.ts'
+import { testMirrors } from './mirrors.ts'
 import {
   audit,
   byRun,
@@ -380,3 +381,5 @@ test('the guide shows the real output', async () => {
   const guide = readPage('docs/guides/known-signers.md')
   expect(shown).toMatch(blockUnder(guide, 'See who signed what runs').output!)
 })
+
+testMirrors([['a signature in the mirror needs no origin', true, false, false, 'keyless']])

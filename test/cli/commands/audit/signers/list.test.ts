@@ -3,7 +3,4 @@ import { useProject } from './project.ts'
 
 useProject()
 
-testMirrors([
-  ['a signature in the mirror needs no origin', true, false, false, 'keyless'],
-  ['an image is unsigned once both have answered', false, true, false, 'unsigned'],
-])
+testMirrors([['an image is unsigned once both have answered', false, true, false, 'unsigned']])

@@ -7,6 +7,12 @@ describe('with a config that has no deployCheck, deploy', () => {
   const old = () => ({ before: good({ claims: '0.9.0' }), after: good() })
   testRows([
     [
+      'says nothing of an upgrade on the first deployment',
+      () => ({ before: null, after: good() }),
+      '0 deploy',
+      /^Checked/,
+    ],
+    [
       'takes no denial by functions that are too old for an excuse',
       () => ({ ...old(), pods: ['unsigned'] }),
       STOPS_EARLY,

@@ -1,5 +1,5 @@
 import { describe } from 'vitest'
-import { good, STOPS_EARLY, testRows, useImages, wrongKey } from './rows.ts'
+import { STOPS_EARLY, testRows, useImages, wrongKey } from './rows.ts'
 
 useImages()
 
@@ -10,12 +10,6 @@ describe('with a config that has no deployCheck, deploy', () => {
       () => ({ after: wrongKey() }),
       STOPS_EARLY,
       /^error: prod: policy signed denies/,
-    ],
-    [
-      'says nothing of an upgrade on the first deployment',
-      () => ({ before: null, after: good() }),
-      '0 deploy',
-      /^Checked/,
     ],
   ])
 })

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { toRunRecord } from '#functions/fleet/run-record.ts'
+import { SYNC_SAYS } from '#test/sentences/sync.ts'
 import { type Setup, start, useFunctions } from './order-setup.ts'
 
 useFunctions()
@@ -32,3 +33,16 @@ test.each<[string, Setup, number, string, string]>([
     expect([run.functions, functionsUnhealthy]).toEqual([state, metric])
   },
 )
+
+test.each<[string, Setup, string]>([
+  ['would only add a policy', {}, 'configmaps pods secrets'],
+  ['would change nothing', {}, 'pods secrets'],
+])('a new controller that %s refuses an older bundle', async (_, setup, resources) => {
+  const world = await start(setup)
+  await world.publish(4, resources)
+  const { errors, audit } = await world.runNewController()
+  expect(errors).toEqual([
+    expect.stringMatching(`serves policy bundle 4, but .* ${SYNC_SAYS.olderBundle(5)}`),
+  ])
+  expect([world.listSent(), audit]).toEqual(['pods secrets', undefined])
+})

@@ -7,8 +7,6 @@ useFunctions()
 test.each<[string, Setup, string]>([
   ['asks the functions', {}, 'pods'],
   ['asks through the API server', { isPrivate: true }, 'pods'],
-  ['would only add a policy', {}, 'configmaps pods secrets'],
-  ['would change nothing', {}, 'pods secrets'],
 ])('a new controller that %s refuses an older bundle', async (_, setup, resources) => {
   const world = await start(setup)
   await world.publish(4, resources)
