@@ -20,7 +20,7 @@ import {
   exception,
   type Settings,
 } from './default-deny/setup.ts'
-import { createShop, ifAny, NO_PINS, OWN_WEBHOOK, RELEASES } from './digest-effects/setup.ts'
+import { createShop, ifAny, NO_PINS, OWN_WEBHOOK, RELEASES } from './shop.ts'
 import { inEnv } from './stale-webhooks-setup.ts'
 
 const { world, signed, unsigned, signer, byName, blockList, defaultDeny } = await createShop()

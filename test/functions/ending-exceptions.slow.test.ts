@@ -7,7 +7,7 @@ import { label, mutating } from '#test/shared/engine/mutating/setup.ts'
 import { checks, when } from '#test/shared/engine/validating/setup.ts'
 import { validatingDocument } from '#test/shared/policy/documents.ts'
 import { AUDIT, exception, type Settings, start } from './default-deny/setup.ts'
-import { createShop } from './digest-effects/setup.ts'
+import { createShop } from './shop.ts'
 
 const { world, signed, unsigned, signer, defaultDeny } = await createShop()
 

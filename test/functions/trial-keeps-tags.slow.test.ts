@@ -13,7 +13,7 @@ import {
   type Settings,
   start,
 } from './default-deny/setup.ts'
-import { createShop } from './digest-effects/setup.ts'
+import { createShop } from './shop.ts'
 
 const { world, signed, unsigned, open, signer, defaultDeny } = await createShop()
 const DENY = { validationActions: ['Deny'] }

@@ -1,7 +1,7 @@
 import type { JsonObject } from '#shared/json.ts'
 import { listImages } from '#shared/tools/pod-images.ts'
 import { createWorld } from '#test/fakes/world.ts'
-import { createDocuments, type Settings, start } from '../default-deny/setup.ts'
+import { createDocuments, type Settings, start } from './default-deny/setup.ts'
 
 export const CONTAINERS =
   'object.spec.?template.spec.or(object.spec.?jobTemplate.spec.template.spec).orValue(object.spec).containers'
@@ -11,8 +11,6 @@ export function ifAny(test: string) {
   return { matchConditions: [{ name: 'by-name', expression: `${CONTAINERS}.exists(c, ${test})` }] }
 }
 
-/** A digest behind the tag makes this false. */
-export const RELEASES = ifAny("c.image.matches(':[0-9.]+$')")
 export const OWN_WEBHOOK = { webhookConfiguration: { timeoutSeconds: 20 } }
 export const NO_PINS = { validationConfigurations: { mutateDigest: false, verifyDigest: false } }
 

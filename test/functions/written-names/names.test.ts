@@ -1,0 +1,53 @@
+import { afterAll, expect, test } from 'vitest'
+import { withMetadata } from '#shared/json/fields.ts'
+import { UNSEALED_ANNOTATION } from '#shared/seal/annotation.ts'
+import { printedBlock } from '#test/fakes/block.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
+import { podWith } from '#test/fakes/world.ts'
+import { by, exception } from '../default-deny/setup.ts'
+import { createShop, ifAny } from '../shop.ts'
+import { BANS_TAG, deployment, PIN_WORKLOADS, rule, WANTS_DIGEST, WANTS_VERSION } from './setup.ts'
+
+const { world, signed, unsigned, open, signer, shopWith } = await createShop()
+const shop = signer('shop', 'release')
+
+useHeldTimers((ms) => ms > 1000)
+afterAll(() => world.close())
+
+test.each<[string, object[], string]>([
+  ['a ban of its tag, also beside a rule that wants a digest', [shop, rule([WANTS_DIGEST, BANS_TAG])], signed.tagged],
+  [
+    'a validation that wants a second signature for its tag',
+    [shopWith([`${by('release')} > 0`, `!i.endsWith(':1.0') || ${by('other')} > 0`])],
+    signed.tagged,
+  ],
+  [
+    'a signer whose exception is for any digest',
+    [shop, exception(['shop'], { images: [`${unsigned.reference}@sha256:*`] })],
+    unsigned.tagged,
+  ],
+  [
+    'a block, although the tag is exempt in another repository',
+    [
+      shop,
+      exception(['shop'], { images: [unsigned.tagged] }),
+      printedBlock([unsigned.digest], [`${world.registry.host}/vendor/app`]),
+    ],
+    unsigned.tagged,
+  ],
+])('a tag does not get past %s', async (_, documents, tag) => {
+  expect(await (await open(documents))(podWith([tag]))).toMatch(/^403 /)
+})
+
+test('a pinned template has to pass with its digest too, as its Pods will', async () => {
+  const send = await open([shop, rule([WANTS_VERSION])], PIN_WORKLOADS)
+  expect(await send(podWith([signed.tagged]))).toBe(signed.pinned)
+  expect(await send(deployment(signed.tagged))).toMatch(/^403 .*its Pods name/)
+})
+
+test('an annotation cannot make a digest that was written by hand pass as a tag', async () => {
+  const exempt = exception(['shop'], ifAny(`c.image == '${unsigned.tagged}'`))
+  const image = unsigned.pinned
+  const pod = withMetadata(podWith([image]), { annotations: { [UNSEALED_ANNOTATION]: image } })
+  expect(await (await open([shop, exempt]))(pod)).toMatch(/^503 .*no seal says/)
+})
