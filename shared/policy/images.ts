@@ -2,12 +2,11 @@ import { Program } from '../cel/run/program.ts'
 import type { Budget } from '../cel/types.ts'
 import { AdmissionError } from '../errors.ts'
 import { getPodTemplate } from '../image/extract.ts'
-import { withoutDigest } from '../image/pin.ts'
+import { isPinned, withoutDigest } from '../image/pin.ts'
 import { parseReference } from '../image/reference.ts'
 import { plainSpellings, spellings } from '../image/spelling.ts'
 import { CEL_POLICY_COST } from '../limits/cel.ts'
 import { MAX_IMAGES, MAX_REFERENCE_CHARS } from '../limits/review.ts'
-import { mayTestText } from './analysis/extractors.ts'
 import { type Glob, isAboutDigests } from './glob.ts'
 import type { ImageLists, PreparedPolicy } from './prepare.ts'
 import { type RequestView, remember } from './request-view.ts'
@@ -90,19 +89,21 @@ function collect(prepared: PreparedPolicy, view: RequestView): ImagesResult {
 
 /** An extractor selects among the names that the sender wrote, and gives the images that run. */
 function extract(program: PlannedExpression, view: RequestView, budget: Budget) {
-  const result = program.evaluate(view.activation, { budget })
   const added = view.request.addedDigests ?? []
-  if (added.length === 0 || !mayTestText(program.checked.ast)) return result
   const written = program.evaluate(hideDigests(view, added).activation, { budget })
-  if (written.kind === 'error' || !isStrings(written.value)) return written
-  const pinned = result.kind === 'value' && isStrings(result.value) ? result.value : []
-  const images = written.value.map((name) => {
+  if (added.length === 0 || written.kind === 'error' || !isStrings(written.value)) return written
+  // A name that the extractor makes from another has a digest only if it is made from the pinned one.
+  const findMade = (name: string) => {
+    const pinned = remember(program, view, '', () => program.evaluate(view.activation, { budget }))
+    const all = pinned.kind === 'value' && isStrings(pinned.value) ? pinned.value : []
+    return all.find((image) => withoutDigest(image) === name) ?? name
+  }
+  const images = written.value.flatMap((name) => {
     const named = listImagesNamed(name, added, view)
-    // A name that the extractor makes from another has a digest only if it is made from the pinned one.
-    const made = pinned.filter((image) => withoutDigest(image) === name)
-    return [named, made].find(({ length }) => length > 0) ?? [name]
+    if (named.length > 0) return named
+    return isPinned(name) ? name : findMade(name)
   })
-  return { ...written, value: images.flat() }
+  return { ...written, value: images }
 }
 
 function filter(prepared: PreparedPolicy, view: RequestView, found: ImageLists): ImagesResult {

@@ -173,15 +173,15 @@ describe('a total exception', () => {
 describe('an exception for images', () => {
   const DENIED = 'Policy signed failed: every image must be signed'
 
-  test('admits its own image and denies another, and both are pinned', async () => {
+  test('admits its own image and denies another, and pins only the other', async () => {
     const engine = await world.engine(texts([excused.tagged]))
     const only = await admit(engine, podWith([excused.tagged]))
     expect(only.validated.allowed).toBe(true)
     expect(only.validated.auditAnnotations).toEqual({
-      'image-policy-exceptions': `Policy signed: exempted: image ${excused.pinned} (shop/let)`,
+      'image-policy-exceptions': `Policy signed: exempted: image ${excused.tagged} (shop/let)`,
     })
     const both = await admit(engine, podWith([excused.tagged, unsigned.tagged]))
-    expect(pinsOf(both.mutated)).toBe(2)
+    expect(pinsOf(both.mutated)).toBe(1)
     expect(withoutSummaries(both.validated.status?.message)).toBe(DENIED)
     expect(both.validated.status?.details?.causes).toMatchObject([
       { field: `signed[${unsigned.pinned}]` },
@@ -227,7 +227,7 @@ describe('an exception for images', () => {
   test('does not extend what an earlier seal says about a tag', async () => {
     const text = [policyText(world.keys), exceptionText({ images: ['*/tools/*:1.0'] })]
     const engine = await world.engine(text)
-    const once = (await admit(engine, podWith([excused.tagged]))).final
+    const once = (await admit(engine, podWith([excused.pinned]))).final
     world.clock.now += 30_000
     const more = await world.push('tools/more', [])
     const images = [excused.pinned, more.pinned]

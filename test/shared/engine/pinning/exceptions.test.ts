@@ -27,9 +27,9 @@ describe('a tag that an exception names', () => {
     const engine = await world.engine([policy(), exception({ images: [vendor.tagged] })])
     const sent = workload('Deployment', vendor.tagged)
     expect(await write(engine, sent)).toMatchObject({ spec: sent.spec, said: 'admitted' })
-    const digest = await moveTag(vendor)
+    await moveTag(vendor)
     expect(await write(engine, workload('Pod', vendor.tagged))).toMatchObject({
-      spec: workload('Pod', `${vendor.tagged}@${digest}`).spec,
+      spec: workload('Pod', vendor.tagged).spec,
       said: 'admitted',
     })
     expect((await write(engine, workload('Pod', vendor.pinned))).said).toContain(UNSIGNED)

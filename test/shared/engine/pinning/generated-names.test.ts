@@ -19,13 +19,3 @@ test.each([
   const create = await install([when(condition)])
   expect((await create(signed.tagged, 'payments-')).said).toBe(signed.pinned)
 })
-
-test('a digest takes no Pod out of a policy that matches its generated name', async () => {
-  const isTag = "object.spec.containers.exists(c, !c.image.contains('@'))"
-  const denying = when(`${NAME}.startsWith('payments')`, isTag)
-    .replace('name: signed', 'name: closed')
-    .replace('> 0)', '> 1)')
-  const create = await install([when('true'), denying])
-  expect((await create(signed.tagged, 'payments-')).said).toContain('denied the request')
-  expect((await create(signed.tagged, 'web-')).said).toBe(signed.pinned)
-})

@@ -10,12 +10,12 @@ describe('required', () => {
     policyText(world.keys, {
       name: 'noop',
       validations: '    - expression: "true"',
-      spec: `  validationConfigurations: {verifyDigest: false}\n${spec}`,
+      spec: `  validationConfigurations: {verifyDigest: false, mutateDigest: false}\n${spec}`,
     })
   const real = () =>
     policyText(world.keys, {
       name: 'real',
-      spec: `  validationConfigurations: {verifyDigest: false}\n  matchImageReferences: [{glob: "*/shop/signed*"}]`,
+      spec: `  validationConfigurations: {verifyDigest: false, mutateDigest: false}\n  matchImageReferences: [{glob: "*/shop/signed*"}]`,
     })
 
   test.each([
