@@ -8,7 +8,7 @@ import { decide, denies } from '../policy/decide.ts'
 import { withStandInName } from '../policy/generated-name.ts'
 import { createView, type RequestView } from '../policy/request-view.ts'
 import { isMutatingScope } from '../policy/types.ts'
-import { listSealedAdded, listUnsealedAdded } from '../seal/added-digests.ts'
+import { listPinnedTexts, listSealedAdded, listUnsealedAdded } from '../seal/added-digests.ts'
 import { dropIfAging, type IncomingSeal, openIncomingSeal } from '../seal/incoming.ts'
 import { withEarlierWebhooks } from '../seal/record.ts'
 import { answerMark, NOTHING_RESOLVED } from './answer-mark.ts'
@@ -196,8 +196,10 @@ async function openEarlierSeal(
   resolver.noteSeal(seal.opened)
   // A seal that is refused was made for another object, as in an exported manifest.
   const isForeign = seal.use.status === 'refused'
+  const sealed = listSealedAdded(request, seal)
+  const present = sealed.length > 0 ? listPinnedTexts(request.object) : []
   return {
-    added: listSealedAdded(request, seal),
+    added: sealed.filter((image) => present.includes(image)),
     unsealed: isForeign ? [] : listUnsealedAdded(request, seal),
     ...dropIfAging(seal, options.now(), options.outcomes.lifetimeMs),
   }

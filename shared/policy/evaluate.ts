@@ -12,7 +12,7 @@ import type { ImageLists, PreparedPolicy } from './prepare.ts'
 import { type RequestView, runsImages } from './request-view.ts'
 import { type EvaluationError, isImagePolicy, type PlannedExpression } from './types.ts'
 import { isNewImage } from './update/new-images.ts'
-import { createEvaluator, type Evaluator } from './written-names.ts'
+import { createEvaluator, type Evaluator, nameDigests } from './written-names.ts'
 
 /** The result of a policy whose match conditions hold. */
 export type EvaluationResult =
@@ -139,7 +139,7 @@ export function createValidationEvaluator(
   images: ImageLists,
   exemption: PartialExemption | undefined,
 ): Evaluator {
-  return createEvaluator(view, {
+  const evaluate = createEvaluator(view, {
     isValidation: true,
     variables: prepared.policy.variables,
     exceptions: exemption?.variable,
@@ -150,6 +150,12 @@ export function createValidationEvaluator(
       return activationOf(prepared, seen, lists, exemption)
     },
   })
+  if (!isImagePolicy(prepared.policy)) return evaluate
+  return (program, options) => {
+    const result = evaluate(program, options)
+    const isText = result.kind === 'value' && typeof result.value === 'string'
+    return isText ? { ...result, value: nameDigests(String(result.value), view) } : result
+  }
 }
 
 /** Variables are evaluated at most once per pass: what waited for the host in one pass is asked again in the next. */

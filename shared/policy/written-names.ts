@@ -53,6 +53,16 @@ function toWritten(hidden: readonly string[]) {
   return (text: string) => (hidden.includes(text) ? withoutDigest(text) : text)
 }
 
+/** The end of a name may be followed by punctuation. */
+const NAME = /\w[\w./:@-]*\w/g
+
+/** Gives the images in a text their digests back, so that it says which builds were verified. */
+export function nameDigests(text: string, { request }: RequestView): string {
+  const { addedDigests: added = [] } = request
+  if (added.length === 0) return text
+  return text.replace(NAME, (name) => added.find((image) => withoutDigest(image) === name) ?? name)
+}
+
 /** The request in which all digests count as written. The Pods of a pinned template are sent so. */
 export function showDigests(view: RequestView): RequestView {
   const { addedDigests: _, ...request } = view.request

@@ -2,10 +2,12 @@ import type { AdmissionRequest } from '../../admission/types.ts'
 import {
   type AdmissionError,
   hasFailedCall,
+  isOutage,
   toAdmissionError,
   toPublicError,
 } from '../../errors.ts'
 import { isPinned } from '../../image/pin.ts'
+import { hasNamedDigests } from '../../policy/may-pin.ts'
 import { policyKey } from '../../policy/types.ts'
 import { getAnnotation, OUTCOMES_ANNOTATION } from '../../seal/annotation.ts'
 import type { IncomingSeal } from '../../seal/incoming.ts'
@@ -20,7 +22,9 @@ import type { Evaluated } from '../messages/reevaluate.ts'
 import { recordKey } from '../messages/reporting.ts'
 import { withFailures } from '../messages/summary.ts'
 import { type PinningFailure, resolvePins } from '../pinning.ts'
+import type { Pin } from '../pins.ts'
 import { planPins } from '../plan-pins.ts'
+import { readLeftDigests } from '../tag-facts.ts'
 import { toPassingError } from './out-of-step.ts'
 import { withRecordedFailure } from './recorded.ts'
 
@@ -87,8 +91,8 @@ export async function explain(
     : undefined
   const decided = withEndedExceptions(withFailingImages(findings, known), known.view, known)
   return Promise.all(
-    withFirstOutageMessage(seal, decided, options).map((finding): Finding | Promise<Finding> => {
-      const notPinned = withPinningError(finding, seal)
+    withFirstOutageMessage(seal, decided, options).map(async (finding): Promise<Finding> => {
+      const notPinned = await withPinningError(finding, { ...known, seal })
       if (!needsMutateResult(finding) || notPinned !== finding) return notPinned
       const record = seal.records.get(recordKey(finding.prepared.policy, options.policies))
       // What another version has failed, this one may pass.
@@ -104,18 +108,38 @@ export async function explain(
   )
 }
 
-/** An exception for a digest cannot cover a tag that mutate has failed to pin for another policy. */
-function withPinningError(finding: Finding, { records }: IncomingSeal): Finding {
+/** An exception for a digest cannot cover a tag that could not be resolved. */
+async function withPinningError(finding: Finding, known: Circumstances): Promise<Finding> {
   const { lacksSigner, ...rest } = finding
   const { status, prepared, images, image, reasons } = finding
-  const mayBeExempt = prepared.policy.exceptions.some((each) => each.images?.join().includes('@'))
   const failed = lacksSigner ? images : image ? [image] : reasons.map((each) => each.image)
-  if (status !== 'fail' || !mayBeExempt || failed.length === 0 || failed.some(isPinned))
-    return finding
-  const record = [...records.values()].find(
+  if (status !== 'fail' || !hasNamedDigests(prepared.policy)) return finding
+  if (failed.length === 0 || failed.some(isPinned)) return finding
+  const record = [...known.seal.records.values()].find(
     (each) => each.status === 'error' && failed.every((tag) => each.message.includes(tag)),
   )
-  return record ? withRecordedFailure(rest, record) : finding
+  if (record) return withRecordedFailure(rest, record)
+  const left = readLeftDigests(known.seal.facts)
+  const isOpen = (pin: Pin) => pin.onlyTo && failed.includes(pin.image) && !left.has(pin.image)
+  const outages = (await listUnresolved(finding, isOpen, known)).filter(({ error }) =>
+    isOutage(error),
+  )
+  const isCause = failed.every((tag) => outages.some((each) => each.image === tag))
+  return isCause
+    ? withUnresolved(rest, { message: describeUnpinned(outages), images: outages })
+    : finding
+}
+
+/** Resolves some tags of the finding's policy, and lists those that fail. */
+async function listUnresolved(
+  { prepared }: Finding,
+  isWanted: (pin: Pin) => unknown,
+  known: Circumstances,
+): Promise<PinningFailure['images']> {
+  const applied = { policies: [prepared], exemptions: known.exemptions, findings: [] }
+  const { pins } = await planPins(applied, known.view, known)
+  const { errors } = await resolvePins(pins.filter(isWanted), known.resolver)
+  return errors.filter(({ error }) => error.code !== 'INTERNAL')
 }
 
 export function needsMutateResult({
@@ -175,16 +199,12 @@ function toVersionError(finding: Finding): Finding {
  * key, the tags are resolved once more.
  */
 async function whyUnpinned(finding: Finding, known: Circumstances): Promise<Finding> {
-  const { request, view, seal, exemptions, resolver } = known
+  const { request, seal } = known
   const isUnsealed =
     (seal.use.status === 'absent' || seal.use.status === 'unavailable') &&
     getAnnotation(request.object, OUTCOMES_ANNOTATION) !== undefined
   if (!isUnsealed && !request.subResource) return finding
-  const applied = { policies: [finding.prepared], exemptions, findings: [] }
-  const { pins } = await planPins(applied, view, known)
-  const required = pins.filter(({ onlyTo }) => !onlyTo)
-  const { errors } = await resolvePins(required, resolver)
-  const images = errors.filter(({ error }) => error.code !== 'INTERNAL')
+  const images = await listUnresolved(finding, ({ onlyTo }) => !onlyTo, known)
   return images.length > 0
     ? withUnresolved(finding, { message: describeUnpinned(images), images })
     : finding

@@ -117,13 +117,16 @@ describe('an image policy', () => {
       expect(await send(object)).toMatch(DENIED)
   })
 
-  test.each(SETTINGS)('holds an exception by a condition beside our digest, %s', async (_, settings) => {
-    const exempt = exception(['blocked'], ifAny(`c.image == '${foreign.tagged}'`))
-    const others = signer('shop', 'other')
-    const strict = blockList('other', { validations: [{ expression: 'false' }] })
-    const send = await open([others, strict, exempt, defaultDeny()], settings)
-    expect(await send(podWith([foreign.tagged]))).toBe(foreign.pinned)
-  })
+  test.each(SETTINGS)(
+    'holds an exception by a condition beside our digest, %s',
+    async (_, settings) => {
+      const exempt = exception(['blocked'], ifAny(`c.image == '${foreign.tagged}'`))
+      const others = signer('shop', 'other')
+      const strict = blockList('other', { validations: [{ expression: 'false' }] })
+      const send = await open([others, strict, exempt, defaultDeny()], settings)
+      expect(await send(podWith([foreign.tagged]))).toBe(foreign.pinned)
+    },
+  )
 
   test('verifies a signed template that is exempt only as written, from the seal alone', async () => {
     const exempt = exception(['shop'], ifAny(`c.image == '${signed.tagged}'`))
@@ -158,7 +161,9 @@ describe('an image policy', () => {
 describe('if no seal says who has added a digest', () => {
   const answer = async (test: string, send: (admit: Admit) => ReturnType<Admit>, route?: Route) => {
     const deployed = await deploy(world, [shop, rule([test])])
-    const post = route ? (...call: Parameters<Route>) => deployed.post(call[0], route(...call)) : deployed.post
+    const post = route
+      ? (...call: Parameters<Route>) => deployed.post(call[0], route(...call))
+      : deployed.post
     const { isAdmitted, status } = await send(await connect(world, { ...deployed, post }, deployed))
     return isAdmitted ? 'admitted' : status.code
   }
@@ -173,8 +178,12 @@ describe('if no seal says who has added a digest', () => {
 
   test.each(ROWS)('because validate lacks the key, %s gives %s', async (test, expected) => {
     const withOtherKey: Route = (url, body) =>
-      url.includes('/validate/') ? JSON.parse(JSON.stringify(body).replace(/"v1\.[\w-]+\./, '"v1.gone.')) : body
-    expect(await answer(test, (admit) => admit(podWith([signed.tagged])), withOtherKey)).toBe(expected)
+      url.includes('/validate/')
+        ? JSON.parse(JSON.stringify(body).replace(/"v1\.[\w-]+\./, '"v1.gone.'))
+        : body
+    expect(await answer(test, (admit) => admit(podWith([signed.tagged])), withOtherKey)).toBe(
+      expected,
+    )
   })
 
   test.each(ROWS)('because the digest map has, %s gives %s', async (test, expected) => {
@@ -183,7 +192,7 @@ describe('if no seal says who has added a digest', () => {
     expect(await answer(test, (admit) => admit(pod))).toBe(expected)
   })
 
-  test("the seal of an exported Pod does not make its digest ours", async () => {
+  test('the seal of an exported Pod does not make its digest ours', async () => {
     const deployed = await deploy(world, [shop, rule([WANTS_VERSION])])
     const admit = await connect(world, deployed, deployed)
     const stored = (await admit(podWith([signed.tagged]))).object!

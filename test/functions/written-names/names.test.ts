@@ -15,7 +15,11 @@ useHeldTimers((ms) => ms > 1000)
 afterAll(() => world.close())
 
 test.each<[string, object[], string]>([
-  ['a ban of its tag, also beside a rule that wants a digest', [shop, rule([WANTS_DIGEST, BANS_TAG])], signed.tagged],
+  [
+    'a ban of its tag, also beside a rule that wants a digest',
+    [shop, rule([WANTS_DIGEST, BANS_TAG])],
+    signed.tagged,
+  ],
   [
     'a validation that wants a second signature for its tag',
     [shopWith([`${by('release')} > 0`, `!i.endsWith(':1.0') || ${by('other')} > 0`])],
