@@ -37,6 +37,7 @@ import { writePins } from './pins.ts'
 import { matchForMutate } from './plan-pins.ts'
 import { selectMatching } from './policies-to-evaluate.ts'
 import { isLeftOut, listReported } from './reported.ts'
+import { readResolvedTags } from './resolved-tags.ts'
 import { type Sealed, type SealingOptions, sealFindings } from './sealing.ts'
 import { toTagFacts } from './tag-facts.ts'
 import type { Engine, EngineDecision } from './types.ts'
@@ -80,6 +81,7 @@ export function createMutate(instance: InstanceState): Engine['mutate'] {
 /** Writes stored digests back, and asks about their tags while the rest of the phase runs. */
 async function mutate(request: AdmissionRequest, run: EngineRun): Promise<EngineDecision> {
   const incoming = await openEarlierSeal(request, run)
+  run.resolver.noteResolvedTags(() => readResolvedTags(request, incoming, run))
   const sent = createView({ ...request, addedDigests: incoming.added })
   const kept = await keepDigests(sent, run)
   const restored = restoreDigests(kept)

@@ -95,7 +95,7 @@ export async function findDigest(
   const errors: unknown[] = []
   for (const policy of logins.values()) {
     try {
-      return (await resolver.resolve(image, policy, purpose)).descriptor.digest
+      return await resolver.resolve(image, policy, purpose)
     } catch (thrown) {
       errors.push(thrown)
     }

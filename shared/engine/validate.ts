@@ -28,6 +28,7 @@ import {
 import { type Selection, selectImagePolicies } from './policies-to-evaluate.ts'
 import { isLeftOut, listReported } from './reported.ts'
 import { isSignedFor } from './required.ts'
+import { readResolvedTags } from './resolved-tags.ts'
 import type { Engine, EngineDecision } from './types.ts'
 import { needsNoSeal } from './unsealed-workloads.ts'
 import { toDecision, unvalidated } from './verdict.ts'
@@ -50,6 +51,7 @@ export function createValidate(instance: InstanceState): Engine['validate'] {
       const selected = !call.forCommand && mayWarnOfEnding(request, instance) ? [] : undefined
       const run = { call, instance, resolver: instance.createResolver(call, request), selected }
       const seal = await openIncomingSeal(request, call, instance.options)
+      run.resolver.noteResolvedTags(() => readResolvedTags(request, seal, run))
       // A command that has pinned the request itself says so in the request.
       const addedDigests = request.addedDigests ?? listSealedAdded(request, seal)
       const view = createView({ ...request, addedDigests })

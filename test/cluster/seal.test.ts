@@ -89,6 +89,25 @@ describeCluster('the seal', () => {
       await expect.poll(lastValidation).toMatchObject(COVERED)
     })
 
+    test("a later webhook's sidecar gets the digest that the request has for its tag", async () => {
+      const { tag, pinned } = images.signed
+      await later(sidecar(tag))
+      expect(imagesOf(await ns.create(pod(tag)))).toEqual([pinned, pinned])
+      const reinvocation = ns.calls().findLast(({ phase }) => phase === 'mutate')!
+      await expect
+        .poll(() => stage.functions.decisionOf(reinvocation))
+        .toMatchObject({ pinned: 1, calls: { registry: 0 } })
+    })
+
+    test('a Pod that follows a push gets the new build, also with the seal of its predecessor', async () => {
+      const push = () => stage.registry.push(`moving-${onMissing}`, { key: 'team' })
+      const { tag } = await push()
+      const annotations = (await ns.create(pod(tag))).metadata.annotations!
+      await ns.kubectl('delete pod/web')
+      const { pinned } = await push()
+      expect(imagesOf(await ns.create(pod(tag, { annotations })))).toEqual([pinned])
+    })
+
     test('the unsigned sidecar of a later webhook is denied', async () => {
       await later(sidecar(images.unsigned.tag))
       expect(await ns.refuseCreation(pod(images.signed.tag))).toContain(DENIED)

@@ -5,11 +5,12 @@ import { AdmissionError, toAdmissionError } from '../../errors.ts'
 import { pinnedDigest, withoutDigest } from '../../image/pin.ts'
 import { parseReference } from '../../image/reference.ts'
 import type { JsonValue } from '../../json.ts'
+import { once } from '../../lazy.ts'
 import { BREAKER_OPEN_MS } from '../../limits/registry.ts'
 import type { NamespaceState } from '../../policy/request-view.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
 import type { UnresponsiveTarget } from '../../registry/circuit-breaker.ts'
-import type { RegistrySession, ResolvedImage, ResolvePurpose } from '../../registry/types.ts'
+import type { RegistrySession, ResolvePurpose } from '../../registry/types.ts'
 import type { Verifier } from '../../signature/types.ts'
 import type { CallCache } from './call-cache.ts'
 import { valueKey } from './call-parts.ts'
@@ -28,6 +29,7 @@ export class Resolver {
   readonly #options: ResolverOptions
   readonly #verifications: Verifications
   #unresponsiveInSeal: readonly UnresponsiveTarget[] = []
+  #readResolvedTags: (() => Promise<ReadonlyMap<string, string>>) | undefined
   #session: RegistrySession | undefined
   #sessionWithoutRetries: Promise<RegistrySession> | undefined
   readonly #optionalSessions: RegistrySession[] = []
@@ -70,6 +72,11 @@ export class Resolver {
       this.#unresponsiveInSeal = seal.silent
   }
 
+  /** Takes over the tags that earlier calls about the request have resolved. They are read when one is needed. */
+  noteResolvedTags(read: () => Promise<ReadonlyMap<string, string>>): void {
+    this.#readResolvedTags = once(read)
+  }
+
   /** Outside calls made so far, for the log line. */
   get calls(): Readonly<Record<string, number>> {
     return {
@@ -97,14 +104,13 @@ export class Resolver {
     return this.#verifications.cached.has(settled)
   }
 
-  /** Resolves an image once per request, with the policy's credentials. Throws AdmissionError. */
-  async resolve(
-    image: string,
-    policy: CompiledPolicy,
-    purpose?: ResolvePurpose,
-  ): Promise<ResolvedImage> {
+  /** Resolves a tag to its digest once per request, with the policy's credentials. Throws AdmissionError. */
+  async resolve(tag: string, policy: CompiledPolicy, purpose?: ResolvePurpose): Promise<string> {
     const session = await this.#open(policy)
-    return session.resolve(parseReference(image), purpose)
+    // The seal does not say whether a mirror or the origin has answered.
+    const needsOrigin = purpose !== 'write' && this.hasMirrors
+    const resolved = needsOrigin ? undefined : (await this.#readResolvedTags?.())?.get(tag)
+    return resolved ?? (await session.resolve(parseReference(tag), purpose)).descriptor.digest
   }
 
   /**
@@ -198,11 +204,9 @@ export class Resolver {
       const { imageData } = await this.#live()
       if (imageData !== undefined) return imageData(image)
       const { readImageData } = await import('./image-data.ts')
-      return await readImageData(
-        await this.resolve(image, policy),
-        await this.#open(policy),
-        platform?.digest,
-      )
+      const session = await this.#open(policy)
+      const resolved = await session.resolve(parseReference(image))
+      return await readImageData(resolved, session, platform?.digest)
     } catch (thrown) {
       return toAdmissionError(thrown, `reading the data of ${image}`)
     }
@@ -260,8 +264,7 @@ export class Resolver {
     policy,
   }: Question & { kind: 'tag' }): Promise<boolean | AdmissionError> {
     try {
-      const { descriptor } = await this.resolve(withoutDigest(image), policy)
-      return descriptor.digest === pinnedDigest(image)
+      return (await this.resolve(withoutDigest(image), policy)) === pinnedDigest(image)
     } catch (thrown) {
       return toAdmissionError(thrown, `resolving the tag of ${image}`)
     }
