@@ -12,6 +12,7 @@ import { addRange, groupInOrder, isReinvoked } from './mutating.ts'
 import { splitOffNamed } from './named-rules.ts'
 import { configurationName, DEFAULT_BASE_NAME, entryNames, withStaticSuffix } from './names.ts'
 import { findUnselected, splitOffUnlabelled } from './object-selector.ts'
+import { needsPinningWebhook } from './pinning-policies.ts'
 import { preparePolicies } from './prepare.ts'
 import { acceptsMutating, findRejected } from './rejected.ts'
 import { sharePlans } from './shared-plans.ts'
@@ -179,19 +180,12 @@ async function hashUrls(
   return segments
 }
 
-function inMutate(policies: readonly Prepared[], { onMissing }: WebhookOptions): Prepared[] {
-  const sources = policies.map(({ source }) => source).filter(checksImages)
-  const needing = new Set(onMissing === 'deny' ? sources : ivpolsNeedingMutation(sources))
-  return policies.filter(({ source }) => mutates(source) || needing.has(source))
+function inMutate(policies: readonly Prepared[], options: WebhookOptions): Prepared[] {
+  return policies.filter(({ source }) => mutates(source) || needsPinningWebhook(source, options))
 }
 
 function inValidate(policies: readonly Prepared[]): Prepared[] {
   return policies.filter(({ source }) => !mutates(source))
-}
-
-/** The policies that need the mutate phase. As in Kyverno, those with `mutateDigest`. */
-export function ivpolsNeedingMutation(sources: readonly PolicySource[]): PolicySource[] {
-  return sources.filter(({ base }) => base.mutateDigest)
 }
 
 async function buildConfiguration(

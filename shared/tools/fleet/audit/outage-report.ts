@@ -34,7 +34,6 @@ export type BlockReason =
   | 'tag'
   | 'pin-pods'
   | 'foreign-tag'
-  | 'exempt-tag'
   | 'too-large'
   | 'rejected'
   | 'time-limit'
@@ -63,8 +62,7 @@ export type BlockReason =
   | 'missing-tag'
   | 'moved-tags'
 
-export type RiskReason =
-  'exception-ends' | 'exception-names-tag' | 'injected-image' | 'stored-mutation'
+export type RiskReason = 'exception-ends' | 'injected-image' | 'stored-mutation'
 
 export interface WorkloadGroup<Reason = string> {
   reason: Reason

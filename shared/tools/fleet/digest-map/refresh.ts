@@ -97,7 +97,6 @@ export class MapRefresh {
       results: hasChanged ? { ...results, isComplete: false } : results,
       entries,
       hashes: isConfirmed ? listHashes(files) : undefined,
-      findCondition: isInForce ? round.findCondition : undefined,
     })
   }
 

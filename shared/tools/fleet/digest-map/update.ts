@@ -3,7 +3,6 @@ import { isFallback, type MappedTag } from '../../webhook/digest-map/format.ts'
 import { listEntryReferences } from '../verified-list/entry-pod.ts'
 import { type Entry, getEntryKey } from '../verified-list/role.ts'
 import type { EntryResults } from '../verified-list/verdicts.ts'
-import type { ConditionFinder } from './conditions.ts'
 import { addFallbacks } from './fallbacks.ts'
 import { fitOwners, type MapContents } from './fit.ts'
 import type { OwnerChoices, PinnedPod } from './types.ts'
@@ -16,8 +15,6 @@ export interface MapUpdate {
   entries: readonly Entry[]
   /** The hashes that the project's files need. If this is undefined, nothing is added. */
   hashes: readonly string[] | undefined
-  /** Undefined if the cluster may not have the policies of the project's files. */
-  findCondition: ConditionFinder | undefined
 }
 
 export function getOwnerId({ namespace, owner }: Pick<MappedTag, 'namespace' | 'owner'>): string {
@@ -25,14 +22,13 @@ export function getOwnerId({ namespace, owner }: Pick<MappedTag, 'namespace' | '
 }
 
 export function updateMap(stored: MapContents, update: MapUpdate): MapContents {
-  const { results, hashes, findCondition } = update
-  const mayMap = (tag: MappedTag) => findCondition?.(tag) === undefined
+  const { results, hashes } = update
   const { choices = [] } = results
   // Workloads can share a key: Jobs whose names end in a date look like those of one CronJob.
   const seen = grouped(choices, getOwnerId)
   const list = readList(update)
   const before = grouped(
-    stored.tags.filter((tag) => !isFallback(tag) && mayMap(tag)),
+    stored.tags.filter((tag) => !isFallback(tag)),
     getOwnerId,
   )
   const keep = (id: string) => keepListed(before.get(id) ?? [], seen.get(id) ?? [], list)
@@ -50,7 +46,7 @@ export function updateMap(stored: MapContents, update: MapUpdate): MapContents {
     .map(([id]) => keep(id))
   const chosen = [...seen].map(([id, same]) => {
     const kept = same.every(({ isSettled }) => isSettled) ? [] : keep(id)
-    const tags = [...same.flatMap((owner) => choose(owner, list, { hashes, mayMap })), ...kept]
+    const tags = [...same.flatMap((owner) => choose(owner, list, hashes)), ...kept]
     return groupsOf(tags, ({ tag }) => tag).map(([first]) => first)
   })
   const owners = [...unseen, ...chosen]
@@ -84,11 +80,7 @@ function readList({ entries, results }: MapUpdate) {
  * Takes the digests under which most of the owner's Pods are listed. New digests must have passed in
  * this refresh. The stored ones come before today's, so that an outage changes nothing.
  */
-function choose(
-  owner: OwnerChoices,
-  list: List,
-  { hashes, mayMap }: { hashes: readonly string[]; mayMap: (tag: MappedTag) => boolean },
-): MappedTag[] {
+function choose(owner: OwnerChoices, list: List, hashes: readonly string[]): MappedTag[] {
   const toTags = (digests: Iterable<[string, string]>) =>
     [...digests].map(([tag, digest]) => ({
       namespace: owner.namespace,
@@ -101,7 +93,6 @@ function choose(
       list.keys.has(getEntryKey(need)) &&
       (!isNew || list.verdicts.get(getEntryKey(need)) === 'pass')
     const listed = pods
-      .filter(({ digests }) => toTags(digests).every(mayMap))
       .map((pod) => ({ ...pod, needs: pod.needs.filter(({ hash }) => hashes.includes(hash)) }))
       .filter(({ needs }) => needs.every((need) => !need.isRequired || isMet(need)))
     return { listed, score: listed.flatMap(({ needs }) => needs.filter(isMet)).length }

@@ -1,7 +1,6 @@
 import { toAdmissionError } from '../../../errors.ts'
 import type { MappedTag } from '../../webhook/digest-map/format.ts'
 import { CURRENT_NAME } from '../../webhook/verified-list/names.ts'
-import { type ConditionFinder, createConditionFinder } from '../digest-map/conditions.ts'
 import type { MapUpdate } from '../digest-map/update.ts'
 import { carryPastSigners } from './added-signers.ts'
 import { type Confirmation, type ConfirmOptions, confirmFiles, describeRunning } from './confirm.ts'
@@ -63,7 +62,6 @@ export interface Round {
   functions: Confirmation
   /** Whether the functions still run the policies of a hash. */
   isDeployedHash: (hash: string) => boolean
-  findCondition: ConditionFinder
   entries: Entry[]
   leftOut: Entry[]
   neededUntil: number | undefined
@@ -105,8 +103,7 @@ export async function verifyRound(
     carried.filter(({ hash }) => known.includes(hash)),
     true,
   )
-  const findCondition = await createConditionFinder(files.lists, clock.now)
-  const mapped = run.map.foresee({ ...renewed, hashes: listHashes(files), findCondition })
+  const mapped = run.map.foresee({ ...renewed, hashes: listHashes(files) })
   const count =
     run.mode === 'dry-run' ? undefined : await countWorkloads(run, { ...renewed, mapped }, warn)
   // The functions are asked last, because a deployment may replace them while images are verified.
@@ -133,7 +130,7 @@ export async function verifyRound(
   const served = new Set(updated.entries.map(({ hash }) => hash))
   const lacksOwnHash = served.size > 0 && listHashes(files).some((hash) => !served.has(hash))
   const unsynced = await findUnsynced(run, files, { ...updated, stored, functions })
-  const inputs = { files, stored, functions, isDeployedHash, findCondition }
+  const inputs = { files, stored, functions, isDeployedHash }
   return { ...updated, ...inputs, unsynced, forecast, lacksOwnHash }
 }
 

@@ -1,13 +1,13 @@
 import { MAX_REFERENCE_CHARS } from '../../../limits/review.ts'
-import type { ResourceRule } from '../../../policy/types.ts'
+import type { CompiledPolicy, ResourceRule } from '../../../policy/types.ts'
 import { FIELDS_TIME, MAY_DIFFER, NOT_LISTED } from '../../apiserver/verified-list.ts'
 import { enclose } from '../condition-forms.ts'
 import { DIGEST_MAP } from '../digest-map/format.ts'
 import { HAS_CONTROLLER } from '../owned.ts'
 import { matchesResource } from '../rules.ts'
 import type { WebhookCondition, WebhookOptions, WebhookPhase } from '../types.ts'
-import { formatFilter, formatHasExemptTag } from './filter/apply.ts'
-import type { FilterTerm, ImageFilter } from './filter/types.ts'
+import { formatFilter } from './filter/apply.ts'
+import type { ImageFilter } from './filter/types.ts'
 import {
   GRANT_REASON,
   HOUR_CHARS,
@@ -33,14 +33,14 @@ export interface ListTerms {
   fallible: readonly WebhookCondition[]
   /** The functions would admit every update that only removes finalizers. */
   skipsFinalizers: boolean
-  /** Present if the filter leaves out tags that a webhook pins. */
+  /** Present if a webhook may pin a tag of a listed Pod. */
   exemptTags?: ExemptTags
 }
 
 /** How the exempt tags of a listed Pod get their digests. */
 export interface ExemptTags {
-  /** The terms of the filter that match those tags. */
-  terms: readonly FilterTerm[]
+  /** The policies that may pin them. */
+  policies: readonly CompiledPolicy[]
   /** The timeout of the webhook's twin. Without a twin, the Pod goes to the webhook itself. */
   twinSeconds: number | undefined
   /** False if such a Pod needs the functions during an outage. */
@@ -80,7 +80,8 @@ const CONTAINERS = 'object.spec.containers'
 const INIT_CONTAINERS = 'object.spec.?initContainers.orValue([])'
 const VOLUMES = 'object.spec.?volumes.orValue([])'
 
-const IMAGES = [
+/** CEL for the images of a Pod's containers, init containers and volumes, as three lists. */
+export const IMAGES = [
   ...[CONTAINERS, INIT_CONTAINERS].map((list) => `${list}.map(c, c.?image.orValue(''))`),
   `${VOLUMES}.filter(v, has(v.image)).map(v, v.image.?reference.orValue(''))`,
 ].join(', ')
@@ -111,13 +112,15 @@ export function askList(hash: string, name: string, verb: string): string {
 
 const IS_SMALL = `size(${CONTAINERS}) + size(${INIT_CONTAINERS}) + size(${VOLUMES}) <= ${MAX_LISTED_ITEMS}`
 
+const HAS_TAG = "images.exists(l, l.exists(i, !i.contains('@')))"
+
 function isListed({ hash, filter, exemptTags }: ListTerms, phase: WebhookPhase): string {
   const isMutate = phase === 'mutate'
-  // No entry names a covered tag, so a Pod is not skipped while its name has one.
-  const pinnedOnly = isMutate && exemptTags?.twinSeconds === undefined ? exemptTags?.terms : []
+  const takesTags = isMutate && exemptTags !== undefined && exemptTags.twinSeconds === undefined
   // This CEL must give the same name as `formatEntryName`.
-  const name = `request.namespace + ' ' + ${formatFilter(filter, pinnedOnly)}.map(l, string(size(l)) + '=' + l.join(',')).join(' ')`
+  const name = `request.namespace + ' ' + ${formatFilter(filter)}.map(l, string(size(l)) + '=' + l.join(',')).join(' ')`
   const hasEntry = all([
+    ...(takesTags ? [`!${HAS_TAG}`] : []),
     `images.all(l, l.all(i, size(i) <= ${MAX_REFERENCE_CHARS}))`,
     askList(hash, name, isMutate ? VERBS.pinned : VERBS.hour),
   ])
@@ -127,11 +130,13 @@ function isListed({ hash, filter, exemptTags }: ListTerms, phase: WebhookPhase):
   return all([IS_SMALL, `[[${IMAGES}]].all(images, ${inTime})`])
 }
 
-/** CEL that is true if a new Pod could be listed, and has a tag that one of these terms matches. */
-export function hasExemptTag(filter: ImageFilter, { terms }: ExemptTags): string {
-  const inImages = `[[${IMAGES}]].all(images, ${formatHasExemptTag(filter, terms)})`
-  return all([HAS_FEW_OWNERS, HAS_CONTROLLER, IS_SMALL, inImages])
-}
+/** CEL that is true if a new Pod could be listed, and has an image without a digest. */
+export const IS_OWNED_WITH_TAG = all([
+  HAS_FEW_OWNERS,
+  HAS_CONTROLLER,
+  IS_SMALL,
+  `[[${IMAGES}]].all(images, ${HAS_TAG})`,
+])
 
 /**
  * The match condition that skips the creation of a controller's Pod that is on the verified list.

@@ -134,6 +134,6 @@ export const IS_REVIEWED: Cause = {
 export const HAS_NO_TWIN: Cause = {
   reason: 'exempt-tags',
   message:
-    'pins exempt tags, and the timeouts of the webhooks that fail open leave no time to try that for a listed Pod, so only Pods without such a tag come back',
+    'resolves exempt tags, and the timeouts of the webhooks that fail open leave no time to try that for a listed Pod, so only Pods with a digest for each image come back',
   fix: 'lower clusters[].timeouts and the timeouts of the policies that fail open, or let more image policies share a webhook',
 }

@@ -1,14 +1,13 @@
 import { deniesBareTags } from '../../../policy/bare-tags.ts'
-import { policyId } from '../../../policy/types.ts'
 import { groupIntoEntries, type Prepared } from '../entries.ts'
 import { groupInOrder } from '../mutating.ts'
 import { checksImages, mutates } from '../sources.ts'
 import { getTimeout, type Shortened } from '../timeout.ts'
 import type { WebhookOptions } from '../types.ts'
 import { matchesWorkload, PODS } from '../workloads.ts'
+import { listPinningExemptTags } from './exempt-tags.ts'
 import { findList, type PlannedList } from './lists.ts'
 import { HAS_NO_TWIN, type Obstacle } from './obstacles.ts'
-import { listPinnedTerms } from './pinned-terms.ts'
 import { failsOpen, fitTimeout, maySharePod, shortenTrials } from './twin-time.ts'
 
 interface Plan {
@@ -43,11 +42,14 @@ export async function planTwins(
     const list = findList(plan.lists, entry.sources)
     // In audit mode, mutate pins nothing.
     if (list === undefined || options.replacements?.isAuditMode) return []
-    const terms = listPinnedTerms(list, entry, policies)
+    const ofExempt = listPinningExemptTags(list, entry, policies)
+    // A policy that pins only for an exception denies the tag without that digest.
     const mayMap =
       options.replacements?.hasDigestMap === true &&
-      entry.sources.every(({ base }) => deniesBareTags(base))
-    return terms.length > 0 || mayMap ? [{ entry, list, terms, mayMap }] : []
+      entry.sources.every(
+        ({ base }) => deniesBareTags(base) || (!base.mutateDigest && options.onMissing !== 'deny'),
+      )
+    return ofExempt.length > 0 || mayMap ? [{ entry, list, ofExempt, mayMap }] : []
   })
   const validating = await groupIntoEntries(policies.filter(({ source }) => !mutates(source)))
   const open = {
@@ -63,36 +65,35 @@ export async function planTwins(
   const shortened = shortenTrials({ mapped, twinned, ofPods }, { open, options })
   const waits = { open, options, shortened }
   // The twins of the digest map must not take the time that those of exempt tags need.
-  const crowded = listClosed(candidates.filter(({ terms }) => terms.length > 0)).filter(
+  const crowded = listClosed(candidates.filter(({ ofExempt }) => ofExempt.length > 0)).filter(
     (entry) => fitTimeout(entry, twinned, waits) === undefined,
   )
   const wanted = candidates.filter(
-    ({ entry, terms }) => terms.length > 0 || !crowded.some((other) => maySharePod(other, entry)),
+    ({ entry, ofExempt }) =>
+      ofExempt.length > 0 || !crowded.some((other) => maySharePod(other, entry)),
   )
   const closed = listClosed(wanted)
-  const planned = wanted.map(({ entry, list, terms, mayMap }) => {
+  const planned = wanted.map(({ entry, list, ofExempt, mayMap }) => {
     const isOpen = failsOpen(entry)
     const twinSeconds = isOpen
       ? getTimeout(entry, 'mutate', options)
       : fitTimeout(entry, closed, waits)
     const exemptTags = {
-      terms,
+      policies: ofExempt,
       twinSeconds: isOpen ? undefined : twinSeconds,
       failsOpen: twinSeconds !== undefined,
     }
     const policies = entry.sources.map(({ base }) => base)
     const changes = {
-      ...(terms.length > 0 && { exemptTags }),
+      ...(ofExempt.length > 0 && { exemptTags }),
       ...(mayMap && twinSeconds !== undefined && { digestMap: { policies, twinSeconds } }),
     }
     return { entry, list, exemptTags, changes }
   })
   const blocking = planned
     .filter(({ exemptTags }) => !exemptTags.failsOpen)
-    .flatMap(({ entry: { sources, selectors }, exemptTags: { terms } }) =>
-      sources
-        .filter(({ base }) => terms.some(({ policy }) => policy === policyId(base)))
-        .map(({ base }) => ({ ...HAS_NO_TWIN, policy: base, selectors })),
+    .flatMap(({ entry: { selectors }, exemptTags }) =>
+      exemptTags.policies.map((policy) => ({ ...HAS_NO_TWIN, policy, selectors })),
     )
     .filter(({ policy }) => plan.obstacles.every((each) => each.policy !== policy))
   return {

@@ -2,11 +2,11 @@ import { FOR_TWIN, hasNotMarked, NOT_MARKED } from '../../apiserver/verified-lis
 import { IS_MARKED } from '../digest-map/conditions.ts'
 import { twinName } from '../names.ts'
 import type { Webhook } from '../types.ts'
-import { findNotListed, hasExemptTag, NOT_LISTED } from './conditions.ts'
+import { findNotListed, IS_OWNED_WITH_TAG, NOT_LISTED } from './conditions.ts'
 import type { PlannedList } from './lists.ts'
 
-// A listed Pod skips the webhook that pins, but other policies have to see its exempt tags with
-// their digests. So a twin of that webhook pins them, and fails open. Its failure admits nothing:
+// A listed Pod skips the webhook that pins, but a block or default deny may need the digest of an
+// exempt tag. So a twin of that webhook gets the Pod, and fails open. Its failure admits nothing:
 // whatever the twin leaves undone is either exempt, or keeps the Pod from being skipped in validate.
 //
 // The twin also takes every Pod that the digest map has marked, in place of the webhook itself. If
@@ -14,7 +14,7 @@ import type { PlannedList } from './lists.ts'
 //
 // The twin comes after all webhooks that pin, and does not look up the verified list. Two lookups
 // could disagree while a refresh writes, and a Pod would then skip both webhooks. A Pod that is not
-// listed has its digests by then, so it costs no further call.
+// listed has its digests by then, so only a tag that stays as written costs it a further call.
 
 /** Returns the twin of a webhook that pins, if it has one. `list` is the one that the webhook looks up. */
 export async function buildTwins(
@@ -24,14 +24,14 @@ export async function buildTwins(
 ): Promise<Webhook[]> {
   if (list === undefined || !findNotListed(webhook)) return []
   const { matchConditions = [] } = webhook
-  const { filter, exemptTags } = list
+  const { exemptTags } = list
   const mapped = hasNotMarked(webhook) && list.digestMap
   const timeoutSeconds = mapped ? mapped.twinSeconds : exemptTags?.twinSeconds
   if (timeoutSeconds === undefined) return []
   // Any one of these sends a Pod to the twin.
   const reasons = [
     ...(mapped ? [IS_MARKED] : []),
-    ...(exemptTags?.twinSeconds === undefined ? [] : [hasExemptTag(filter, exemptTags)]),
+    ...(exemptTags?.twinSeconds === undefined ? [] : [IS_OWNED_WITH_TAG]),
   ]
   const twin: Webhook = {
     ...webhook,

@@ -1,6 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { generateWebhooks, ivpolsNeedingMutation } from '#shared/tools/webhook/generate.ts'
-import { groupPolicySources } from '#shared/tools/webhook/sources.ts'
+import { generateWebhooks } from '#shared/tools/webhook/generate.ts'
 import type { Webhook } from '#shared/tools/webhook/types.ts'
 import { constraint, generated, OPTIONS, widgets } from './generate-setup.ts'
 import { compiled, POD_RULE } from './policies.ts'
@@ -253,9 +252,6 @@ describe('generateWebhooks', () => {
       { name: 'a' },
       { name: 'b', spec: { validationConfigurations: { mutateDigest: false } } },
     )
-    expect(
-      ivpolsNeedingMutation(groupPolicySources(policies).sources).map(({ key }) => key),
-    ).toEqual(['a'])
     const { mutating, validating } = await generateWebhooks(policies, OPTIONS)
     expect(mutating.webhooks[0]?.clientConfig.url).toMatch(/\/ivpol\/mutate\/a$/)
     expect(validating.webhooks[0]?.clientConfig.url).toMatch(/\/ivpol\/validate\/a\/b$/)

@@ -6,7 +6,6 @@ import { CONCURRENT_PODS } from '../../audit/evaluate-pod.ts'
 import type { Listing, ListingPorts } from '../../audit/listing.ts'
 import type { OutageForecast, WorkloadGroup } from '../../audit/outage-report.ts'
 import { listWorkloadsOnce } from '../../audit/replaced.ts'
-import { createConditionFinder } from '../../digest-map/conditions.ts'
 import { updateMap } from '../../digest-map/update.ts'
 import type { DeployedCluster } from '../../inspect/wanted.ts'
 import { createEntryVerifier } from '../entries.ts'
@@ -67,8 +66,7 @@ export async function foreseeRefresh(
   const hashes = listHashes(planned)
   const validity = getValidity(run.clock)
   const entries = known ?? updateEntries([], { results, hashes, validity }).entries
-  const findCondition = await createConditionFinder(planned.lists, run.clock.now)
-  const update = { results, entries, hashes, findCondition }
+  const update = { results, entries, hashes }
   return { entries, mapped: updateMap({ tags: [], leftOut: 0 }, update).tags }
 }
 

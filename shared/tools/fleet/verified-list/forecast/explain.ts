@@ -8,7 +8,6 @@ import { DIGEST_MAP_MINOR } from '../../../webhook/digest-map/format.ts'
 import type { Obstacle } from '../../../webhook/verified-list/obstacles.ts'
 import { parseMinor } from '../../../webhook/version.ts'
 import { type Listing, type ListingPorts, toRunPorts } from '../../audit/listing.ts'
-import { createConditionFinder } from '../../digest-map/conditions.ts'
 import type { DeployedCluster } from '../../inspect/wanted.ts'
 import type { ExpectedPod } from '../expected-pod.ts'
 import { getValidity, type ListClock } from '../role.ts'
@@ -52,7 +51,6 @@ export async function createExplainer(
     lists: predictor.lists,
     defaultDeny: predictor.policies.find((each) => isDefaultDeny(each) && denies(each)),
     findPresence: createPresenceFinder(predictor.applied),
-    findCondition: await createConditionFinder(predictor.lists, clock.now),
     findTagExceptions: createTagExceptionFinder(predictor.policies, cluster.exceptions, clock.now),
     mayAddMap: isNewEnough && !cluster.replacements?.tags,
     now: clock.now,
@@ -63,7 +61,7 @@ export async function createExplainer(
       createImageExplainer(list, shared, toRunPorts(listing, ports)),
     ),
     ...groupsOf(predictor.passing, ({ hash }) => hash).map((same) =>
-      createPassingExplainer(same, predictor.lists, shared),
+      createPassingExplainer(same, shared),
     ),
   ])
   const run = { ...predictor, ...shared, explainers }

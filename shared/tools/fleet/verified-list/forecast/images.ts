@@ -4,7 +4,7 @@ import type { JsonObject } from '../../../../json.ts'
 import { namesSigner, verifiesAnything } from '../../../../policy/analysis/signers.ts'
 import { deniesBareTags } from '../../../../policy/bare-tags.ts'
 import { isDefaultDeny } from '../../../../policy/default-deny.ts'
-import { type CompiledPolicy, policyId, policyKey } from '../../../../policy/types.ts'
+import { type CompiledPolicy, policyKey } from '../../../../policy/types.ts'
 import { getImage, listImageItems, listImages } from '../../../pod-images.ts'
 import { listNames, toListedName } from '../../../webhook/verified-list/filter/apply.ts'
 import { explainKept } from '../../../webhook/verified-list/filter/explain.ts'
@@ -36,7 +36,6 @@ import {
   type ExplainRun,
   type ListExplainer,
   listExemptTags,
-  pinTags,
 } from './shared.ts'
 import { createSignerFinder, explainUncounted, type SignerFinder } from './signers.ts'
 
@@ -81,13 +80,14 @@ async function explain(each: ImageExplainRun, call: Call): Promise<Block[]> {
 }
 
 /** Without a twin, exempt tags send a Pod to a webhook that fails closed. */
-function explainMissingTwin({ list, pod, now }: ImageExplainRun): Block[] {
-  const { exemptTags, policies } = list
-  const detail = listExemptTags(list, pod.object, now).join(', ')
+function explainMissingTwin({ list, pod }: ImageExplainRun): Block[] {
+  const { exemptTags } = list
+  const detail = listExemptTags(list, pod.object).join(', ')
   if (exemptTags === undefined || exemptTags.failsOpen || detail === '') return []
-  return policies
-    .filter((policy) => exemptTags.terms.some((term) => term.policy === policyId(policy)))
-    .map((policy) => ({ ...fromObstacle({ ...HAS_NO_TWIN, policy }), detail }))
+  return exemptTags.policies.map((policy) => ({
+    ...fromObstacle({ ...HAS_NO_TWIN, policy }),
+    detail,
+  }))
 }
 
 function getName(object: JsonObject, { list, workload, now }: ImageExplainRun): string | undefined {
@@ -247,7 +247,7 @@ async function adviseOnDigest(
 ): Promise<Block> {
   const { cluster, list, pod, workload } = each
   if (pod.foreign.some(({ image }) => withoutDigest(image) === tag)) {
-    const isMutated = listExemptTags(list, pod.object, each.now).length > 0
+    const isMutated = listExemptTags(list, pod.object).length > 0
     return toBlock('foreign-tag', cluster.name, { policy, detail: tag, isMutated })
   }
   const isPinning = list.policies.some((one) => policyKey(one) === policy && one.mutateDigest)
@@ -272,11 +272,7 @@ async function findRisks(each: ImageExplainRun): Promise<Risk[]> {
   const sidecars = listImageItems(pod.object).filter((item) =>
     pod.injected?.includes(String(item.name)),
   )
-  const namedTags = listExemptTags(list, pod.object, now).filter(
-    (tag) => getName(pinTags(pod.object, [tag]), each) !== name,
-  )
   return [
-    ...namedTags.map((tag) => toRisk('exception-names-tag', cluster.name, tag)),
     ...(isEnding || verdicts.some(isRejection)
       ? [describeEnding(findExceptions(pod.object, each.user), each)]
       : []),

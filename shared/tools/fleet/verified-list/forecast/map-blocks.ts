@@ -1,11 +1,7 @@
 import { stringAt } from '../../../../json/fields.ts'
-import { STAND_IN_DIGEST } from '../../../../policy/digest-reads.ts'
-import { policyKey } from '../../../../policy/types.ts'
 import { hasNotMarked } from '../../../apiserver/verified-list.ts'
 import { listOwnerKeys } from '../../../webhook/digest-map/format.ts'
-import type { ChangedCondition } from '../../digest-map/conditions.ts'
 import { isGone } from '../../digest-map/resolve.ts'
-import { DEPLOY_AND_SYNC } from './advice.ts'
 import type { Applied } from './applied.ts'
 import { type Attempt, listBareTags } from './attempts.ts'
 import { type Block, toBlock } from './reasons.ts'
@@ -16,7 +12,7 @@ import type { ExplainRun } from './shared.ts'
 export function explainMap(
   attempt: Attempt,
   call: Call,
-  { applied: { map }, cluster: { name }, findCondition }: ExplainRun & { applied: Applied },
+  { applied: { map }, cluster: { name } }: ExplainRun & { applied: Applied },
 ): Block[] | undefined {
   const lacking = listBareTags(attempt, attempt.pod.object)
   const own = listBareTags(attempt, call.object).filter(({ policies }) =>
@@ -40,24 +36,11 @@ export function explainMap(
   const namespace = stringAt(pod.object, 'metadata', 'namespace')
   const owners = listOwnerKeys(pod.object)
   const bare = own.filter((each) => lacking.includes(each))
-  return bare.map(({ tag, current }) => {
-    const digest = current && 'digest' in current ? current.digest : STAND_IN_DIGEST
-    const changed = findCondition({ namespace, tag, digest })
-    if (changed) return fromCondition(changed, tag)
+  return bare.map(({ tag }) => {
     const isInMap = map.tags.some(
       (each) => each.tag === tag && each.namespace === namespace && owners.includes(each.owner),
     )
     const reason = isInMap ? 'map-skipped' : map.leftOut > 0 ? 'map-full' : 'not-mapped'
     return toBlock(reason, name, { detail: tag })
   })
-}
-
-function fromCondition({ policy, description }: ChangedCondition, detail: string): Block {
-  return {
-    reason: 'map-policy',
-    policy: policyKey(policy),
-    message: `the Pod names a tag, and the digest map cannot have it, because a digest behind the tag may change the result of ${description}`,
-    fix: `let that expression test each image without its digest, as in object.spec.containers.exists(c, c.image.split('@')[0].endsWith(':1.0')), ${DEPLOY_AND_SYNC}`,
-    detail,
-  }
 }

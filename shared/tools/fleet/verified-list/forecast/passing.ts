@@ -2,7 +2,6 @@ import { readMark } from '../../../../admission/digest-mark.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { policyKey } from '../../../../policy/types.ts'
 import type { NonEmpty } from '../../../grouped.ts'
-import type { ImageList } from '../../../webhook/verified-list/lists.ts'
 import { CURRENT_NAME } from '../../../webhook/verified-list/names.ts'
 import {
   createPassingTest,
@@ -20,14 +19,11 @@ import {
   describeEnding,
   type ExplainRun,
   type ListExplainer,
-  listExemptTags,
-  pinTags,
 } from './shared.ts'
 
-/** `lists` have the same hash. `ofImages` are the cluster's other lists. */
+/** `lists` have the same hash. */
 export async function createPassingExplainer(
   lists: NonEmpty<PassingList>,
-  ofImages: readonly ImageList[],
   run: ExplainRun,
 ): Promise<ListExplainer> {
   const { cluster, findPresence, now, until } = run
@@ -49,7 +45,6 @@ export async function createPassingExplainer(
       const presence = findPresence(lists[0], CURRENT_NAME, call)
       return presence ? [toBlock(presence, cluster.name)] : []
     }
-    const tags = [...new Set(ofImages.flatMap((list) => listExemptTags(list, object, now)))]
     const passes = (other: JsonObject, { policy }: Block) =>
       test(other, user, now).every(
         (each) => !('policy' in each) || policyKey(each.policy) !== policy,
@@ -57,12 +52,9 @@ export async function createPassingExplainer(
     return faults.map((fault) => {
       const block = explainFault(fault, pod, cluster.name)
       const { reason, policy } = block
-      if (reason !== 'violation') return block
-      if (readMark(object) && passes(withMark(object, undefined), block))
-        return toBlock('map-mark', cluster.name, { policy })
-      return tags.length > 0 && passes(pinTags(object, tags), block)
-        ? toBlock('exempt-tag', cluster.name, { policy, detail: tags.join(', ') })
-        : block
+      const isForMark =
+        reason === 'violation' && readMark(object) && passes(withMark(object, undefined), block)
+      return isForMark ? toBlock('map-mark', cluster.name, { policy }) : block
     })
   }
 

@@ -71,10 +71,6 @@ const TEXTS: Record<
       ? "configure that webhook or operator with the image's digest and no tag, as IMAGE@sha256:…, and restart the Pods. The audit can then see that the Pod arrives with the digest"
       : "configure that webhook or operator with the image's digest, and restart the Pods. After the next refresh, restart one Pod again, so that the audit can see that the Pod arrives with the digest",
   ],
-  'exempt-tag': ({ policy }) => [
-    `the Pod passes policy ${policy} only with the digest of an exempt tag, which is not pinned during an outage`,
-    `add IMAGE@sha256:… to the spec.images of the exception unless it matches that already, deploy and sync. Then write the same into the workload's manifest or the injector's settings`,
-  ],
   'too-large': ({ maxItems }) => [
     maxItems === undefined
       ? `the Pod has more than ${MAX_LISTED_ITEMS} containers and volumes, or an invalid image reference`
@@ -179,10 +175,6 @@ const RISKS: Record<RiskReason, Texts> = {
   'exception-ends': () => [
     'it depends on an exception that expires within replacements.validHours',
     `make the workload pass without the exception, or extend the exception's expiresAt, ${DEPLOY_AND_SYNC}`,
-  ],
-  'exception-names-tag': () => [
-    'its exception names a tag, so once that tag is pinned, the functions verify all images of the Pod, which fails while a key service or another registry is down',
-    `write the patterns 'REPOSITORY:*' and 'REPOSITORY@*', which exempt every image of that repository, ${DEPLOY_AND_SYNC}`,
   ],
   'stored-mutation': () => [
     'its running Pod may pass the ValidatingPolicies only because of a MutatingPolicy, which does not run during an outage',

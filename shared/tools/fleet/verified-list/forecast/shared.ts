@@ -1,16 +1,13 @@
 import type { UserInfo } from '../../../../admission/types.ts'
 import type { ClusterConfig } from '../../../../deployment/config.ts'
-import { stringAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { loadRuntime, preparePolicy } from '../../../../policy/prepare.ts'
 import { createView } from '../../../../policy/request-view.ts'
 import type { CompiledException, CompiledPolicy } from '../../../../policy/types.ts'
-import { listImages, mapImages } from '../../../pod-images.ts'
-import { isExemptTag } from '../../../webhook/verified-list/filter/apply.ts'
+import { listImages } from '../../../pod-images.ts'
 import type { ImageList, VerifiedList } from '../../../webhook/verified-list/lists.ts'
 import { findAskedHash } from '../../../webhook/verified-list/read.ts'
 import { JOBS, PODS, readObject } from '../../audit/objects/stored.ts'
-import type { ConditionFinder } from '../../digest-map/conditions.ts'
 import { listVerifiedListConditions } from '../conditions.ts'
 import type { ExpectedPod } from '../expected-pod.ts'
 import { isHashCompatible } from '../hashes.ts'
@@ -28,7 +25,6 @@ export interface ExplainRun {
   /** The cluster's default-deny policy, if it has one that denies. */
   defaultDeny: CompiledPolicy | undefined
   findPresence: ReturnType<typeof createPresenceFinder>
-  findCondition: ConditionFinder
   /** Names the exceptions that exempt a tag of the Pod only as long as it does not move. */
   findTagExceptions(tag: string, creation: Creation): Promise<string[]>
   /** The cluster has no digest map, and is new enough for one. */
@@ -119,22 +115,7 @@ export function describeEnding(
   return toRisk('exception-ends', cluster.name, [...new Set(ending)].join(', '))
 }
 
-/** The tags of this Pod that the list's webhook would pin, but that stay bare during an outage. */
-export function listExemptTags(
-  { filter, exemptTags }: ImageList,
-  pod: JsonObject,
-  time: number,
-): string[] {
-  if (exemptTags === undefined) return []
-  const namespace = stringAt(pod, 'metadata', 'namespace')
-  return [...new Set(listImages(pod))].filter((image) =>
-    isExemptTag(filter, exemptTags.terms, { namespace, image, time }),
-  )
-}
-
-const ANY_DIGEST = `sha256:${'0'.repeat(64)}`
-
-/** Gives these tags a digest, as mutate does. */
-export function pinTags(pod: JsonObject, tags: readonly string[]): JsonObject {
-  return mapImages(pod, (image) => (tags.includes(image) ? `${image}@${ANY_DIGEST}` : image))
+/** The tags for which the list's mutating webhook, or its twin, gets this Pod even if it is listed. */
+export function listExemptTags({ exemptTags }: ImageList, pod: JsonObject): string[] {
+  return exemptTags ? [...new Set(listImages(pod))].filter((image) => !image.includes('@')) : []
 }

@@ -16,7 +16,6 @@ import {
   USUAL_NAME,
   WITHOUT_REGISTRY,
 } from './patterns.ts'
-import { leavesTags } from './plan.ts'
 import type { FilterTerm, ImageFilter } from './types.ts'
 
 // A filter leaves the images that need no signature out of an entry's name. The API server applies
@@ -135,23 +134,14 @@ const FULL_NAME = `!i.contains('/') ? '${HUB_PREFIXES.library}' + i : ${matches(
 
 /**
  * Returns CEL that removes the filtered images from each list in the variable `images`. If a term
- * expires, the CEL also reads the variable `created`, which is the time as RFC 3339 in UTC. The
- * terms in `pinnedOnly` remove no image that lacks a digest.
+ * expires, the CEL also reads the variable `created`, which is the time as RFC 3339 in UTC.
  */
-export function formatFilter(
-  { policies, terms }: ImageFilter,
-  pinnedOnly: readonly FilterTerm[] = [],
-): string {
+export function formatFilter({ policies, terms }: ImageFilter): string {
   const ofPolicies = policies.map((policy) => terms.filter((term) => term.policy === policy))
   if (ofPolicies.some((own) => own.length === 0)) return 'images'
-  const formatPolicy = (own: readonly FilterTerm[]) => {
-    const [strict, others] = splitTerms(own, pinnedOnly)
-    const ofStrict = strict.length > 0 && `${IF_PINNED}(${formatTerms(strict)})`
-    return `(${[formatTerms(others), ofStrict].filter(Boolean).join(' || ')})`
-  }
   const isSpared = [
     `size(n) <= ${MAX_USUAL_CHARS}`,
-    ...new Set(ofPolicies.map(formatPolicy)),
+    ...new Set(ofPolicies.map((own) => `(${formatTerms(own)})`)),
     matches('n', USUAL_NAME),
     `!${matches('n', UNUSUAL_NAME)}`,
   ].join(' && ')
@@ -159,53 +149,6 @@ export function formatFilter(
 }
 
 const HAS_MANY = `size(images[0]) + size(images[1]) + size(images[2]) > ${MAX_FILTERED_IMAGES}`
-
-const IF_PINNED = "n.contains('@') && "
-
-function splitTerms(terms: readonly FilterTerm[], some: readonly FilterTerm[]) {
-  const chosen = new Set(some)
-  return [
-    terms.filter((term) => chosen.has(term)),
-    terms.filter((term) => !chosen.has(term)),
-  ] as const
-}
-
-/**
- * True for a tag that one of the `exempting` terms matches, unless its policy does not apply to the
- * tag at all.
- */
-export function isExemptTag(
-  { terms }: ImageFilter,
-  exempting: readonly FilterTerm[],
-  created: CreatedImage,
-): boolean {
-  if (created.image.includes('@')) return false
-  const matching = terms.filter((term) => excludesImage(term, created))
-  const [exempt, others] = splitTerms(matching, exempting)
-  return exempt.some((term) => others.every(({ policy }) => policy !== term.policy))
-}
-
-/**
- * Returns CEL that is true if `isExemptTag` can hold for an image in the variable `images`, at any
- * time. It reads no clock, because two webhooks could otherwise disagree on whether a term has ended.
- */
-export function formatHasExemptTag(
-  { terms }: ImageFilter,
-  exempting: readonly FilterTerm[],
-): string {
-  const tests = groupsOf(terms, ({ policy }) => policy).flatMap((own) => {
-    const [exempt, others] = splitTerms(own, exempting)
-    if (exempt.length === 0) return []
-    const lasting = formatTerms(
-      others.filter((term) => leavesTags(term) && term.until === undefined),
-    )
-    const isExempt = formatTerms(exempt.map(({ until: _, ...term }) => term))
-    return lasting === '' ? isExempt : `!(${lasting}) && (${isExempt})`
-  })
-  const isMatched = `size(n) <= ${MAX_USUAL_CHARS} && (${[...new Set(tests)].join(' || ')})`
-  const isTag = `size(i) <= ${MAX_USUAL_CHARS} && !i.contains('@')`
-  return `!(${HAS_MANY}) && images.exists(l, l.exists(i, ${isTag} && [${FULL_NAME}].all(n, ${isMatched})))`
-}
 
 function formatTerms(terms: readonly FilterTerm[]): string {
   const uncovered = terms.filter(({ kind }) => kind === 'uncovered')

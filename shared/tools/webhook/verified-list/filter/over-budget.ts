@@ -12,12 +12,10 @@ import type { FilterTerm } from './types.ts'
 
 /** The terms past the budget for which a refresh lists the images that run. */
 export function listRefreshedTerms({ filter, policies }: ImageList): FilterTerm[] {
-  const byId = new Map(policies.filter(isDefaultDeny).map((policy) => [policyId(policy), policy]))
-  // A listed Pod skips the webhook that pins, and no twin knows of these terms.
-  return filter.overBudget.filter(({ policy, kind, skipsPolicy }) => {
-    const own = byId.get(policy)
-    return own && kind !== 'uncovered' && (skipsPolicy || !own.mutateDigest)
-  })
+  const ids = policies.filter(isDefaultDeny).map(policyId)
+  return filter.overBudget.filter(
+    ({ policy, kind }) => ids.includes(policy) && kind !== 'uncovered',
+  )
 }
 
 /** The policies of the list, and the signers' policies that count for it. */

@@ -80,20 +80,14 @@ export function listExemptTerms(
   const namespaces = listNamespaces(exception) ?? []
   const places = namespaces === 'all' ? [{}] : namespaces.map((namespace) => ({ namespace }))
   const end = expiresAt !== undefined && { until: Math.floor(expiresAt / 1000) * 1000 }
-  const whole = exception.images === undefined && ({ skipsPolicy: true } as const)
   return images.flatMap((glob) => {
     const kind = isLiteral(glob) ? 'named' : 'exempt'
     const pattern = kind === 'named' ? toFullName(glob) : toExemptingPattern(glob)
     if (pattern === undefined) return []
     const starts = listGlobStarts(kind === 'named' ? pattern : glob)
-    const term = { policy: policyId(policy), kind, pattern, starts, ...end, ...whole } as const
+    const term = { policy: policyId(policy), kind, pattern, starts, ...end } as const
     return places.map((place) => ({ ...term, ...place }))
   })
-}
-
-/** True if the term's policy does not apply to its images at all, and so pins none for itself. */
-export function leavesTags({ kind, skipsPolicy }: FilterTerm): boolean {
-  return kind === 'uncovered' || skipsPolicy === true
 }
 
 /** Serializes a term as one of the assumptions that `hashList` hashes. */

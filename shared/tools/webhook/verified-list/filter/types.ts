@@ -18,8 +18,6 @@ export interface FilterTerm {
   namespace?: string
   /** The term applies to Pods created before this time: epoch milliseconds, in whole seconds. */
   until?: number
-  /** The exception skips the whole policy, which then pins a tag only for default deny. */
-  skipsPolicy?: true
 }
 
 /**
