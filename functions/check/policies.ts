@@ -44,12 +44,13 @@ export function listOtherSigners(
   own: readonly CompiledPolicy[],
   call: EngineCall,
 ): CompiledPolicy[] {
-  if (!own.some(isDefaultDeny)) return []
+  const defaultDeny = own.filter(isDefaultDeny)
+  if (defaultDeny.length === 0) return []
   const [taken, signers] = [new Set(own), new Set(call.signers)]
   return listOwnPolicies(all, { ...call, policies: [] }, undefined).filter(
     (policy) =>
       !taken.has(policy) &&
-      countsAsSigner(policy, { sharesWebhook: signers.has(policy.name) }, call),
+      countsAsSigner(policy, { sharesWebhook: signers.has(policy.name), defaultDeny }, call),
   )
 }
 

@@ -102,7 +102,7 @@ function pinNamed({ applied, keeping, view, run: { call, instance } }: Plan): Pi
       // A condition can also name a digest in order to leave it out.
       const onlyTo = [...(named?.inConditions ?? []), ...((!isExempt && named?.inImages) || [])]
       return onlyTo.length > 0
-        ? [{ image, pointer, policy, isWritten, needsOrigin: true, onlyTo }]
+        ? [{ image, pointer, policy, isWritten, needsOrigin: isExempt, onlyTo }]
         : []
     })
   })

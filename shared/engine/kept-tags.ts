@@ -129,7 +129,11 @@ export async function planKeptTags(
 function asWritten(kept: readonly Pin[]): Pin[] {
   return kept
     .filter(isResolved)
-    .map((pin) => ({ ...pin, isWritten: true, needsOrigin: pin.onlyTo !== undefined }))
+    .map((pin) => ({
+      ...pin,
+      isWritten: true,
+      needsOrigin: pin.needsOrigin && pin.onlyTo !== undefined,
+    }))
 }
 
 /**

@@ -10,8 +10,8 @@ export interface Pin extends ImagePlace {
   /** False if the object keeps the tag, and is only evaluated as if it had the digest. */
   isWritten: boolean
   /**
-   * True if no registry mirror may resolve the tag: a node may pull by it, or its digest is compared
-   * with one that an exception or a block names, or with the origin's.
+   * True if no registry mirror may resolve the tag: a node may pull by it, or an exception compares
+   * its digest with the origin's.
    */
   needsOrigin: boolean
   /** Set if the tag gets no other digest than one of these. It also stays if it cannot be resolved. */

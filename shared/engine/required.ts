@@ -1,6 +1,6 @@
 import { isPod } from '../admission/workloads.ts'
 import { isPinned } from '../image/pin.ts'
-import { countsFor, isDefaultDeny, type SignerPlace } from '../policy/default-deny.ts'
+import { countsFor, isDefaultDeny } from '../policy/default-deny.ts'
 import { IMAGE_CALLS } from '../policy/host-functions.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import { type RequestView, runsImages } from '../policy/request-view.ts'
@@ -12,7 +12,6 @@ import type { Finding } from './finding.ts'
 import { type CallCache, createPass } from './host-calls/call-cache.ts'
 import { isGood } from './host-calls/call-parts.ts'
 import type { Lookups } from './host-calls/lookups.ts'
-import { toNameSet } from './names.ts'
 import type { EngineCall } from './types.ts'
 
 /** What the evidence of one request is taken from. */
@@ -133,11 +132,6 @@ export function isSignedFor(
       verify: lookups && ((call) => lookups(policy)({ ...call, platform })),
     }),
   )
-}
-
-/** Says whether the policy is in the webhook of the call's default-deny policy, or will be after its trial. */
-export function getPlace({ name }: CompiledPolicy, call: EngineCall): SignerPlace {
-  return { sharesWebhook: selectsAll(call) || toNameSet(call.signers ?? call.policies).has(name) }
 }
 
 /** True for a call that names no policy, or comes from a stale webhook. */

@@ -1,22 +1,18 @@
-import { countsAsSigner, namesSigner } from '../policy/analysis/signers.ts'
-import { countsFor, isDefaultDeny } from '../policy/default-deny.ts'
+import { countsAsSigner, namesSigner, selectsAlike } from '../policy/analysis/signers.ts'
+import { countsFor, isDefaultDeny, type SignerPlace } from '../policy/default-deny.ts'
 import { evaluate } from '../policy/evaluate.ts'
 import { mayMatchImage } from '../policy/images.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { RequestView } from '../policy/request-view.ts'
+import type { CompiledPolicy } from '../policy/types.ts'
+import { selectsByLabels } from '../policy/url-hashes.ts'
 import { type Applied, type CachedRun, mergeApplied } from './apply-policies.ts'
 import { acceptTags, type Finding, isExcepted, splitValidations } from './finding.ts'
 import { createPass } from './host-calls/call-cache.ts'
 import type { EngineRun } from './instance.ts'
 import { toNameSet } from './names.ts'
 import { selectMatching } from './policies-to-evaluate.ts'
-import {
-  type Evaluated,
-  type EvidenceScope,
-  getPlace,
-  listUnverified,
-  selectsAll,
-} from './required.ts'
+import { type Evaluated, type EvidenceScope, listUnverified, selectsAll } from './required.ts'
 import type { EngineCall } from './types.ts'
 
 // Webhooks only save calls: a default-deny policy takes its evidence from every signer's policy that
@@ -43,13 +39,19 @@ export async function findSigners(
   const { call, callCache } = run
   const { view, sent } = scope
   const evaluated = new Set(findings.map(({ prepared }) => prepared.policy.name))
-  const names = (await selectSigners(view, run))
+  const getPlace = await createPlaceFinder(view, run)
+  const needed = (await selectSigners(view, run))
     .filter(createNeedTest(findings, scope))
-    .filter(({ policy }) => countsAsSigner(policy, getPlace(policy, call), call))
-    .map(({ policy }) => policy.name)
-    .filter((name) => !evaluated.has(name))
-  if (names.length === 0) return undefined
-  const wider = { ...run, call: addPolicies(call, names) }
+    .map(({ policy }) => policy)
+    .filter(
+      (policy) => countsAsSigner(policy, getPlace(policy), call) && !evaluated.has(policy.name),
+    )
+  if (needed.length === 0) return undefined
+  const names = needed.map(({ name }) => name)
+  const alike = needed.filter(
+    (each) => selectsByLabels(each) && selectsAlike(each, getPlace(each).defaultDeny),
+  )
+  const wider = { ...run, call: addPolicies(call, names, alike) }
   const matching = await selectMatching(sent, wider)
   const added = matching.filter(({ policy }) => !policy.namespace && names.includes(policy.name))
   for (const { policy } of added)
@@ -82,6 +84,19 @@ export async function selectSigners(
   return all.filter(({ policy }) => namesSigner(policy))
 }
 
+/** Returns the function that says where a policy is, as seen from the call's default-deny policies. */
+export async function createPlaceFinder(
+  { request }: RequestView,
+  { call, instance }: Pick<EngineRun, 'call' | 'instance'>,
+): Promise<(policy: CompiledPolicy) => SignerPlace> {
+  // A call that names its policies gets them without their selectors.
+  const defaultDeny = (await instance.select(request, { ...call, policies: [] }))
+    .map(({ policy }) => policy)
+    .filter((each) => isDefaultDeny(each) && toNameSet(call.policies).has(each.name))
+  const sharing = toNameSet(call.signers ?? call.policies)
+  return ({ name }) => ({ sharesWebhook: selectsAll(call) || sharing.has(name), defaultDeny })
+}
+
 /** Returns the test whether a policy could supply evidence that a default-deny policy lacks by now. */
 function createNeedTest(findings: readonly Finding[], scope: EvidenceScope) {
   const needs = findings
@@ -95,10 +110,14 @@ function createNeedTest(findings: readonly Finding[], scope: EvidenceScope) {
     ) && namesSigner(signer.policy)
 }
 
-/** The call's webhook has not applied the selectors of other webhooks, so their policies keep them. */
-function addPolicies(call: EngineCall, names: readonly string[]): EngineCall {
+/** The call's webhook has not applied the selectors of other webhooks, so their policies keep them, unless they are `alike`. */
+function addPolicies(
+  call: EngineCall,
+  names: readonly string[],
+  alike: readonly CompiledPolicy[],
+): EngineCall {
   if (selectsAll(call)) return call
-  const policies = [...call.policies, ...(call.signers ?? [])]
+  const policies = [...call.policies, ...(call.signers ?? []), ...alike.map(({ name }) => name)]
   return { ...call, policies, ofOtherWebhooks: names.filter((name) => !policies.includes(name)) }
 }
 

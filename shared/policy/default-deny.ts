@@ -25,6 +25,8 @@ export function getSignerSetting(cluster: {
 /** Where a policy is, as seen from a default-deny policy. */
 export interface SignerPlace {
   sharesWebhook: boolean
+  /** The default-deny policies, whose namespace selector their webhook has applied. */
+  defaultDeny: readonly CompiledPolicy[]
 }
 
 /**

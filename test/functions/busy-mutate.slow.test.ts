@@ -20,10 +20,10 @@ import {
   exception,
   type Settings,
 } from './default-deny/setup.ts'
-import { createShop, ifAny, NO_PINS, OWN_WEBHOOK, RELEASES } from './shop.ts'
+import { createShop, NO_PINS, OWN_WEBHOOK } from './shop.ts'
 import { inEnv } from './stale-webhooks-setup.ts'
 
-const { world, signed, unsigned, signer, byName, blockList, defaultDeny } = await createShop()
+const { world, signed, unsigned, signer, byName, defaultDeny } = await createShop()
 const { host } = world.registry
 const [sidecar, blocked, stranger] = await Promise.all([
   world.push('shop/sidecar', ['release']),
@@ -97,13 +97,13 @@ afterAll(() => world.close())
 
 describe('while mutate is busy', () => {
   testVariants(BUSY_WAYS)(
-    'because it %s, a signed tag gets 503 and a digest passes',
+    'because it %s, a tag gets 503, and a digest its verdict',
     async (way) => {
       const { busy, lines } = await open([shop()])
       const send = await busy(way)
       expect((await send(podWith([signed.tagged]))).said).toMatch(TRY_AGAIN)
       expect(lines.at(-1)).toMatchObject({ verdict: 'deny', cause: 'inconclusive', seal: 'absent' })
-      expect((await send(podWith([unsigned.tagged]))).said).toMatch(UNSIGNED)
+      expect((await send(podWith([unsigned.pinned]))).said).toMatch(UNSIGNED)
       expect((await send(podWith([signed.pinned]))).said).toBe('admitted')
     },
   )
@@ -112,7 +112,6 @@ describe('while mutate is busy', () => {
     const { through } = await open([shop({ failurePolicy: 'Ignore' }), WANTS_DIGESTS])
     const send = await through(async () => new Response('{}', { status: 429 }))
     expect((await send(podWith([signed.tagged]))).said).toMatch(TRY_AGAIN)
-    expect((await send(podWith([unsigned.tagged]))).said).toMatch(UNSIGNED)
   })
 
   const namespaced = {
@@ -139,19 +138,16 @@ describe('while mutate is busy', () => {
       ],
       ['a ValidatingPolicy that wants digests', [shop(), WANTS_DIGESTS]],
       ['a namespaced policy that pins', [namespaced, WANTS_DIGESTS]],
-      ['a condition that the digest makes false', [shop(RELEASES)]],
       ['a trial beside the signer', [shop(), byName('false', AUDIT)]],
       ['onMissing: deny', [shop(), WANTS_DIGESTS], SEAL_ONLY],
       ['onMissing: deny and default deny', [shop(OWN_WEBHOOK), defaultDeny()], SEAL_ONLY],
     ],
     oneIn(3),
-  )('under %s, a signed tag gets 503 and an unsigned one 403', async (_, documents, settings) => {
+  )('under %s, a tag gets 503', async (_, documents, settings) => {
     const { idle, busy } = await open(documents, settings)
     const send = await busy()
     expect((await send(podWith([signed.tagged]))).said).toMatch(TRY_AGAIN)
     expect((await idle(podWith([signed.tagged]))).said).toBe('admitted')
-    expect((await send(podWith([unsigned.tagged]))).said).toMatch(/^403 /)
-    expect((await send(podWith([signed.tagged, unsigned.pinned]))).said).toMatch(/^403 /)
   })
 
   test('for one webhook only, the others give 503 too', async () => {
@@ -182,24 +178,11 @@ describe('while mutate is busy', () => {
     expect(await validate({ post, generated }, podWith([signed.tagged]))).toMatch(TRY_AGAIN)
   })
 
-  test.each<[string, string, RegExp]>([
-    ['that is blocked', blocked.tagged, /^403 .*blocked/],
-    ['of a stranger', stranger.tagged, /^403 .*no policy names a signer/],
-    ['that does not exist', `${host}/shop/signed:none`, /^403 .*not found/],
-  ])('a tag %s gets 403 with its cause', async (_, image, expected) => {
-    const { busy } = await open([shop(), block(), defaultDeny()])
-    expect((await (await busy())(podWith([image]))).said).toMatch(expected)
-  })
-
-  test("a denial's cause names the tag as it was sent", async () => {
-    const { status } = await (await (await open([shop()])).busy())(podWith([unsigned.tagged]))
-    expect(status).toMatchObject({ details: { causes: [{ field: `shop[${unsigned.tagged}]` }] } })
-  })
-
-  test('a tag whose registry is down gets 503', async () => {
-    const { busy } = await open([shop({ matchImageReferences: [{ glob: '*' }] })])
-    const { said } = await (await busy())(podWith(['down.example/app:1']))
-    expect(said).toMatch(/^503 .*down\.example/)
+  test('validate asks no registry about a tag, and one that no policy pins gets 403', async () => {
+    const send = await (await open([shop(), block(), defaultDeny()])).busy()
+    expect((await send(podWith([unsigned.tagged]))).said).toMatch(TRY_AGAIN)
+    expect((await send(podWith([stranger.tagged]))).said).toMatch(/^403 .*no policy names a signer/)
+    expect(world.registry.requests).toEqual([])
   })
 
   test('a ValidatingPolicy that denies for another reason asks no registry', async () => {
@@ -235,10 +218,9 @@ describe('while mutate is busy', () => {
       })
     expect((await update(sidecar.tagged)).said).toMatch(TRY_AGAIN)
     expect((await update(signed.tagged)).said).toMatch(settings.cluster ? TRY_AGAIN : 'admitted')
-    expect((await update(unsigned.tagged)).said).toMatch(UNSIGNED)
   })
 
-  test('kubectl debug gets 503', async () => {
+  test('kubectl debug gets 503, unless its tag does not exist', async () => {
     const { idle, busy } = await open([shop(), defaultDeny()])
     const { stored: oldObject } = await idle(podWith([signed.tagged]))
     const debug = async (image: string) => {
@@ -247,7 +229,7 @@ describe('while mutate is busy', () => {
       return (await (await busy())(pod, more)).said
     }
     expect(await debug(sidecar.tagged)).toMatch(TRY_AGAIN)
-    expect(await debug(unsigned.tagged)).toMatch(UNSIGNED)
+    expect(await debug(`${host}/shop/signed:none`)).toMatch(/^403 .*not found/)
   })
 
   test.each<[string, JsonObject]>([
@@ -261,7 +243,7 @@ describe('while mutate is busy', () => {
       const send = await (await open([shop()], settings)).busy()
       const pod = (image: string) => withMetadata(podWith([image]), { annotations })
       expect((await send(pod(signed.tagged))).said).toMatch(TRY_AGAIN)
-      expect((await send(pod(unsigned.tagged))).said).toMatch(UNSIGNED)
+      expect((await send(pod(unsigned.tagged))).said).toMatch(TRY_AGAIN)
     }
   })
 })
@@ -281,8 +263,7 @@ async function validate(
 
 describe('after mutate has answered once', () => {
   test.each<[string, string[], RegExp, Settings?]>([
-    ['a signed sidecar gets 503', [signed.pinned, sidecar.tagged], TRY_AGAIN],
-    ['an unsigned sidecar gets 403', [signed.pinned, unsigned.tagged], UNSIGNED],
+    ['a sidecar gets 503', [signed.pinned, sidecar.tagged], TRY_AGAIN],
     ['a sidecar without a seal gets 503', [signed.pinned, sidecar.pinned], TRY_AGAIN, SEAL_ONLY],
     [
       'a digest that a webhook removes gets 403',
@@ -307,21 +288,11 @@ describe('after mutate has answered once', () => {
 })
 
 describe('a fault of the config gets 403 on every try', () => {
-  const onceDigested = { ...OWN_WEBHOOK, ...ifAny("c.image.contains('@')") }
-
   test.each<[string, object[], Settings?]>([
     ['no policy pins', [shop(ONLY_DIGESTS)]],
     ['a rule wants digests that no policy adds', [shop(NO_PINS), WANTS_DIGESTS]],
-    ['a block list cannot be sealed', [shop(), blockList('other')], SEAL_ONLY],
-    ['a condition holds only with the digest', [shop(), byName('true', onceDigested)], SEAL_ONLY],
   ])('if %s', async (_, documents, settings) => {
     const { idle } = await open(documents, settings)
     expect((await idle(podWith([signed.tagged]))).said).toMatch(/^403 /)
-  })
-
-  test('if a condition holds only with a sidecar', async () => {
-    const opened = await open([shop(ifAny("c.image.contains('sidecar')"))])
-    expect(await validate(opened, podWith([signed.tagged, sidecar.tagged]))).toMatch(/^403 /)
-    expect(await validate(opened, podWith([sidecar.tagged]))).toMatch(TRY_AGAIN)
   })
 })

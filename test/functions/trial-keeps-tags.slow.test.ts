@@ -89,37 +89,26 @@ describe('going to Deny, or back', () => {
     return connect(world, { ...versions.Deny, post }, synced)
   }
 
-  // The last column lists the states, as mutate, validate and the webhooks, in which 503 is all that can be had.
-  testVariants<[string, (action: object) => object[], Settings, string[]]>(
+  testVariants<[string, (action: object) => object[], Settings?]>(
     [
-      ['one policy', (action) => [signer('shop', 'release', action)], {}, []],
+      ['one policy', (action) => [signer('shop', 'release', action)]],
       [
         'a signer and default deny',
         (action) => [signer('shop', 'release', action), defaultDeny(action)],
-        {},
-        [],
       ],
       [
         'a policy beside a denying one',
         (action) => [signer('shop', 'release', action), vendors[0]!],
-        {},
-        [],
       ],
-      [
-        'a policy behind a short name',
-        (action) => [signer('shop', 'release', action), ...vendors],
-        {},
-        ['Audit Deny Deny'],
-      ],
+      ['a policy behind a short name', (action) => [signer('shop', 'release', action), ...vendors]],
       [
         'onMissing: deny',
         (action) => [signer('shop', 'release', action), defaultDeny(action)],
         { config: SEAL_ONLY },
-        ['Audit Deny Audit', 'Audit Deny Deny'],
       ],
     ],
     oneIn(3),
-  )('denies no signed Pod for good, with %s', async (_, write, settings, unavailable) => {
+  )('denies no signed Pod for good, with %s', async (_, write, settings) => {
     const versions = {
       Audit: await deploy(world, write(AUDIT), settings),
       Deny: await deploy(world, write(DENY), settings),
@@ -130,9 +119,7 @@ describe('going to Deny, or back', () => {
           for (const validating of ACTIONS) {
             const state = [mutate, validate, mutating, validating]
             const admit = await mix(versions, state)
-            const expected = unavailable.includes(`${mutate} ${validate} ${mutating}`)
-              ? 503
-              : 'admitted'
+            const expected = mutate === 'Audit' && validate === 'Deny' ? 503 : 'admitted'
             for (const metadata of [undefined, ofOperator]) {
               const { isAdmitted, status, object } = await admit(podWith([signed.tagged], metadata))
               const answer = isAdmitted ? 'admitted' : status.code
@@ -141,33 +128,11 @@ describe('going to Deny, or back', () => {
                 mutating === validating ? [expected] : ['admitted', 503],
                 `${state}`,
               ).toContain(answer)
-              if (isAdmitted && validate === 'Deny' && validating === 'Deny')
+              if (isAdmitted && validate === 'Deny')
                 expect(listImages(object!), `${state}`).toEqual([signed.pinned])
             }
             const { isAdmitted } = await admit(podWith([unsigned.tagged]))
             expect(isAdmitted, `${state}`).toBe(validate === 'Audit')
           }
   })
-
-  test.each<[Action, string | number]>([
-    ['Audit', 'admitted'],
-    ['Deny', 503],
-  ])(
-    'with a validating webhook of %s, a signed debug container that mutate has left is %s',
-    async (validating, expected) => {
-      const versions = {
-        Audit: await deploy(world, [signer('shop', 'release', AUDIT)]),
-        Deny: await deploy(world, [signer('shop', 'release')]),
-      }
-      const admit = await mix(versions, ['Audit', 'Deny', 'Audit', validating])
-      const oldObject = (await admit(podWith([signed.pinned]))).object!
-      const debug = async (image: string) => {
-        const spec = { ...Object(oldObject.spec), ephemeralContainers: [{ name: 'debug', image }] }
-        const more = { operation: 'UPDATE', oldObject, subResource: 'ephemeralcontainers' } as const
-        const { isAdmitted, status } = await admit({ ...oldObject, spec }, more)
-        return isAdmitted ? 'admitted' : status.code
-      }
-      expect([await debug(signed.tagged), await debug(unsigned.tagged)]).toEqual([expected, 403])
-    },
-  )
 })

@@ -259,7 +259,7 @@ describe('going to Deny, or back', () => {
   )
 
   test.each(STATES)(
-    'denies no signed workload with mutate on $mutate, validate on $validate, and webhooks of $mutating and $validating',
+    'denies no signed workload for good with mutate on $mutate, validate on $validate, and webhooks of $mutating and $validating',
     async ({ mutate, validate, mutating, validating }) => {
       const admit = await startApiServer(world, {
         mutate: releases[mutate],
@@ -268,10 +268,10 @@ describe('going to Deny, or back', () => {
         validating: releases[validating],
       })
       for (const kind of ['Deployment', 'CronJob'] as const) {
-        const isPinned = mutate === 'Deny'
-        expect(outcome(await admit(create(kind, signed.tag)))).toBe(
-          isPinned ? signed.pinned : signed.tag,
-        )
+        const lacksDigest = mutate === 'Audit' && validate === 'Deny'
+        const stored = mutate === 'Deny' ? signed.pinned : signed.tag
+        const said = outcome(await admit(create(kind, signed.tag)))
+        expect(said).toEqual(lacksDigest ? expect.stringContaining('try again') : stored)
         const { verdict } = await admit(create(kind, unsigned.tag))
         expect(verdict).toBe(validate === 'Deny' ? 'refused' : 'admitted')
       }

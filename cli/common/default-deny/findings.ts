@@ -143,7 +143,7 @@ function explainUncounted(
     })
   }
   // The policy names a signer, so only its selector can keep it from counting.
-  if (!countsAsSigner(base, { sharesWebhook }, options)) {
+  if (!countsAsSigner(base, { sharesWebhook, defaultDeny: [defaultDeny.base] }, options)) {
     obstacles.push({
       field: 'spec.matchConstraints.namespaceSelector',
       why: `the functions cannot read the labels by which ${base.name} selects namespaces`,

@@ -3,6 +3,7 @@ import { MAX_LISTED_ERRORS } from '../../limits/review.ts'
 import { joinShown } from '../../listing.ts'
 import { countsAsSigner, isNamespacedSigner, namesSigner } from '../../policy/analysis/signers.ts'
 import { denies } from '../../policy/decide.ts'
+import type { SignerPlace } from '../../policy/default-deny.ts'
 import { countsFor, isProvenance, SIGNER_ANNOTATION } from '../../policy/default-deny.ts'
 import { shortenImages } from '../../policy/denial-message.ts'
 import { getImages, mayMatchImage } from '../../policy/images.ts'
@@ -17,8 +18,8 @@ import type { CallCache } from '../host-calls/call-cache.ts'
 import { isGood } from '../host-calls/call-parts.ts'
 import type { EngineRun } from '../instance.ts'
 import { comparePolicies } from '../reported.ts'
-import { getPlace, isSignedFor } from '../required.ts'
-import { selectSigners } from '../signers.ts'
+import { isSignedFor } from '../required.ts'
+import { createPlaceFinder, selectSigners } from '../signers.ts'
 import { findNearGlob } from './near-glob.ts'
 
 /** The request, and all findings of its call. */
@@ -57,6 +58,7 @@ export async function describeDefaultDeny(
   const namespaced = (
     await instance.select(view.request, { ...call, scope: 'nivpol', policies: [] })
   ).filter(({ policy }) => isNamespacedSigner(policy))
+  const getPlace = await createPlaceFinder(view, context)
   const byCause = new Map<string, { cause: Cause; images: string[] }>()
   for (const image of finding.images) {
     const matches = (each: PreparedPolicy) => mayMatchImage(each, view, image)
@@ -64,7 +66,7 @@ export async function describeDefaultDeny(
     const ignored = namespaced.find(matches)?.policy
     const cause =
       own.length > 0
-        ? describeSigners(finding, image, { signers: own, ignored }, context)
+        ? describeSigners(finding, image, { signers: own, ignored, getPlace }, context)
         : ((ignored ? undefined : describeProvenance(all.filter(matches))) ??
           describeStranger(finding, image, { signers: all, ignored }))
     const images = [...(byCause.get(cause.join())?.images ?? []), image]
@@ -155,7 +157,7 @@ function askForSigner(defaultDeny: CompiledPolicy, ignored: CompiledPolicy | und
 function describeSigners(
   { prepared: { policy } }: Finding,
   image: string,
-  { signers, ignored }: Candidates,
+  { signers, ignored, getPlace }: Candidates & { getPlace(policy: CompiledPolicy): SignerPlace },
   context: DenialContext,
 ): Cause {
   const { call, callCache } = context
@@ -169,7 +171,7 @@ function describeSigners(
     if (!isPinned(image) && isSignedFor(prepared, image, context)) {
       return [
         `policy ${prepared.policy.name} has verified`,
-        `, but exception ${exception} keeps its tag from being pinned: add the digest to the image, or remove the exception`,
+        `, but its tag was not pinned under exception ${exception}: add the digest to the image`,
       ]
     }
     if (isSignedInVain(prepared, image, context)) {
@@ -207,7 +209,7 @@ function describeSigners(
   if (trial !== undefined)
     return [before, `, but counts only once it denies: ${ASK} add Deny to its validationActions`]
   const undecided = counted.find(
-    (each) => !countsAsSigner(each.policy, getPlace(each.policy, call), call),
+    (each) => !countsAsSigner(each.policy, getPlace(each.policy), call),
   )
   if (undecided === undefined) {
     return [

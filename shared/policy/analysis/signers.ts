@@ -1,4 +1,5 @@
 import { isDefaultDeny, namesMaker, type SignerPlace, type SignerSetting } from '../default-deny.ts'
+import { selectorKey } from '../selector.ts'
 import type { CompiledPolicy } from '../types.ts'
 import { selectsByLabels } from '../url-hashes.ts'
 import { type EvidenceCall, findCalls } from './evidence.ts'
@@ -47,7 +48,8 @@ export function isAboutSigners(policy: CompiledPolicy): boolean {
 
 /**
  * True if a default-deny policy counts this policy as a signer's. Admission, the verified list and
- * the commands all ask here. In another webhook, the functions have to decide its selector themselves.
+ * the commands all ask here. In another webhook, the functions have to decide its selector themselves,
+ * unless it is that of default deny.
  */
 export function countsAsSigner(
   policy: CompiledPolicy,
@@ -55,5 +57,11 @@ export function countsAsSigner(
   setting: SignerSetting,
 ): boolean {
   const isUndecided = !place.sharesWebhook && setting.lacksApiLogin && selectsByLabels(policy)
-  return !isUndecided && namesSigner(policy)
+  return (!isUndecided || selectsAlike(policy, place.defaultDeny)) && namesSigner(policy)
+}
+
+/** True if the policy has the namespace selector of one of the others. */
+export function selectsAlike(policy: CompiledPolicy, others: readonly CompiledPolicy[]): boolean {
+  const getKey = (each: CompiledPolicy) => selectorKey(each.matchConstraints.namespaceSelector)
+  return others.some((each) => getKey(each) === getKey(policy))
 }

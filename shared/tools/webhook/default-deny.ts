@@ -84,7 +84,13 @@ export function addSignerTimeouts(
   return policies.map((own) => {
     if (!isDefaultDeny(own.source.base)) return own
     const timeouts = policies
-      .filter((each) => countsAsSigner(each.source.base, { sharesWebhook: false }, options))
+      .filter((each) =>
+        countsAsSigner(
+          each.source.base,
+          { sharesWebhook: false, defaultDeny: [own.source.base] },
+          options,
+        ),
+      )
       .filter((each) => mayVouchFor(each, own))
       .map(({ source }) => source.base.timeoutSeconds)
     return { ...own, signerTimeouts: [...new Set(timeouts)] }
@@ -104,7 +110,7 @@ export async function addTrialSigners(
 ): Promise<Prepared[]> {
   const entries = await groupIntoEntries(policies)
   const isNamed = ({ base }: PolicySource) =>
-    namesSigner(base) && !countsAsSigner(base, { sharesWebhook: false }, options)
+    namesSigner(base) && !countsAsSigner(base, { sharesWebhook: false, defaultDeny: [] }, options)
   return policies.map((own) => {
     if (!isTrialOfDefaultDeny(own.source)) return own
     const keys = new Set(listSharing(own.source, denying).map(({ key }) => key))

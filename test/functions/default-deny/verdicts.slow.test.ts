@@ -396,14 +396,6 @@ describeVariants([
   })
 })
 
-test("an operator's Pod is denied, and not pinned, if an exception skips only its signer's policy", async () => {
-  const { admit } = await start(world, [shop, exception(['shop']), defaultDeny()])
-  const { denial } = await admit(
-    withMetadata(podWith([api.tagged]), { ownerReferences: [OPERATOR] }),
-  )
-  expect(denial).toContain('keeps its tag from being pinned: add the digest')
-})
-
 test.each([
   ['counts the containers', 'images.containers.size() == object.spec.containers.size()'],
   ['takes one by its position', "images.containers[1] != ''"],

@@ -139,3 +139,14 @@ describe('beside a block, an exempt tag of another repository', () => {
     expect(world.registry.requests).toHaveLength(1)
   })
 })
+
+test("a signer in another webhook counts if it has default deny's namespace selector", async () => {
+  const namespaceSelector = { matchExpressions: [{ key: 'legacy', operator: 'DoesNotExist' }] }
+  const matchConstraints = { ...shop.spec.matchConstraints, namespaceSelector }
+  const send = await open([
+    signer('shop', 'release', { matchConstraints, ...OWN_WEBHOOK }),
+    defaultDeny({ matchConstraints }),
+  ])
+  expect(await send(podWith([signed.tagged]))).toBe(signed.pinned)
+  expect(await send(podWith([stranger.tagged]))).toMatch(/^403 /)
+})

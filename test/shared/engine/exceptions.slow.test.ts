@@ -103,7 +103,7 @@ describe('an exception for images', () => {
     ])
     const { validated } = await admit(engine, podWith([excused.tagged]))
     expect(validated.auditAnnotations).toEqual({
-      'image-policy-exceptions': `Policy signed: exempted: image ${excused.pinned} (shop/let), values are allowed by shop/values`,
+      'image-policy-exceptions': `Policy signed: exempted: image ${excused.tagged} (shop/let), values are allowed by shop/values`,
     })
   })
 

@@ -459,15 +459,15 @@ describe('a tag that the mirror has at a signed digest, and the origin at an uns
 })
 
 test.each([
-  { by: 'tag', askOrigin: true, pinnedAt: 'origin' },
+  { by: 'tag', askOrigin: true, pinnedAt: 'neither' },
   { by: 'tag', askOrigin: false, pinnedAt: 'neither' },
   { by: 'digest', askOrigin: false, pinnedAt: 'mirror' },
-  { by: 'repository', askOrigin: false, pinnedAt: 'mirror' },
+  { by: 'repository', askOrigin: false, pinnedAt: 'neither' },
 ] as const)(
   'an image that is exempt by $by, under askOrigin: $askOrigin, runs the digest of: $pinnedAt',
   async ({ by, askOrigin, pinnedAt }) => {
     const one = await copy(await image(), first, 'older')
-    const digests = { origin: one.digest, mirror: one.descriptor.digest }
+    const digests = { mirror: one.descriptor.digest }
     const name = one.tagged.replace(/:1\.0$/, '')
     const globs = { tag: one.tagged, digest: `${name}@${digests.mirror}`, repository: `${name}*` }
     const exception = JSON.stringify({

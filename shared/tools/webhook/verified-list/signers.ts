@@ -66,7 +66,7 @@ export async function findListSigners(
       const policy = signer.source.base
       if (isOwn.has(policy) && getScopeKey(policy) === scope) continue
       const sharesWebhook = sharing.has(signer.source)
-      const counts = countsAsSigner(policy, { sharesWebhook }, setting)
+      const counts = countsAsSigner(policy, { sharesWebhook, defaultDeny: [of] }, setting)
       if (!counts || !mayVouchFor(signer, defaultDeny)) continue
       const conditions = listOwnConditions(policy, of)
       const cause = (await findNarrowing(policy, of, conditions)) ?? findNeed(policy, filter)

@@ -31,8 +31,8 @@ describe('routes', () => {
     saying('other', 'other'),
   ]
   const ALL_OF_A = 'Policy other failed: other; Policy sign failed: cluster; Policy sign failed: A'
-  const podIn = (namespace?: string) =>
-    requestFor(podWith([unsigned.tagged], { name: 'web', ...(namespace && { namespace }) }))
+  const podIn = (namespace?: string, image = unsigned.pinned) =>
+    requestFor(podWith([image], { name: 'web', ...(namespace && { namespace }) }))
 
   test.each([
     { route: 'nivpol/validate/sign', namespace: 'team-a', says: 'Policy sign failed: A' },
@@ -65,7 +65,7 @@ describe('routes', () => {
     { route: 'ivpol/mutate/unknown', namespace: 'team-c', pins: true },
   ])('$route in $namespace pins: $pins', async ({ route, namespace, pins }) => {
     const call = await setUp(texts())
-    const answer = await call(route, podIn(namespace))
+    const answer = await call(route, podIn(namespace, unsigned.tagged))
     expect([answer.allowed, answer.patch !== undefined]).toEqual([true, pins])
   })
 

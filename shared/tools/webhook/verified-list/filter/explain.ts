@@ -114,7 +114,12 @@ function explainSharing(
 /** False if default deny would lose a signer that counts only while they share a webhook. */
 function mayLeave(policy: CompiledPolicy, { policies, signerSetting }: ImageList): boolean {
   const isBound = (each: CompiledPolicy) =>
-    namesSigner(each) && !countsAsSigner(each, { sharesWebhook: false }, signerSetting)
+    namesSigner(each) &&
+    !countsAsSigner(
+      each,
+      { sharesWebhook: false, defaultDeny: policies.filter(isDefaultDeny) },
+      signerSetting,
+    )
   return (
     !policies.some(isDefaultDeny) || !(isDefaultDeny(policy) ? policies : [policy]).some(isBound)
   )
