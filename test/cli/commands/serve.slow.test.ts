@@ -1,14 +1,18 @@
+import { createPrivateKey } from 'node:crypto'
 import { once } from 'node:events'
 import { readFile, writeFile } from 'node:fs/promises'
 import { connect } from 'node:net'
 import { describe, expect, test } from 'vitest'
 import { total } from '#test/fakes/served.ts'
-import { forbids, newKey } from '#test/functions/policy-bundle/setup.ts'
+import { forbids, newKey, SEAL } from '#test/functions/policy-bundle/setup.ts'
+import { SERVE_SAYS } from '#test/sentences/deploy.ts'
 import { countersign } from '../harness.ts'
 import { KEY } from './bundle-project.ts'
 import {
   at,
   CLIENT,
+  EARLY,
+  line,
   MTLS,
   mount,
   neighbour,
@@ -116,5 +120,44 @@ describe('serve', () => {
     await once(socket, 'connect')
     await server.get('/livez')
     expect(await server.end()).toBe(0)
+  })
+})
+
+describe('serve does not start with', () => {
+  const passphrase = {
+    type: 'pkcs8',
+    format: 'pem',
+    cipher: 'aes-128-cbc',
+    passphrase: 'x',
+  } as const
+  test.each<[string, object, string]>([
+    ['the key as its certificate', { crt: TLS.key }, 'crt: holds no PEM certificate'],
+    ['half a chain', { crt: TLS.cert + TLS.ca.slice(0, 200) }, 'certificate 2 is truncated'],
+    [
+      'a chain upside down',
+      { crt: TLS.ca + TLS.cert },
+      'put the server certificate before its intermediates',
+    ],
+    ['half a key', { key: TLS.key.slice(0, 90) }, 'key: contains no complete PEM private key'],
+    ['a locked key', { key: createPrivateKey(TLS.key).export(passphrase) }, 'has a passphrase'],
+    ['one of the future', { crt: EARLY.cert, key: EARLY.key }, 'crt: not valid before 20'],
+    ['one without names', { crt: CLIENT.cert, key: CLIENT.key }, 'has no subjectAltName'],
+  ])('%s', async (_, files, says) => {
+    mount(files)
+    const ran = await countersign(line(...withTls(), '--client-ca', at('tls/ca')), {
+      env: { SEAL },
+    })
+    expect(ran).toEqual({ code: 2, out: '', err: expect.stringContaining(says) })
+  })
+
+  test.each(['--port', '--metrics-port'])('%s in use', async (flag) => {
+    const [, port = ''] = (await neighbour(() => undefined)).split(':')
+    const args = line(...withTls(), '--metrics-port', '0', flag, port)
+    const ran = await countersign(args, { env: { SEAL } })
+    expect(ran).toMatchObject({
+      code: 2,
+      err: `countersign serve: port ${port} is in use; choose another with ${flag}\n`,
+    })
+    expect(ran.err).toMatch(SERVE_SAYS.portInUse(port, flag))
   })
 })

@@ -1,4 +1,3 @@
-import { createPrivateKey } from 'node:crypto'
 import { describe, expect, test } from 'vitest'
 import { total } from '#test/fakes/served.ts'
 import { SEAL, TOKEN } from '#test/functions/policy-bundle/setup.ts'
@@ -8,16 +7,13 @@ import type { Written } from './bundle-project.ts'
 import {
   at,
   CLIENT,
-  EARLY,
   EXPIRED,
   line,
   MTLS,
   mount,
-  neighbour,
   OTHER,
   project,
   start,
-  TLS,
   useServedProject,
   withTls,
 } from './serve-setup.ts'
@@ -25,27 +21,10 @@ import {
 useServedProject()
 
 describe('serve does not start with', () => {
-  const passphrase = {
-    type: 'pkcs8',
-    format: 'pem',
-    cipher: 'aes-128-cbc',
-    passphrase: 'x',
-  } as const
   test.each<[string, object, string]>([
     ['an empty certificate', { crt: '' }, 'crt: holds no PEM certificate'],
-    ['the key as its certificate', { crt: TLS.key }, 'crt: holds no PEM certificate'],
-    ['half a chain', { crt: TLS.cert + TLS.ca.slice(0, 200) }, 'certificate 2 is truncated'],
-    [
-      'a chain upside down',
-      { crt: TLS.ca + TLS.cert },
-      'put the server certificate before its intermediates',
-    ],
     ['the key of another', { key: OTHER.key }, 'key: does not match the first certificate'],
-    ['half a key', { key: TLS.key.slice(0, 90) }, 'key: contains no complete PEM private key'],
-    ['a locked key', { key: createPrivateKey(TLS.key).export(passphrase) }, 'has a passphrase'],
     ['an expired certificate', { crt: EXPIRED.cert, key: EXPIRED.key }, 'crt: expired on 20'],
-    ['one of the future', { crt: EARLY.cert, key: EARLY.key }, 'crt: not valid before 20'],
-    ['one without names', { crt: CLIENT.cert, key: CLIENT.key }, 'has no subjectAltName'],
     ['half a client CA', { ca: CLIENT.ca.slice(0, 200) }, 'ca: certificate 1 is truncated'],
   ])('%s', async (_, files, says) => {
     mount(files)
@@ -93,17 +72,6 @@ describe('serve does not start with', () => {
     expect(ran).toEqual({ code: 2, out: '', err: expect.stringMatching(says) })
     expect(ran.err).toContain(SERVE_SAYS.notStarted)
     expect(ran.err).not.toContain(env.SEAL ?? SEAL)
-  })
-
-  test.each(['--port', '--metrics-port'])('%s in use', async (flag) => {
-    const [, port = ''] = (await neighbour(() => undefined)).split(':')
-    const args = line(...withTls(), '--metrics-port', '0', flag, port)
-    const ran = await countersign(args, { env: { SEAL } })
-    expect(ran).toMatchObject({
-      code: 2,
-      err: `countersign serve: port ${port} is in use; choose another with ${flag}\n`,
-    })
-    expect(ran.err).toMatch(SERVE_SAYS.portInUse(port, flag))
   })
 })
 

@@ -1,238 +1,32 @@
-import { constants, sign } from 'node:crypto'
 import { describe, expect, test } from 'vitest'
-import {
-  computeDigest,
-  exportSpki,
-  generatePair,
-  newPair,
-  type Pair,
-  signWith,
-} from '#cli/emulators/sigstore/keys.ts'
-import { createEnvelope } from '#cli/emulators/sigstore/log.ts'
+import { computeDigest, exportSpki, newPair, signWith } from '#cli/emulators/sigstore/keys.ts'
 import { type Bytes, concat, fromBase64, toBase64, toHex, utf8 } from '#shared/bytes.ts'
-import type { LayerEvidence, SignedContent } from '#shared/signature/content.ts'
-import { IN_TOTO, preAuthenticationEncoding } from '#shared/signature/dsse.ts'
-import { importVerifyingKey } from '#shared/signature/keys/key.ts'
 import { checkSigstore } from '#shared/signature/sigstore/attestor.ts'
-import { createIdentityMatcher } from '#shared/signature/sigstore/identity.ts'
 import { createTrust } from '#shared/signature/sigstore/trust.ts'
-import type { BundleVerdict, SigstoreSigner } from '#shared/signature/sigstore/types.ts'
-import type { SigstoreTrust } from '#shared/signature/types.ts'
-import { mintIntermediate, mintRoot, pemOf } from '#test/fakes/pki.ts'
+import { mintRoot, pemOf } from '#test/fakes/pki.ts'
+import { type Json, SIGNED_AT, SUBJECT } from '#test/fakes/sigstore.ts'
 import {
-  type BundleOptions,
-  type Json,
-  type LeafOptions,
-  SIGNED_AT,
-  SigstoreWorld,
-  SUBJECT,
-} from '#test/fakes/sigstore.ts'
+  byIdentity,
+  GITHUB,
+  IGNORING,
+  judge,
+  P256,
+  PAYLOAD,
+  ROOT,
+  RSA,
+  type Setup,
+  STATEMENT,
+  world,
+} from './layer-setup.ts'
 import { AT, IDENTITY, inUnknownLog, notSupported, refused, UNWITNESSED } from './setup.ts'
 
-const world = new SigstoreWorld()
-const ROOT: SigstoreTrust = { root: JSON.stringify(world.trustedRoot()) }
-const LATER = AT + 1e12
-const P256 = newPair()
-
-/** A `.sig` layer's payload, or an `.att` layer's statement. */
-const PAYLOAD = utf8('{"critical":{},"optional":null}')
-const STATEMENT = utf8(
-  '{"_type":"https://in-toto.io/Statement/v0.1","predicateType":"https://example.com/a","predicate":{}}',
-)
-
-interface Setup {
-  /** Of what kind the layer is. */
-  att?: boolean
-  signer?: Pair
-  hash?: 'sha256' | 'sha384' | 'sha512'
-  pss?: boolean
-  leaf?: LeafOptions
-  /** No certificate: by a plain key. */
-  plainKey?: boolean
-  kind?: string
-  changeBody?: BundleOptions['changeBody']
-  integratedTime?: number
-  rekor?: 'v1' | 'unknown' | 'none'
-  /** Seconds. */
-  timestamp?: number
-  stamped?: Uint8Array
-  /** Changes the annotations afterwards. */
-  change?: (layer: Mutable) => void
-  /** Changes the log's promise afterwards. */
-  changePromise?: (promise: Json) => void
-  trust?: SigstoreTrust
-  by?: (signer: Pair) => Promise<SigstoreSigner>
-  now?: number
-}
-
-type Mutable = { -readonly [K in keyof LayerEvidence]: LayerEvidence[K] }
-
-const byIdentity = async (): Promise<SigstoreSigner> => ({
-  identity: await createIdentityMatcher([IDENTITY]),
-})
-const byKey = async (pair: Pair): Promise<SigstoreSigner> => {
-  const spki = exportSpki(pair) as Bytes
-  return { key: await importVerifyingKey(spki), spki }
-}
-
-function contentOf(setup: Setup): SignedContent {
-  const { att = false, signer = newPair(), hash = 'sha256', rekor = 'v1' } = setup
-  const message = att ? preAuthenticationEncoding(IN_TOTO, STATEMENT) : PAYLOAD
-  const signature = setup.pss ? signPss(message, signer) : signWith(message, signer, hash)
-  const leaf = setup.plainKey ? undefined : world.leaf(signer, setup.leaf)
-  const stamped = att ? utf8(JSON.stringify(createEnvelope(STATEMENT, signature))) : signature
-  const layer: Mutable = { stamped: stamped as Bytes }
-  if (leaf !== undefined) layer.certificate = pemOf({ der: leaf as Bytes })
-  if (rekor !== 'none') {
-    const about = { signature, leaf, signer, payload: att ? STATEMENT : message, message, hash }
-    const kind = setup.kind ?? (att ? 'dsse 0.0.1' : 'hashedrekord 0.0.1')
-    const { changeBody, integratedTime } = setup
-    const entry = world.entry(about, {
-      rekor,
-      kind,
-      ...(changeBody && { changeBody }),
-      ...(integratedTime && { integratedTime }),
-    }) as Json
-    const promise = promiseOf(entry)
-    setup.changePromise?.(promise)
-    layer.bundle = JSON.stringify(promise)
-  }
-  if (setup.timestamp !== undefined) {
-    const response = world.timestamp(setup.stamped ?? stamped, setup.timestamp)
-    layer.timestamp = JSON.stringify({ SignedRFC3161Timestamp: toBase64(response) })
-  }
-  setup.change?.(layer)
-  return {
-    message: message as Bytes,
-    signature: signature as Bytes,
-    layer,
-    ...(att && { statement: STATEMENT as Bytes }),
-  }
-}
-
-async function judge(setup: Setup): Promise<BundleVerdict> {
-  const { signer = newPair(), by = setup.plainKey ? byKey : byIdentity } = setup
-  const content = contentOf({ ...setup, signer })
-  return checkSigstore(
-    content,
-    await by(signer),
-    await createTrust(setup.trust ?? ROOT),
-    setup.now ?? LATER,
-  )
-}
-
-/** The form cosign keeps a promise in. */
-function promiseOf(entry: Json): Json {
-  return {
-    SignedEntryTimestamp: entry.inclusionPromise.signedEntryTimestamp,
-    Payload: {
-      body: entry.canonicalizedBody,
-      integratedTime: Number(entry.integratedTime),
-      logIndex: Number(entry.logIndex),
-      logID: toHex(fromBase64(entry.logId.keyId) as Bytes),
-    },
-  }
-}
-
-const signPss = (message: Uint8Array, { privateKey }: Pair) =>
-  new Uint8Array(
-    sign('sha256', message, {
-      key: privateKey,
-      padding: constants.RSA_PKCS1_PSS_PADDING,
-      saltLength: 32,
-    }),
-  )
-const GITHUB: SigstoreTrust = {
-  root: JSON.stringify({ ...world.trustedRoot(), tlogs: [], ctlogs: [] }),
-}
-const IGNORING: SigstoreTrust = { ...ROOT, ignoreTlog: true }
-const RSA = generatePair('RSA')
-
 describe('a layer is verified', () => {
-  test.each<{ name: string } & Setup>([
-    { name: 'a signature by an identity' },
-    { name: 'a signature by an identity with a timestamp as well', timestamp: SIGNED_AT + 1 },
-    {
-      name: 'a signature by an identity with a timestamp alone',
-      rekor: 'none',
-      timestamp: SIGNED_AT,
-      trust: GITHUB,
-      leaf: { sct: 'none' },
+  test.each<{ name: string } & Setup>([{ name: 'a signature by an identity' }])(
+    'with $name',
+    async (setup) => {
+      expect(await judge(setup)).toMatchObject({ status: 'verified' })
     },
-    {
-      name: 'a signature by an identity, logs ignored, with a timestamp',
-      timestamp: SIGNED_AT,
-      trust: IGNORING,
-      change: (layer) => {
-        layer.bundle = 'no JSON'
-      },
-    },
-    {
-      name: 'a signature by an identity, logs ignored, while the certificate is valid',
-      trust: IGNORING,
-      now: AT,
-    },
-    { name: 'a signature by a key in the log', plainKey: true },
-    {
-      name: 'a signature by a key in the log, whatever certificate is beside it',
-      plainKey: true,
-      change: (layer) => {
-        layer.certificate = 'no PEM'
-        layer.chain = 'no PEM'
-      },
-    },
-    { name: 'an attestation in an entry of the kind dsse', att: true },
-    {
-      name: 'an attestation in an entry of the kind intoto 0.0.1',
-      att: true,
-      kind: 'intoto 0.0.1',
-    },
-    {
-      name: 'an attestation in an entry of the kind intoto 0.0.2',
-      att: true,
-      kind: 'intoto 0.0.2',
-    },
-    { name: 'an attestation with a timestamp over its envelope', att: true, timestamp: SIGNED_AT },
-    {
-      name: 'an attestation with a timestamp alone',
-      att: true,
-      rekor: 'none',
-      timestamp: SIGNED_AT,
-      trust: GITHUB,
-      leaf: { sct: 'none' },
-    },
-    { name: 'an attestation by a key in the log', att: true, plainKey: true },
-    { name: 'a P-384 signature over SHA-256', signer: newPair('P-384') },
-    { name: 'a P-384 signature over SHA-384', signer: newPair('P-384'), hash: 'sha384' },
-    { name: 'a P-521 signature over SHA-512', signer: newPair('P-521'), hash: 'sha512' },
-    { name: 'an RSA signature', signer: RSA },
-    { name: 'an Ed25519 signature', signer: generatePair('Ed25519') },
-    { name: 'an Ed25519 attestation', att: true, signer: generatePair('Ed25519') },
-    {
-      name: 'an RSA signature with PSS by a key for that',
-      plainKey: true,
-      pss: true,
-      signer: RSA,
-      by: async (pair) => ({
-        key: await importVerifyingKey(exportSpki(pair) as Bytes, 'RSASSA_PSS'),
-        spki: exportSpki(pair) as Bytes,
-      }),
-    },
-    {
-      name: 'a signature whose chain has the root, which cosign writes',
-      change: (layer) => {
-        layer.chain = pemOf({ der: world.caCertificate as Bytes })
-      },
-    },
-    {
-      name: 'a signature with foreign certificates in its chain',
-      change: (layer) => {
-        layer.chain = pemOf(mintIntermediate(mintRoot()))
-      },
-    },
-  ])('with $name', async (setup) => {
-    expect(await judge(setup)).toMatchObject({ status: 'verified' })
-  })
+  )
 
   test('and its statement is returned', async () => {
     expect(await judge({ att: true })).toMatchObject({

@@ -1,100 +1,26 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import * as der from '#cli/crypto/der.ts'
-import {
-  computeDigest,
-  describeKey,
-  exportSpki,
-  generatePair,
-  newPair,
-  type Pair,
-} from '#cli/emulators/sigstore/keys.ts'
-import { toBase64 } from '#shared/bytes.ts'
-import { mintSigner, type SctOptions, SignerWorld } from '#test/fakes/fulcio.ts'
-import { mintIntermediate, mintRoot } from '#test/fakes/pki.ts'
+import { computeDigest, exportSpki } from '#cli/emulators/sigstore/keys.ts'
 import type { Json } from '#test/fakes/sigstore.ts'
 import { scale } from '#test/runner/random.ts'
-import { AT, inUnknownLog, judgeBundle, notSupported, refused } from './setup.ts'
-
-const anchor = mintRoot()
-const issuer = mintIntermediate(anchor)
-const log = newPair()
-const second = generatePair('RSA')
-const P384 = newPair('P-384')
-const stranger = newPair()
-const sct = (options: Partial<SctOptions> = {}): SctOptions => ({ log, time: AT, ...options })
-
-const logOf = (key: Pair, validFor: Json = { start: '2025-01-01T00:00:00Z' }) => ({
-  baseUrl: 'https://ct.example.com',
-  hashAlgorithm: 'SHA2_256',
-  publicKey: { rawBytes: toBase64(exportSpki(key)), keyDetails: describeKey(key), validFor },
-  logId: { keyId: toBase64(computeDigest(exportSpki(key))) },
-})
-
-interface Setup {
-  scts?: readonly SctOptions[]
-  sctValue?: Uint8Array
-  logs?: readonly Json[]
-  wanted?: number
-}
-
-function judge({ scts = [], sctValue, logs = [logOf(log)], wanted = 1 }: Setup) {
-  const world = new SignerWorld(mintSigner({ issuer, scts, ...(sctValue && { sctValue }) }))
-  const root = world.rootWith([issuer, anchor])
-  root.ctlogs = logs
-  return judgeBundle(world.bundle(), root, { thresholds: { certificateLogs: wanted } })
-}
-
-const few = (seen: number, wanted: number, why = '') =>
-  refused(
-    `certificate is not trusted: seen by ${seen} known certificate logs, expected ${wanted}${why}`,
-  )
-const INVALID = ': a signed certificate timestamp does not verify'
-const UNTIMELY = ': a log key was not valid when the certificate was logged'
+import {
+  few,
+  INVALID,
+  judge,
+  log,
+  logOf,
+  P384,
+  type Setup,
+  sct,
+  second,
+  stranger,
+  UNTIMELY,
+} from './sct-setup.ts'
+import { AT, inUnknownLog, notSupported, refused } from './setup.ts'
 
 describe('a certificate is verified with these certificate timestamps', () => {
-  test.each<{ name: string } & Setup>([
-    { name: 'one', scts: [sct()] },
-    {
-      name: 'one whose timestamp has extensions',
-      scts: [sct({ extensions: Uint8Array.of(1, 2, 3) })],
-    },
-    {
-      name: 'one with an RSA key',
-      scts: [sct({ log: second, algorithm: [4, 1] })],
-      logs: [logOf(second)],
-    },
-    {
-      name: 'one with a P-384 key, which signs SHA-256 as well',
-      scts: [sct({ log: P384 })],
-      logs: [logOf(P384)],
-    },
-    {
-      name: 'two of two',
-      scts: [sct(), sct({ log: second, algorithm: [4, 1] })],
-      logs: [logOf(log), logOf(second)],
-      wanted: 2,
-    },
-    { name: 'one beside an unknown one', scts: [sct({ log: stranger }), sct()] },
-    { name: 'one beside one of an unknown version', scts: [sct({ version: 1 }), sct()] },
-    { name: 'one beside a forged one', scts: [sct({ issuer: stranger }), sct()] },
-    {
-      name: 'one in the first millisecond of the log',
-      scts: [sct()],
-      logs: [logOf(log, { start: new Date(AT).toISOString() })],
-    },
-    {
-      name: 'one in the last millisecond of the log',
-      scts: [sct()],
-      logs: [logOf(log, { start: '2025-01-01T00:00:00Z', end: new Date(AT).toISOString() })],
-    },
-    { name: 'none, if none is required', logs: [], wanted: 0 },
-    {
-      name: 'a malformed list, if none is required',
-      sctValue: der.octets(Uint8Array.of(9)),
-      wanted: 0,
-    },
-  ])('$name', async (setup) => {
+  test.each<{ name: string } & Setup>([{ name: 'one', scts: [sct()] }])('$name', async (setup) => {
     expect(await judge(setup)).toMatchObject({ status: 'verified' })
   })
 })
