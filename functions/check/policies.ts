@@ -55,9 +55,20 @@ export function listOtherSigners(
 }
 
 /** Builds the request that would create the checked Pod, as the user who sent the check. */
-export function toPodRequest(asking: AdmissionRequest, { pod }: CheckQuestion): AdmissionRequest {
+export function toPodRequest(
+  asking: AdmissionRequest,
+  { pod, added }: CheckQuestion,
+): AdmissionRequest {
   const namespace = stringAt(pod, 'metadata', 'namespace') || (asking.namespace ?? '')
-  return { ...asking, name: getName(pod), namespace, object: pod, oldObject: null, dryRun: false }
+  return {
+    ...asking,
+    name: getName(pod),
+    namespace,
+    object: pod,
+    oldObject: null,
+    dryRun: false,
+    addedDigests: added,
+  }
 }
 
 export interface Asker {

@@ -118,7 +118,7 @@ function isMutating({ effect }: DescribedPolicy): boolean {
 }
 
 /** True if the code differs. Unbuilt sources have no build hash, which counts as no difference. */
-function isOtherCode(before: Description, after: Description): boolean {
+export function isOtherCode(before: Description, after: Description): boolean {
   return before.version !== after.version || differs(before.build, after.build)
 }
 

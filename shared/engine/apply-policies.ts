@@ -1,5 +1,6 @@
 import type { Exemption, PartialExemption } from '../policy/exemption.ts'
 import { matchConditions, selectsNamespace } from '../policy/match-conditions.ts'
+import { hasDigestExceptions } from '../policy/may-pin.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { RequestView } from '../policy/request-view.ts'
 import { isImagePolicy } from '../policy/types.ts'
@@ -9,7 +10,6 @@ import type { CallCache } from './host-calls/call-cache.ts'
 import { type Lookups, withLookups } from './host-calls/lookups.ts'
 import { learnNamespace } from './host-calls/namespace.ts'
 import type { EngineRun } from './instance.ts'
-import type { CommandModes } from './types.ts'
 
 /** The policies left to evaluate, and the findings of those that need no evaluation. */
 export interface Applied {
@@ -40,7 +40,6 @@ export async function applyPolicies(
       now: instance.options.now,
       enabled: call.exceptions,
       lookups,
-      adjustMatch: call.forCommand?.adjustMatch,
     }),
   )
   await learnNamespace(applied.policies, view, resolver, 'evaluation')
@@ -60,7 +59,24 @@ export function mergeApplied(all: readonly Applied[]): Applied {
   }
 }
 
-interface ConditionOptions extends Pick<CommandModes, 'adjustMatch'> {
+/** An exception can depend on a digest that it names, and on whose digest it is. */
+export async function applyAgain(
+  matched: Applied,
+  view: RequestView,
+  run: CachedRun,
+): Promise<Applied> {
+  const excepted = listMatched(matched).filter(({ policy }) => hasDigestExceptions(policy))
+  if (excepted.length === 0 || !view.request.addedDigests?.length) return matched
+  const others = {
+    ...matched,
+    policies: matched.policies.filter((each) => !excepted.includes(each)),
+    findings: matched.findings.filter(({ prepared }) => !excepted.includes(prepared)),
+    exemptions: new Map([...matched.exemptions].filter(([each]) => !excepted.includes(each))),
+  }
+  return mergeApplied([others, await applyPolicies(excepted, view, run)])
+}
+
+interface ConditionOptions {
   /** Epoch milliseconds. */
   now: () => number
   /** The names of the cluster's exceptions; all when absent. */
@@ -74,16 +90,14 @@ interface ConditionOptions extends Pick<CommandModes, 'adjustMatch'> {
  */
 export function applyConditions(
   policies: readonly PreparedPolicy[],
-  sent: RequestView,
-  { now, enabled: all, lookups, adjustMatch }: ConditionOptions,
+  view: RequestView,
+  { now, enabled, lookups }: ConditionOptions,
 ): Applied {
   const applied: PreparedPolicy[] = []
   const exemptions = new Map<PreparedPolicy, PartialExemption>()
   const findings: Finding[] = []
   for (const prepared of policies) {
     const { exceptions, policy } = prepared
-    const match = { prepared, view: sent, enabled: all }
-    const { prepared: matched, view, enabled } = adjustMatch?.(match) ?? match
     // The exceptions of a ValidatingPolicy come before its match conditions.
     const isEarly = exceptions && !isImagePolicy(policy) && !selectsNamespace(prepared, view)
     const early = isEarly ? exceptions.about(view, now(), enabled) : undefined
@@ -93,7 +107,7 @@ export function applyConditions(
       continue
     }
     const values = early?.status === 'partial' ? early : undefined
-    const result = matchConditions(matched, view, lookups(policy), values)
+    const result = matchConditions(prepared, view, lookups(policy), values)
     if (result.status === 'matched') {
       const exemption = early ?? exceptions?.about(view, now(), enabled)
       const found = exemption && exemptFinding(prepared, exemption)

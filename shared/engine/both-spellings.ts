@@ -30,7 +30,8 @@ export function joinSpellings(
     const [own, other] = [joined.get(key), failing.get(key)]
     const failsFirst = own !== undefined && isFailing(own)
     if (isTemplate) {
-      if (other && !failsFirst) joined.set(key, blameTemplate(other, images))
+      if (other && !failsFirst)
+        joined.set(key, { ...other, ended: [describePinnedTemplate(images)] })
     } else if (failsFirst !== (other !== undefined)) {
       const failure = other ?? own
       if (failure) joined.set(key, toPassingError(failure, describeUnsealed(images)))
@@ -47,9 +48,9 @@ function isFailing({ status, excuse }: Finding): boolean {
   return (status === 'fail' || status === 'error') && excuse === undefined
 }
 
-function blameTemplate(failure: Finding, images: readonly string[]): Finding {
-  const remark = `the workload is pinned, so its Pods name ${images.join(', ')}: let the policy and its exceptions ignore the digest, as image.split('@')[0] does, or annotate the workload with countersign.dev/pin: pods`
-  return { ...failure, ended: [remark] }
+/** The remark on a failure that only the pinned spelling of a template has. */
+export function describePinnedTemplate(images: readonly string[]): string {
+  return `the workload is pinned, so its Pods name ${images.join(', ')}: let the policy and its exceptions ignore the digest, as image.split('@')[0] does, or annotate the workload with countersign.dev/pin: pods`
 }
 
 function describeUnsealed(images: readonly string[]): string {

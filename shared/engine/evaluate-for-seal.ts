@@ -1,15 +1,13 @@
 import { getPodTemplate } from '../image/extract.ts'
-import { hasNamedDigests } from '../policy/may-pin.ts'
 import type { RequestView } from '../policy/request-view.ts'
-import type { CompiledPolicy } from '../policy/types.ts'
 import { showDigests } from '../policy/written-names.ts'
 import type { IncomingSeal } from '../seal/incoming.ts'
 import {
   type Applied,
+  applyAgain,
   applyPolicies,
   type CachedRun,
   listMatched,
-  mergeApplied,
 } from './apply-policies.ts'
 import { evaluateWithEvidence } from './evaluate-with-evidence.ts'
 import { evaluateAll } from './evaluation.ts'
@@ -63,25 +61,6 @@ export async function evaluateForSeal(
   const isShown = instance.options.outcomes.onMissing === 'deny'
   const classified = await classifyFailures({ ...run, ...known, ...explained }, { isShown })
   return { findings: withContainers(classified, view), unreported }
-}
-
-/** An exception can depend on a digest that it names, and on whose digest it is. */
-async function applyAgain(matched: Applied, view: RequestView, run: CachedRun): Promise<Applied> {
-  const excepted = listMatched(matched).filter(({ policy }) => mayReadDigests(policy))
-  if (excepted.length === 0 || !view.request.addedDigests?.length) return matched
-  const others = {
-    ...matched,
-    policies: matched.policies.filter((each) => !excepted.includes(each)),
-    findings: matched.findings.filter(({ prepared }) => !excepted.includes(prepared)),
-    exemptions: new Map([...matched.exemptions].filter(([each]) => !excepted.includes(each))),
-  }
-  return mergeApplied([others, await applyPolicies(excepted, view, run)])
-}
-
-function mayReadDigests(policy: CompiledPolicy): boolean {
-  return (
-    hasNamedDigests(policy) || policy.exceptions.some(({ images }) => images?.join().includes('@'))
-  )
 }
 
 /** Validate evaluates a pinned template as its Pods spell it too, and may not verify anything itself. */

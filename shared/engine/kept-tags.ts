@@ -5,7 +5,7 @@ import type { RequestView } from '../policy/request-view.ts'
 import { isOnTrial } from '../policy/trial.ts'
 import type { FactSet } from '../seal/facts.ts'
 import type { IncomingSeal } from '../seal/incoming.ts'
-import { type Applied, applyPolicies, type CachedRun } from './apply-policies.ts'
+import { type Applied, applyAgain, applyPolicies, type CachedRun } from './apply-policies.ts'
 import { evaluateAll } from './evaluation.ts'
 import { ofAllWebhooks } from './existing/unchanged.ts'
 import { withPinningFailures } from './failures/explain.ts'
@@ -70,9 +70,15 @@ export async function evaluateAsPinned(
   const forBlocks = pins.filter(({ isForBlock }) => isForBlock)
   const storedView = patchView(view, applyPins(forBlocks, all))
   const others = policies.filter((each) => !demanding.includes(each))
+  const again = await applyAgain({ policies: others, exemptions, findings: [] }, pinnedView, run)
   const options = { callCache, resolver, exemptions }
+  const evaluated = await evaluateAll(again.policies, pinnedView, {
+    ...options,
+    exemptions: again.exemptions,
+  })
   const findings = [
-    ...withPinningFailures(await evaluateAll(others, pinnedView, options), failures),
+    ...again.findings,
+    ...withPinningFailures(evaluated, failures),
     ...(await evaluateAll(demanding, storedView, options)),
   ]
   return { findings, view: pinnedView }
@@ -127,13 +133,11 @@ export async function planKeptTags(
 
 /** Marks the pins as written, as mutate would, so that registry mirrors may resolve them. */
 function asWritten(kept: readonly Pin[]): Pin[] {
-  return kept
-    .filter(isResolved)
-    .map((pin) => ({
-      ...pin,
-      isWritten: true,
-      needsOrigin: pin.needsOrigin && pin.onlyTo !== undefined,
-    }))
+  return kept.filter(isResolved).map((pin) => ({
+    ...pin,
+    isWritten: true,
+    needsOrigin: pin.needsOrigin && pin.onlyTo !== undefined,
+  }))
 }
 
 /**

@@ -82,7 +82,7 @@ export function createMutate(instance: InstanceState): Engine['mutate'] {
 async function mutate(request: AdmissionRequest, run: EngineRun): Promise<EngineDecision> {
   const incoming = await openEarlierSeal(request, run)
   run.resolver.noteResolvedTags(() => readResolvedTags(request, incoming, run))
-  const sent = createView({ ...request, addedDigests: incoming.added })
+  const sent = createView({ ...request, addedDigests: request.addedDigests ?? incoming.added })
   const kept = await keepDigests(sent, run)
   const restored = restoreDigests(kept)
   const view = patchView(sent, restored)

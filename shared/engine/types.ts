@@ -3,8 +3,6 @@ import type { AdmissionRequest, AdmissionStatus, Decision } from '../admission/t
 import type { AdmissionError } from '../errors.ts'
 import type { SignerSetting } from '../policy/default-deny.ts'
 import type { PinScope } from '../policy/pin-scope.ts'
-import type { PreparedPolicy } from '../policy/prepare.ts'
-import type { RequestView } from '../policy/request-view.ts'
 import type {
   AutogenConfig,
   CompiledPolicy,
@@ -85,16 +83,6 @@ export interface CommandModes {
   listsSigned?: boolean
   /** Also lists the image policies that match none of the images, to tell them from those that do not apply. */
   listsUnmatched?: boolean
-  /** Changes what decides whether a policy applies, to make up for a mutate phase that has not run. */
-  adjustMatch?: ((match: PolicyMatch) => PolicyMatch) | undefined
-}
-
-/** What decides whether a policy applies to a request. */
-export interface PolicyMatch {
-  prepared: PreparedPolicy
-  view: RequestView
-  /** The names of the cluster's exceptions; all when absent. */
-  enabled: ReadonlySet<string> | undefined
 }
 
 /** What a webhook that was generated from other policies still proves under `webhookSelects`. */

@@ -1,7 +1,7 @@
 import { type JsonValue, stringifyJson } from '../json.ts'
 import { listReached } from './digest-use.ts'
 import type { RequestView } from './request-view.ts'
-import type { CompiledCondition, CompiledPolicy } from './types.ts'
+import type { CompiledPolicy } from './types.ts'
 
 // A tag that cannot be resolved is evaluated with a placeholder for its digest. The verdict holds
 // for the real digest too, unless the policy compares digests.
@@ -10,11 +10,6 @@ export const STAND_IN_DIGEST = `sha256:${'5ca9'.repeat(16)}`
 
 export function withoutStandIns(text: string): string {
   return text.replaceAll(`@${STAND_IN_DIGEST}`, '').replaceAll(STAND_IN_DIGEST, 'sha256:…')
-}
-
-/** False if these conditions certainly have the same result whatever the object's images are. */
-export function readsObject(conditions: readonly CompiledCondition[]): boolean {
-  return conditions.some(({ expression }) => /\bobject\b|\brequest\b(?!\.)/.test(expression.source))
 }
 
 const DIGEST = /sha256:[0-9a-f]|[0-9a-f]{64}/

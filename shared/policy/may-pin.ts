@@ -22,6 +22,13 @@ export function hasNamedDigests(policy: CompiledPolicy): boolean {
   return answer
 }
 
+/** True if a digest that admission adds may begin or end one of the policy's exceptions. */
+export function hasDigestExceptions(policy: CompiledPolicy): boolean {
+  return (
+    hasNamedDigests(policy) || policy.exceptions.some(({ images }) => images?.join().includes('@'))
+  )
+}
+
 /** False if an image policy certainly adds no digest. `planPins` decides for each tag. */
 export function mayPin(policy: CompiledPolicy): boolean {
   return policy.mutateDigest || hasNamedDigests(policy)

@@ -25,6 +25,8 @@ export interface RequestView {
   readonly namespace: { state: NamespaceState }
   /** Results by policy, so that evaluating again does not match every image again. */
   readonly memo: Map<object, Map<string, unknown>>
+  /** Makes the views of other spellings in place of `createView`, for a scan that watches what is read. */
+  readonly derive?: typeof createView
 }
 
 /** The changes of an UPDATE. */

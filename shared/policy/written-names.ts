@@ -45,7 +45,7 @@ export function hideDigests(view: RequestView, hidden: readonly string[]): Reque
     const { addedDigests: _, ...request } = view.request
     const hide = (object: JsonObject | null) => object && mapStrings(object, toWritten(hidden))
     const objects = { object: hide(request.object), oldObject: hide(request.oldObject) }
-    return createView(Object.assign(request, objects), view)
+    return (view.derive ?? createView)(Object.assign(request, objects), view)
   })
 }
 

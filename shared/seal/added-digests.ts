@@ -45,3 +45,9 @@ export function listPinnedTexts(object: JsonObject | null): string[] {
   })
   return [...found]
 }
+
+/** Lists the pinned images that `after` has and `before` lacks. */
+export function listAddedImages(before: JsonObject | null, after: JsonObject | null): string[] {
+  const known = listPinnedTexts(before)
+  return listPinnedTexts(after).filter((image) => !known.includes(image))
+}

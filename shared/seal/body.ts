@@ -72,7 +72,7 @@ export function encodeBody({ outcomes, issuedAt, expiresAt }: SealBody): Bytes {
       facts,
       ...(outcomes.record !== undefined && { record: outcomes.record }),
       ...(outcomes.silent?.length && { silent: outcomes.silent.map((row) => [...row]) }),
-      ...(added?.length && { added }),
+      ...(added && { added }),
     }),
   )
   if (bytes.length > MAX_SEAL_BYTES) {
@@ -117,10 +117,10 @@ export function decodeBody(bytes: Uint8Array): SealBody {
   const evaluated = policies.filter(([, , flag]) => flag === 1)
   const record = getOwn(body, 'record')
   const silent = getOwn(body, 'silent') === undefined ? [] : list(body, 'silent').map(readSilent)
-  const added = getOwn(body, 'added') === undefined ? [] : list(body, 'added')
+  const added = getOwn(body, 'added') === undefined ? undefined : list(body, 'added')
   return {
     outcomes: {
-      ...(added.length > 0 && { added: added.map((index) => at(images, index)) }),
+      ...(added && { added: added.map((index) => at(images, index)) }),
       ...(record !== undefined && { record: text(record) }),
       ...(silent.length > 0 && { silent }),
       policies: evaluated.map(([policy, hash]) => ({

@@ -43,7 +43,7 @@ export interface Outcomes {
   record?: string
   /** Repositories and registries that did not answer. */
   silent?: readonly UnresponsiveTarget[]
-  /** The images to which mutate has added their digests. */
+  /** The images to which mutate has added their digests. A seal of 0.10.0 does not say. */
   added?: readonly string[]
 }
 

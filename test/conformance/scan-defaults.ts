@@ -30,9 +30,7 @@ export async function runScanDefaults(casesDir: string): Promise<SuiteResult> {
       policies: [],
       errors: [],
       notices: [],
-      sources: new Map(),
       hasRegistry: false,
-      validate: async () => [],
       async judge({ request }) {
         shown = request.object
         return { judgements: [] }

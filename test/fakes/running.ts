@@ -1,7 +1,10 @@
 import { mkdir, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { objectsAt } from '#shared/json/fields.ts'
+import { toBase64Url } from '#shared/bytes.ts'
+import { objectAt, objectsAt, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
+import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '#shared/seal/annotation.ts'
+import { encodeBody } from '#shared/seal/body.ts'
 
 export interface PodOptions {
   namespace?: string
@@ -84,4 +87,16 @@ export async function writeAuditProject(
   const file = path.join(folder, 'countersign.yaml')
   await writeFile(file, JSON.stringify(config))
   return file
+}
+
+/** Adds mutate's annotations. The seal lists `added`, or else is one of a release that did not record that. */
+export function withRecord(pod: JsonObject, added?: string[]): JsonObject {
+  const outcomes = { policies: [], facts: [], ...(added && { added }) }
+  const body = toBase64Url(encodeBody({ outcomes, issuedAt: 1, expiresAt: 2 }))
+  const annotations = {
+    ...objectAt(pod, 'metadata', 'annotations'),
+    [OUTCOMES_ANNOTATION]: '{}',
+    [SEAL_ANNOTATION]: `v1.a.${body}.${toBase64Url(new Uint8Array(32))}`,
+  }
+  return withMetadata(pod, { annotations })
 }

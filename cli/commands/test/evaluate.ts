@@ -13,10 +13,12 @@ import {
   type ClusterScope,
   type CompiledPolicy,
   isImagePolicy,
+  isImageScope,
   POLICY_SCOPES,
   policyKey,
   policyKeys,
 } from '#shared/policy/types.ts'
+import { listAddedImages } from '#shared/seal/added-digests.ts'
 import { abortAfter } from '#shared/timeout.ts'
 import type { EvaluatedResource, Verdicts } from './compare.ts'
 import type { Inputs } from './inputs.ts'
@@ -155,14 +157,17 @@ class TestEngine {
 
   /** Runs the mutate phase, and returns the request with the patched object. */
   async mutate(request: AdmissionRequest, calls = this.#createCalls()) {
-    let { object } = request
+    let patched = request
     const decisions: EngineDecision[] = []
     for (const call of calls) {
-      const decision = await this.#engine.mutate({ ...request, object }, call)
+      const decision = await this.#engine.mutate(patched, call)
       decisions.push(decision)
-      if (object !== null) object = applyPatch(object, decision.patch)
+      const object = patched.object && applyPatch(patched.object, decision.patch)
+      // No seal is made here, so the request itself says which digests were added.
+      const added = isImageScope(call.scope) ? listAddedImages(patched.object, object) : []
+      patched = { ...patched, object, addedDigests: [...(patched.addedDigests ?? []), ...added] }
     }
-    return { request: { ...request, object }, decisions }
+    return { request: patched, decisions }
   }
 
   #createCalls(): EngineCall[] {

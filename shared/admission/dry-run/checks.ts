@@ -1,4 +1,4 @@
-import { objectAt } from '../../json/fields.ts'
+import { listAt, objectAt } from '../../json/fields.ts'
 import { isJsonObject, type JsonObject, parseJson } from '../../json.ts'
 import { truncate } from '../../truncate.ts'
 import { readFields } from './report.ts'
@@ -9,6 +9,8 @@ import { readFields } from './report.ts'
 export type CheckQuestion = {
   /** The Pod to evaluate, which need not be of the dry-run Pod's namespace. */
   pod: JsonObject
+  /** The images of that Pod to which admission has added their digests. */
+  added?: string[]
   /** The labels of that Pod's namespace. */
   namespaceLabels: JsonObject
   /** The functions also try their keys and stored secrets. */
@@ -25,7 +27,8 @@ export function parseCheckQuestion(text: string): CheckQuestion {
     // Invalid JSON is treated as an empty question.
   }
   const [pod, namespaceLabels] = [objectAt(value, 'pod'), objectAt(value, 'namespaceLabels')]
-  return { pod, namespaceLabels, keys: value.keys === true }
+  const added = listAt(value, 'added').filter((each) => typeof each === 'string')
+  return { pod, ...(added.length > 0 && { added }), namespaceLabels, keys: value.keys === true }
 }
 
 const TYPES = ['call', 'policy', 'key', 'seal', 'secret', 'bundle'] as const

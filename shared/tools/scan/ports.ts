@@ -37,7 +37,7 @@ export interface JudgedRequest {
   isOldKnown?: boolean
   /** Wraps the request so that reading a placeholder or a guessed field calls `markUnknown`. */
   watch?(request: RequestAttributes, markUnknown: (text: string) => void): RequestAttributes
-  /** The images whose digests admission has added. It is set once the request has been evaluated. */
+  /** The images whose digests, or their placeholders, admission has added to the object's workload. */
   addedImages?: readonly string[] | undefined
   /** Returns false for a policy that is not evaluated this time. */
   asks(policy: string): boolean
@@ -66,12 +66,8 @@ export interface KyvernoJudge {
   notices: readonly ScanNotice[]
   /** Absent without MutatingPolicies. Throws `StatusError` if the API server refuses a patch. */
   mutate?: ((asked: JudgedRequest, reinvocation: Reinvocation) => Promise<ScanMutation>) | undefined
-  /** Evaluates the image policies, and the ValidatingPolicies on `pinned`. Calls may overlap. */
+  /** Evaluates the image policies and the ValidatingPolicies. Calls may overlap. */
   judge(asked: JudgedRequest): Promise<{ judgements: PolicyJudgement[] } & PinnedForms>
-  /** Evaluates only the ValidatingPolicies, and pins nothing. */
-  validate(asked: JudgedRequest): Promise<PolicyJudgement[]>
-  /** The expressions and exceptions of each ValidatingPolicy, by its name in the report. */
-  sources: ReadonlyMap<string, string>
   /** False if no tag is looked up. */
   hasRegistry: boolean
 }

@@ -20,13 +20,13 @@ export interface PodReply {
 export async function askAboutPod(
   version: Pick<Version, 'send'>,
   cluster: ClusterConfig,
-  { namespace, object }: Pick<AskedPod, 'namespace' | 'object'>,
+  { namespace, object, addedDigests }: Pick<AskedPod, 'namespace' | 'object' | 'addedDigests'>,
 ): Promise<PodReply> {
   const own = objectAt(object, 'metadata', 'annotations')
   const { [SEAL_ANNOTATION]: _, [OUTCOMES_ANNOTATION]: __, ...annotations } = own
   const pod = Object.keys(own).length > 0 ? withMetadata(object, { annotations }) : object
   const images = [...readContainerImages(object).values()]
-  const asked = { name: '', workload: '', namespace, object: pod, images }
+  const asked = { name: '', workload: '', namespace, object: pod, images, addedDigests }
   try {
     const reply = await version.send(cluster, createCheckPod(asked, namespace.name))
     const results = listCheckResults(reply.warnings, () => true)

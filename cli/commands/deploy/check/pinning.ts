@@ -1,4 +1,4 @@
-import { findCluster, listPolicies } from '#shared/deployment/changes.ts'
+import { findCluster, isOtherCode, listPolicies } from '#shared/deployment/changes.ts'
 import type { DescribedPolicy, Description } from '#shared/deployment/description.ts'
 import type { PinningInForce } from '#shared/tools/fleet/audit/pinning/forms.ts'
 import type { PinningCheck } from '#shared/tools/fleet/native/pinning-check.ts'
@@ -10,7 +10,7 @@ import type { Fault } from './faults.ts'
 import { getAdmission, type Serving } from './serving.ts'
 
 // The serving version reports only hashes of its policies. So it is known to pin as the files do only
-// for the policies that have not changed.
+// for the policies that have not changed, and only if its code is the same.
 
 export interface ServingPinning extends PinningInForce {
   /** The new version pins the same tags. */
@@ -29,16 +29,12 @@ export function findServingPinning(
   const is = next && next.mode !== 'audit' ? listPolicies(files, next).filter(isImagePolicy) : []
   if (getAdmission(serving, read) !== 'answered' || old?.mode === 'audit')
     return { unchanged: new Set(), isSame: is.length === 0 }
-  if (before === undefined || old === undefined)
+  if (before === undefined || old === undefined || isOtherCode(before, files))
     return { unchanged: new Set(), mayAlsoPin: 'any', isSame: false }
-  const hasSameSettings = old.settings === next?.settings
-  // With other settings, the serving version may be one in which a trial pins.
-  const mayPin = ({ effect }: DescribedPolicy) => effect === 'deny' || !hasSameSettings
+  const mayPin = ({ effect }: DescribedPolicy) => effect === 'deny'
   const was = listPolicies(before, old).filter(isImagePolicy).filter(mayPin)
   const proposed = new Set(is.map(identify))
-  const kept = was.filter(
-    (each) => proposed.has(identify(each)) && (hasSameSettings || each.effect === 'deny'),
-  )
+  const kept = was.filter((each) => proposed.has(identify(each)))
   const isLost = kept.length < was.length
   return {
     unchanged: new Set(kept.map(({ key }) => key)),

@@ -1,7 +1,7 @@
 import type { CheckResult } from '#shared/admission/dry-run/checks.ts'
 import { type Changes, findCluster, listPolicies } from '#shared/deployment/changes.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
-import { withoutDigest } from '#shared/image/pin.ts'
+import { isPinned, withoutDigest } from '#shared/image/pin.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { STAND_IN_DIGEST, withoutStandIns } from '#shared/policy/digest-reads.ts'
 import { policyId } from '#shared/policy/types.ts'
@@ -42,7 +42,7 @@ export class ServingVerdicts {
       if (!canAsk && !this.#replies.has(object)) return 'unasked'
       const asking =
         this.#replies.get(object) ??
-        askWithRetry(() => askAboutPod(serving.version, cluster, { ...pod, object }))
+        askWithRetry(() => askAboutPod(serving.version, cluster, withForm(pod, object)))
       this.#replies.set(object, asking)
       const reply = await asking
       if (reply.failure !== undefined) return 'unasked'
@@ -86,7 +86,7 @@ function listCandidates(
 ) {
   const { written, running } = pod.alternatives
   const old = findCluster(description, cluster)
-  const pinned = listPinnedForms(pod, denial, description)
+  const pinned = listPinnedForms(pod, denial)
   if (!changes.hasOtherMutations) {
     // A running Pod has what other webhooks add, which a ValidatingPolicy can see.
     const getTags = (object: JsonObject) => listImages(object).map(withoutDigest).join()
@@ -109,15 +109,17 @@ function listCandidates(
 }
 
 /** Lists this Pod with the digests that the serving version may add. A check adds none across webhooks. */
-function listPinnedForms(
-  { object, inForce, isTakenOut }: NewPod,
-  { policy }: Denial,
-  description: Serving['description'],
-): readonly JsonObject[] {
+function listPinnedForms({ object, inForce }: NewPod, { policy }: Denial): readonly JsonObject[] {
   if (inForce === undefined) return [object]
-  if (policy.startsWith('vpol:')) return inForce
-  const forms = inForce.map((each) => mapImages(each, withoutStandIns))
-  if (!isTakenOut) return forms
-  // A version that does not describe itself may be too old, and let a digest take an image out.
-  return description === undefined ? [object, ...forms] : [object]
+  return policy.startsWith('vpol:')
+    ? inForce
+    : inForce.map((each) => mapImages(each, withoutStandIns))
+}
+
+/** A digest on a tag that the Pod's creator sends is one that the serving version would have added. */
+function withForm(pod: NewPod, object: JsonObject): NewPod {
+  const { addedDigests = [] } = pod
+  const tags = [...listImages(pod.object), ...addedDigests.map(withoutDigest)]
+  const isAdded = (image: string) => isPinned(image) && tags.includes(withoutDigest(image))
+  return { ...pod, object, addedDigests: listImages(object).filter(isAdded) }
 }

@@ -83,7 +83,12 @@ export function withBlocked<Pod extends BlockedPod>(pod: Pod): Pod {
     return type === 'unknown' && unknown.length > 0 && unknown.every(isBlocked)
   }
   const open = verdict.findings.filter((each) => isOther(each.policy) && !isSettled(each))
-  const findings = [...blocked, ...open]
+  // A block that is in force may not see the digest behind a tag until the proposed policies pin it.
+  const stopsNext = ({ policy = '' }: PodFinding) =>
+    verdict.deniesNext?.includes(policy) &&
+    verdict.findings.some((each) => each.policy === policy && each.isNew)
+  const marked = blocked.map((each) => (stopsNext(each) ? { ...each, isNew: true } : each))
+  const findings = [...marked, ...open]
   const imageResults = [...failing, ...others]
   const passed = verdict.passed.filter(isOther)
   // The warning would call a blocked image an earlier build.

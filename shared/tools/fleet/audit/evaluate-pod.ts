@@ -11,12 +11,8 @@ import { listSkips, markEnded } from './exceptions.ts'
 import { type ExemptImage, findExempt, listExempt } from './exempt-images.ts'
 import { type ImageResult, listImageResults, type PolicyResult } from './image-results.ts'
 import { type Pauses, withWorkTimeout } from './pauses.ts'
-import {
-  createTagValidate,
-  foretellAdmission,
-  type NextAdmission,
-} from './pinning/image-policies.ts'
-import { createPinner, listAdmitting, type Pinner } from './pinning/pinner.ts'
+import { evaluateAssumed } from './pinning/assumed.ts'
+import { createPinner, dependsOnPins, listAdmitting, type Pinner } from './pinning/pinner.ts'
 import {
   dropDebugContainers,
   getRunningReference,
@@ -27,7 +23,13 @@ import {
 import { type AuditPlan, coversDebugContainers, whySkipped } from './policies.ts'
 import { type PolicyUse, toPolicyUse } from './policy-use.ts'
 import { exemptRebuiltTags, warnOfRebuiltTags } from './rebuilt-tags.ts'
-import { Replay, type Results, toRunningImages } from './replay.ts'
+import {
+  type NextAdmission,
+  Replay,
+  type Results,
+  toReplayedRequest,
+  toRunningImages,
+} from './replay.ts'
 import type { AuditWarning, PodFinding } from './report.ts'
 import {
   explainRestart,
@@ -62,6 +64,8 @@ export interface PodVerdict {
   warnings?: readonly AuditWarning[]
   /** The exempt images under policies that fail or cannot decide, which report no `skip`. */
   exempt?: readonly ExemptImage[]
+  /** The keys of the image policies that would fail the replacement of a running Pod. */
+  deniesNext?: readonly string[]
   /** What each policy covered. It is absent if no policy was evaluated. */
   uses?: readonly PolicyUse[]
   /** Only an evaluator with `countsImages` has any, and only for a running Pod. */
@@ -134,12 +138,8 @@ export function createPodEvaluator(
 ) {
   const { live } = ports
   const validate = createValidate(watch(instance))
-  let forTags: Engine['validate'] | undefined
-  const validateTags: Engine['validate'] = (...call) => {
-    forTags ??= createTagValidate(watch(createAuditInstance(listAdmitting(plan), ports)))
-    return forTags(...call)
-  }
-  return async (pod: RunningPod, replacement: Replacement): Promise<PodVerdict> => {
+  const needsPins = dependsOnPins(plan)
+  const evaluateAs = async (pod: RunningPod, replacement: Replacement): Promise<PodVerdict> => {
     const evaluate = async (own: AbortSignal) => {
       const tags = new TagLookup(live, own)
       const listsSigned = countsImages && !pod.isTemplate
@@ -147,13 +147,13 @@ export function createPodEvaluator(
         pod: each,
         replay: new Replay(each, plan, validate, own, {
           listsSigned,
-          next: next && { ...next, validateTags },
+          addedDigests: replacement.addedDigests,
+          next,
         }),
         tags,
       })
       const created = dropDebugContainers(pod)
-      const images = listRestartImages(created, replacement)
-      const next = pin && (await foretellAdmission(created, images, { plan, pin, signal: own }))
+      const next = await foretell(created, replacement, own)
       const verdict = await evaluatePod(plan, toRun(created, next), replacement)
       if (!hasDebugContainers(pod)) return verdict
       return addDebugContainers(verdict, plan, toRun(pod), replacement)
@@ -172,6 +172,19 @@ export function createPodEvaluator(
       return { passed: [], findings: [finding], evidence: [] }
     }
   }
+  /** Gives undefined if validate has to stand in for mutate, as it does to report a tag that is gone. */
+  async function foretell(pod: RunningPod, replacement: Replacement, signal: AbortSignal) {
+    const { hasPinnedTemplate, addedDigests } = replacement
+    const { exceptions, pinning } = plan
+    if (!pin || pinning?.pin === 'nothing' || !(hasPinnedTemplate || needsPins)) return undefined
+    const images = listRestartImages(pod, replacement)
+    const sent = toReplayedRequest(pod, images, addedDigests)
+    const { request, failures } = await pin(sent, signal, exceptions && { exceptions })
+    if (failures.length > 0) return undefined
+    return { images, request: hasPinnedTemplate ? { ...request, addedDigests: [] } : request }
+  }
+  return (pod: RunningPod, replacement: Replacement) =>
+    evaluateAssumed(replacement, (each) => evaluateAs(pod, each))
 }
 
 /**
@@ -205,6 +218,7 @@ async function evaluatePod(
   const findings: PodFinding[] = []
   const evidence: Evidence[] = []
   const results: PolicyResult[] = []
+  const deniesNext = [...asRestarted].flatMap(([key, { status }]) => (status === 'fail' ? key : []))
   const exempt: ExemptImage[] = []
   for (const key of new Set([...asRunning.keys(), ...asRestarted.keys()])) {
     const planned = plan.policies.get(key)
@@ -233,7 +247,7 @@ async function evaluatePod(
   const uses = results.map(({ running }) => toPolicyUse(running.result))
   const imageResults = await listImageResults(results, run)
   const warnings = results.flatMap(({ running }) => warnOfRebuiltTags(running))
-  const verdict = { passed, findings, evidence, uses, imageResults, warnings }
+  const verdict = { passed, findings, evidence, uses, imageResults, warnings, deniesNext }
   return { ...verdict, ...(exempt.length > 0 && { exempt }) }
 }
 

@@ -1,10 +1,10 @@
 import type { Owner } from '../../../admission/owner.ts'
 import { isPinned, withoutDigest } from '../../../image/pin.ts'
-import { isReference, parseReference } from '../../../image/reference.ts'
 import { objectsAt, stringAt } from '../../../json/fields.ts'
 import { getPinScopeOf } from '../../../policy/pin-scope.ts'
 import { grouped } from '../../grouped.ts'
 import { mayCoverAny } from '../../webhook/verified-list/filter/overlap.ts'
+import { hasTagAndDigest } from './added-digests.ts'
 import { getOwnerKey, type Owned } from './owners.ts'
 import type { SharedPlan } from './plans.ts'
 import type { Container } from './pod.ts'
@@ -27,9 +27,8 @@ export function pinsOnlyPods(
 }
 
 /**
- * Records in each Pod's group which pinned images a replacement Pod would be created with as a
- * plain tag. That depends on the templates, which are listed after the Pods are grouped, so a group
- * may have to be split.
+ * Records in each Pod's group which of its pinned images were sent as plain tags. That depends on
+ * the templates, which are listed after the Pods are grouped, so a group may have to be split.
  */
 export function markFollowedTags(
   { pods, templates, findTopOwner }: Listed & { findTopOwner: (pod: Owned) => Owner },
@@ -37,8 +36,7 @@ export function markFollowedTags(
   { plan: { policies }, current }: Pick<SharedPlan, 'plan' | 'current'>,
 ): Listed {
   const known = [...policies.values(), ...(current?.policies.values() ?? [])]
-  const mayBeOurs = (pod: ListedPod, { image }: Container) => {
-    if (!pod.mayHaveAddedDigests) return false
+  const isCovered = (image: string) => {
     const mayCover = mayCoverAny([withoutDigest(image)])
     return known.some(({ policy }) => mayCover(policy))
   }
@@ -54,19 +52,38 @@ export function markFollowedTags(
   const marked = new Map<ListedPod, ListedPod>()
   for (const pod of pods) {
     const { group, namespace } = pod
-    const pinned = group.first.containers.filter(hasTagAndDigest)
-    if (pinned.length === 0 || !pod.isReplaced) continue
-    const own = byOwner.get(getOwnerKey(namespace, findTopOwner(pod))) ?? []
-    const followedTags = pinned
-      .filter((each) =>
-        group.hasCustomController
-          ? mayBeOurs(pod, each) && !named.has(each.image)
-          : followsTag(each, own, cluster, mayBeOurs(pod, each)),
-      )
-      .map(({ image }) => image)
-    if (followedTags.length === 0) continue
-    const key = `${JSON.stringify(followedTags)}${group.key}`
-    const part = split.get(key) ?? { ...group, key, followedTags }
+    const { recorded, unknown } = pod.added
+    const pinned = group.first.containers.filter(({ image }) => isPinned(image))
+    if (pinned.length + recorded.length === 0) continue
+    const owned = pod.isReplaced && !group.hasCustomController
+    const own = (owned && byOwner.get(getOwnerKey(namespace, findTopOwner(pod)))) || []
+    const found: Record<'added' | 'assumed' | 'written', string[]> = {
+      added: [...recorded],
+      assumed: [],
+      written: [],
+    }
+    for (const each of pinned) {
+      const { image } = each
+      const inTemplates = listWritten(each, own)
+      const mayBeOurs = () =>
+        unknown.includes(image) &&
+        hasTagAndDigest(image) &&
+        isCovered(image) &&
+        (owned ? !inTemplates.some(isPinned) && pinsOnlyPods(own, cluster) : !named.has(image))
+      // A template may keep digests although only Pods are pinned, or have none because it is older
+      // than the policy.
+      if (inTemplates.includes(image)) found.written.push(image)
+      else if (inTemplates.includes(withoutDigest(image))) found.added.push(image)
+      else if (mayBeOurs()) found.assumed.push(image)
+    }
+    const addedDigests = [...new Set([...found.added, ...found.assumed])].filter(
+      (image) => !found.written.includes(image),
+    )
+    if (addedDigests.length === 0) continue
+    const followedTags = pod.isReplaced ? addedDigests : []
+    const digests = { followedTags, addedDigests, assumedDigests: found.assumed }
+    const key = `${JSON.stringify(digests)}${group.key}`
+    const part = split.get(key) ?? { ...group, key, ...digests }
     split.set(key, part)
     marked.set(pod, { ...pod, group: part })
   }
@@ -79,26 +96,10 @@ export function markFollowedTags(
   }
 }
 
-function hasTagAndDigest({ image }: Container): boolean {
-  return isPinned(image) && isReference(image) && parseReference(image).tag !== undefined
-}
-
-/**
- * True if a new Pod would get this image as a tag. The template decides: it may keep digests
- * although only Pods are pinned, or have none because it is older than the policy. If no template
- * has the image, the `pin` setting decides, unless admission cannot have added the digest.
- */
-function followsTag(
-  { list, name, image }: Container,
-  templates: readonly Template[],
-  cluster: AuditedCluster,
-  mayBeOurs: boolean,
-): boolean {
-  const written = templates
+/** The images that the templates have in this container. */
+function listWritten({ list, name }: Container, templates: readonly Template[]): string[] {
+  return templates
     .flatMap(({ object }) => objectsAt(getTemplate(object), 'spec', list))
     .filter((each) => each.name === name)
     .map((each) => stringAt(each, 'image'))
-  if (written.includes(image)) return false
-  if (written.includes(withoutDigest(image))) return true
-  return mayBeOurs && !written.some(isPinned) && pinsOnlyPods(templates, cluster)
 }

@@ -14,8 +14,7 @@ import { type AuditTarget, getAddedTerms, openSource } from './fleet.ts'
 import { type Listing, type ListingPorts, listCluster } from './listing.ts'
 import { PODS, readObject } from './objects/stored.ts'
 import { getOwnerKey } from './owners.ts'
-import { hasSameImages, type PinningInForce } from './pinning/forms.ts'
-import { matchesByImageName } from './pinning/image-policies.ts'
+import { hasSameImages, listAddedDigests, type PinningInForce } from './pinning/forms.ts'
 import { type AskedForms, createCheckPinner } from './pinning/new-pods.ts'
 import { validateNextPod, validatesImageNames } from './pinning/validating.ts'
 import { createPlanner } from './plans.ts'
@@ -154,7 +153,6 @@ async function listRunning(
   const mutate = createPodMutator(shared.mutations, shared, run.ports)
   const pin = createCheckPinner(run)
   const readsNames = validatesImageNames(shared)
-  const matchesByName = matchesByImageName(shared.plan)
   const inTemplates = grouped(templates, ({ namespace, owner }) =>
     getOwnerKey(namespace.name, owner),
   )
@@ -173,18 +171,19 @@ async function listRunning(
       lacksTemplate: findController(stored) !== undefined && !isInTemplate(each, stored),
     }
     const [running, restarted] = [toCreated(stored), toCreated(stored, group)]
+    const addedDigests = [...listAddedDigests(restarted, running), ...(group.addedDigests ?? [])]
+    const asRunning = { object: running, addedDigests }
     const alternatives = { running }
     const known = inTemplates.get(getOwnerKey(each.namespace, owner)) ?? []
     const pods: NewPod[] = []
-    if (isJsonEqual(running, restarted)) pods.push({ ...common, object: running, findings })
+    if (isJsonEqual(running, restarted)) pods.push({ ...common, ...asRunning, findings })
     else {
       const ofImages = verdict.findings.filter(({ type }) => type !== 'cannot-restart')
-      // The running digests would change the answer of a rule about names, and nobody sends them.
+      // A rule may test for the running digests, which nobody sends.
       const ofRunning = readsNames ? ofImages : [...ofImages, ...ofValidating]
       // An earlier build of an exempt tag is no finding, but would be denied if it were sent.
       const isRebuilt = verdict.warnings?.some(({ type }) => type === 'rebuilt-tag')
-      if (!matchesByName && !isRebuilt)
-        pods.push({ ...common, object: running, findings: ofRunning })
+      if (!isRebuilt) pods.push({ ...common, ...asRunning, findings: ofRunning })
       const written = known.map(({ alternatives }) => alternatives.written ?? {})
       const isKnown = [...known.map(({ object }) => object), ...written].some((pod) =>
         hasSameImages(pod, restarted),

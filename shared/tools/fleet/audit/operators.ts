@@ -1,14 +1,15 @@
 import pLimit from 'p-limit'
+import type { AdmissionRequest } from '../../../admission/types.ts'
 import { applyPolicies } from '../../../engine/apply-policies.ts'
 import type { InstanceState } from '../../../engine/instance.ts'
-import type { Pin } from '../../../engine/pins.ts'
-import { planPins } from '../../../engine/plan-pins.ts'
+import { takesDigest } from '../../../engine/pins.ts'
 import type { AppliedPolicy } from '../../../engine/types.ts'
 import { createValidate } from '../../../engine/validate.ts'
 import { toAdmissionError } from '../../../errors.ts'
 import { isPinned, pinnedDigest } from '../../../image/pin.ts'
-import { objectAt } from '../../../json/fields.ts'
+import { withDigest } from '../../../image/reference.ts'
 import { denies } from '../../../policy/decide.ts'
+import { STAND_IN_DIGEST } from '../../../policy/digest-reads.ts'
 import { createView } from '../../../policy/request-view.ts'
 import { policyKey } from '../../../policy/types.ts'
 import { grouped, groupsOf } from '../../grouped.ts'
@@ -80,15 +81,31 @@ export async function warnOfOperators(
 async function examinePod(pod: RunningPod, run: OperatorAudit): Promise<AuditWarning[]> {
   const examine = async (signal: AbortSignal) => {
     const images = pod.containers.map(({ image }) => image)
-    const { pins, exempt } = await listPins(pod, images, { ...run, signal })
+    const {
+      shared: { plan },
+      instance,
+    } = run
+    const sent = toCreateRequest(pod, images)
+    const { request, digests, ...pinned } = await createPinner(plan, instance)(sent, signal)
+    const pins = pinned.pins.filter(
+      (pin) => pin.isWritten && (!pin.onlyTo || takesDigest(pin, digests)),
+    )
     if (pins.length === 0) return []
-    const replay = new Replay(pod, run.shared.plan, createValidate(run.instance), signal)
-    const results = await replay.run(images)
+    const next = pinned.failures.length === 0 ? { images, request } : undefined
+    const results = await new Replay(pod, plan, createValidate(instance), signal, { next }).run(
+      images,
+    )
+    const exemptions = await listExemptions(sent, { ...run, signal })
     return [...grouped(pins, ({ image }) => image)].flatMap(([tag, same]) => {
       const own = same.flatMap(({ policy }) => results.get(policyKey(policy)) ?? [])
-      const isDenied = own.some((result) => result.status !== 'pass' && denies(result))
-      const exempting = exempt.flatMap(({ image, policy }) =>
-        image === tag ? (results.get(policyKey(policy)) ?? []) : [],
+      const isDenied = own.some(
+        (result) => !['pass', 'skip'].includes(result.status) && denies(result),
+      )
+      // Such an exception covers a digest only while the tag points to it.
+      const exempting = exemptions.flatMap(([{ policy }, { exemptsTag }]) =>
+        exemptsTag(tag) && !exemptsTag(withDigest(tag, STAND_IN_DIGEST))
+          ? (results.get(policyKey(policy)) ?? [])
+          : [],
       )
       return isDenied || own.length === 0 ? [] : toWarning(tag, { pinning: own, exempting }, pod)
     })
@@ -110,32 +127,17 @@ async function examinePod(pod: RunningPod, run: OperatorAudit): Promise<AuditWar
   }
 }
 
-/**
- * Finds the tags to which the mutate phase would add a digest. `exempt` has
- * the tags whose digest an exception covers only while the tag points to it. That includes the
- * exceptions of policies that pin nothing, such as default deny.
- */
-async function listPins(
-  pod: RunningPod,
-  images: readonly string[],
+/** The exceptions for single images that apply to a request, with their policies. */
+async function listExemptions(
+  request: AdmissionRequest,
   { shared: { plan }, instance, signal }: OperatorAudit,
-): Promise<{ pins: Pin[]; exempt: Pin[] }> {
-  const request = toCreateRequest(pod, images)
+) {
   const view = createView(request)
-  const { pins } = await createPinner(plan, instance)(objectAt(request.object), signal)
-  const exempt: Pin[] = []
-  for (const planned of listCalls(plan, request.namespace, signal)) {
-    const call = { ...planned, ...plan.pinning }
+  const lists = listCalls(plan, request.namespace, signal).map(async (call) => {
     const run = { call, instance, resolver: instance.createResolver(call, request) }
-    const applied = await applyPolicies(await instance.select(request, call), view, run)
-    const { pins: all } = await planPins(applied, view, run)
-    exempt.push(
-      ...all.filter(({ image }) =>
-        [...applied.exemptions.values()].some((each) => each.exemptsTag(image)),
-      ),
-    )
-  }
-  return { pins: pins.filter(({ isWritten }) => isWritten), exempt }
+    return [...(await applyPolicies(await instance.select(request, call), view, run)).exemptions]
+  })
+  return (await Promise.all(lists)).flat()
 }
 
 function toWarning(

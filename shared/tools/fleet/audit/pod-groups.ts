@@ -5,7 +5,12 @@ import { labelsIn, matchesLabels } from '../../../policy/selector.ts'
 import { listOwnerKeys, REVISION_LABEL } from '../../webhook/digest-map/format.ts'
 import { toEntryName } from '../../webhook/verified-list/names.ts'
 import { needsPods } from '../needs.ts'
-import { listMappedImages, mayHaveAddedDigests } from './added-digests.ts'
+import {
+  type AddedDigests,
+  listMappedImages,
+  listMaybeAdded,
+  readAddedDigests,
+} from './added-digests.ts'
 import { createBlockFinder } from './blocked-pods.ts'
 import { isPodManifest } from './manifests.ts'
 import { PODS, readObject, type StoredObject } from './objects/stored.ts'
@@ -43,8 +48,7 @@ export interface ListedPod extends Owned {
   mappedImages: readonly string[]
   /** A controller would create another Pod in its place. */
   isReplaced: boolean
-  /** Mutate or the digest map may have added the digests of its images. */
-  mayHaveAddedDigests: boolean
+  added: AddedDigests
   /** The stored Pod. It is kept only if a ValidatingPolicy matches Pods. */
   stored: StoredObject | undefined
   /**
@@ -83,7 +87,7 @@ export async function listPods(
       getOwnerKey(pod.namespace, controller),
       groupKey,
       getMutationKey(pod),
-      mayHaveAddedDigests(pod.object),
+      listMaybeAdded(pod.object),
       // The ValidatingPolicies are in neither key, and operators tell their Pods' roles by labels.
       isNeeded && hasCustomController(pod.object) && labels,
     ])
@@ -121,7 +125,7 @@ export async function listPods(
       mappedImages: listMappedImages(stored),
       isEdited: isEdited(stored),
       isReplaced: findReplacer(stored) !== undefined,
-      mayHaveAddedDigests: mayHaveAddedDigests(stored),
+      added: readAddedDigests(pod.object),
       ...readOwned(stored, pod.namespace),
       stored: isNeeded ? readObject(stored, PODS) : undefined,
       owned: keepOwned?.(pod),
@@ -148,7 +152,7 @@ function createOwnedKeeper(): (pod: RunningPod) => JsonObject | undefined {
     const key = JSON.stringify([
       getOwnerKey(namespace, controller),
       toEntryName(namespace, objectAt(object, 'spec')),
-      mayHaveAddedDigests(object),
+      listMaybeAdded(object),
       listOwnerKeys(object),
     ])
     if (!kept.has(key)) kept.set(key, object)

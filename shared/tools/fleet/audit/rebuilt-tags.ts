@@ -24,11 +24,10 @@ export async function exemptRebuiltTags(
 ): Promise<RunningResult> {
   if (isPassing(running.result) || policy.exceptions.length === 0) return running
   const { pod, replay, tags } = run
-  // A Pod does not record whether its operator asks for the digest, which would now be denied.
-  const images = listRestartImages(
-    pod,
-    replacement.hasCustomController ? { followedTags: [] } : replacement,
-  )
+  // If the Pod's creator may have asked for the digest, that would now be denied.
+  const { addedDigests = [], assumedDigests = [] } = replacement
+  const followedTags = addedDigests.filter((image) => !assumedDigests.includes(image))
+  const images = listRestartImages(pod, { followedTags })
   const next = await replay.run(images)
   const isDenied = ([key, result]: [string, AppliedPolicy]) => {
     const planned = plan.policies.get(key)

@@ -1,9 +1,10 @@
+import type { AdmissionRequest } from '../../../admission/types.ts'
 import type { AppliedPolicy, Engine, EngineCall } from '../../../engine/types.ts'
 import { AdmissionError } from '../../../errors.ts'
-import { pinnedDigest } from '../../../image/pin.ts'
+import { pinnedDigest, withoutDigest } from '../../../image/pin.ts'
 import { objectAt, objectsAt } from '../../../json/fields.ts'
 import { policyKey } from '../../../policy/types.ts'
-import type { NextAdmission } from './pinning/image-policies.ts'
+import { listPinnedTexts } from '../../../seal/added-digests.ts'
 import {
   type Container,
   getRunningReference,
@@ -18,9 +19,19 @@ import type { PodFinding, RunningImage } from './report.ts'
 /** The results of one request, by policy key. */
 export type Results = ReadonlyMap<string, AppliedPolicy>
 
-/** How admission would treat the next Pod, and the validate phase for the policies of `losing`. */
-export interface NextReplay extends NextAdmission {
-  validateTags: Engine['validate']
+/** How admission would treat the Pod that is created next. */
+export interface NextAdmission {
+  /** The images that its creator sends, one for each container. */
+  images: readonly string[]
+  /** The request that validate would get. */
+  request: AdmissionRequest
+}
+
+interface ReplayOptions {
+  listsSigned?: boolean
+  /** The Pod's images whose digests admission has added. */
+  addedDigests?: readonly string[] | undefined
+  next?: NextAdmission | undefined
 }
 
 /**
@@ -33,7 +44,8 @@ export class Replay {
   readonly #plan: AuditPlan
   readonly #validate: Engine['validate']
   readonly #signal: AbortSignal
-  readonly #next: NextReplay | undefined
+  readonly #next: NextAdmission | undefined
+  readonly #added: readonly string[]
   /** The results say which images each policy has verified, which costs further evaluations. */
   readonly listsSigned: boolean
 
@@ -42,13 +54,14 @@ export class Replay {
     plan: AuditPlan,
     validate: Engine['validate'],
     signal: AbortSignal,
-    { listsSigned = false, next }: { listsSigned?: boolean; next?: NextReplay | undefined } = {},
+    { listsSigned = false, addedDigests = [], next }: ReplayOptions = {},
   ) {
     this.#pod = pod
     this.#plan = plan
     this.#validate = validate
     this.#signal = signal
     this.#next = next
+    this.#added = addedDigests
     this.listsSigned = listsSigned
   }
 
@@ -98,7 +111,7 @@ export class Replay {
     const plan = this.#plan
     const next = this.#next
     const isNext = pod === this.#pod && next?.images.join() === images.join()
-    const creation = { ...toCreateRequest(pod, images), ...(isNext && { object: next.object }) }
+    const creation = isNext ? next.request : toReplayedRequest(pod, images, this.#added)
     const [request, routes] = hasDebugContainers(pod)
       ? [toDebugRequest(creation), plan.debugRoutes ?? []]
       : [creation, plan.routes]
@@ -110,40 +123,28 @@ export class Replay {
         ...(isNext && isAtAdmission(call, plan, request.namespace)
           ? plan.pinning
           : { pin: 'nothing' }),
-        forCommand: {
-          standsInForMutate: true,
-          listsSigned: this.listsSigned,
-          listsUnmatched,
-          adjustMatch: next?.adjustMatch,
-        },
+        forCommand: { standsInForMutate: true, listsSigned: this.listsSigned, listsUnmatched },
       })
       if (applied === undefined) throw new AdmissionError('INTERNAL', status?.message ?? '')
       for (const result of applied()) results.set(result.policy, result)
     }
-    if (isNext && next.losing.length > 0)
-      for (const result of await this.#evaluateOnTags(next, listsUnmatched)) {
-        // The policy has to pass in both phases.
-        const { status = 'pass' } = results.get(result.policy) ?? {}
-        if (status === 'pass' || status === 'skip') results.set(result.policy, result)
-      }
     this.#results.set(key, results)
     return results
   }
+}
 
-  /** Gives mutate's results for the policies that find an image only as a tag. */
-  async #evaluateOnTags({ images, losing, validateTags }: NextReplay, listsUnmatched: boolean) {
-    const request = toCreateRequest(this.#pod, images)
-    const results: AppliedPolicy[] = []
-    for (const call of listCalls(this.#plan, request.namespace, this.#signal)) {
-      const { applied, status } = await validateTags(request, {
-        ...call,
-        forCommand: { listsSigned: this.listsSigned, listsUnmatched },
-      })
-      if (applied === undefined) throw new AdmissionError('INTERNAL', status?.message ?? '')
-      results.push(...applied().filter(({ policy }) => losing.includes(policy)))
-    }
-    return results
-  }
+/** Expressions see a tag as it was sent, also if the Pod is evaluated with the digest that it runs. */
+export function toReplayedRequest(
+  pod: RunningPod,
+  images: readonly string[],
+  added: readonly string[] = [],
+): AdmissionRequest {
+  const request = toCreateRequest(pod, images)
+  const tags = [...pod.containers.map(({ image }) => image), ...added.map(withoutDigest)]
+  const addedDigests = listPinnedTexts(request.object).filter((image) =>
+    tags.includes(withoutDigest(image)),
+  )
+  return { ...request, addedDigests }
 }
 
 /** False for a call of policies that run only in background scans, and so get no digest from mutate. */

@@ -20,6 +20,12 @@ export interface Replacement {
   followedTags: readonly string[]
   /** An operator creates the Pod, from a custom resource that the audit cannot read. */
   hasCustomController?: boolean
+  /** The images whose digests admission has added, also in a Pod that nothing replaces. */
+  addedDigests?: readonly string[]
+  /** Those of `addedDigests` that neither a template nor the Pod's record confirms. */
+  assumedDigests?: readonly string[]
+  /** The Pod's template has yet to be pinned, and its digests will then count as written. */
+  hasPinnedTemplate?: boolean
 }
 
 /** The images that a replacement of the Pod would be created with. */
@@ -30,14 +36,14 @@ export function listRestartImages(pod: RunningPod, { followedTags }: Replacement
 }
 
 /**
- * True if the finding assumes that an operator asks only for the tag. A Pod does not record whether
- * its operator or mutate wrote the digest.
+ * True if the finding assumes that an operator asks only for the tag, because the Pod does not record
+ * who has written the digest.
  */
 function assumesOperatorTag(
   { images }: PodFinding,
-  { followedTags, hasCustomController }: Replacement,
+  { assumedDigests = [], hasCustomController }: Replacement,
 ) {
-  return hasCustomController && images.some(({ image }) => followedTags.includes(image))
+  return hasCustomController && images.some(({ image }) => assumedDigests.includes(image))
 }
 
 /** Adds a remark to a finding that assumes that the operator asks for the tag. */

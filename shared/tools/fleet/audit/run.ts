@@ -24,8 +24,9 @@ import { dropNeedlessSkips } from './needless-skips.ts'
 import { createObjectEvaluator } from './objects/evaluate.ts'
 import type { StoredObject } from './objects/stored.ts'
 import { createFormFinder, type FormFinder, type FormPorts } from './pinning/forms.ts'
-import { dependsOnPins } from './pinning/image-policies.ts'
 import type { Pinner } from './pinning/pinner.ts'
+import { validatesImageNames } from './pinning/validating.ts'
+import { createWorkloadReader } from './pinning/workloads.ts'
 import type { SharedPlan } from './plans.ts'
 import type { PodGroup } from './pod-groups.ts'
 import type { AuditedCluster, AuditPlan } from './policies.ts'
@@ -77,6 +78,8 @@ export async function startRun(listing: Listing, options: ClusterOptions): Promi
       signal: withOwnListeners(ports.signal),
       onTurn: () => options.onProgress?.('evaluated', 0),
     })
+  const validate = createEvaluator(shared.objects)
+  const readWorkload = createWorkloadReader(shared, ports)
   return {
     cluster,
     shared,
@@ -84,11 +87,11 @@ export async function startRun(listing: Listing, options: ClusterOptions): Promi
     native: getNativeMutations(listing),
     isWhatIf: shared.current !== undefined,
     findExclusion,
-    evaluateGroup: createGroupEvaluator(shared, ports, (plan) =>
-      dependsOnPins(plan) ? createPlanPinner(plan, ports) : undefined,
-    ),
+    evaluateGroup: createGroupEvaluator(shared, ports, (plan) => createPlanPinner(plan, ports)),
     evaluateReviewed: await createReviewEvaluator(cluster, ports),
-    evaluateObject: createEvaluator(shared.objects),
+    evaluateObject: validatesImageNames(shared)
+      ? async (object) => validate(await readWorkload(object))
+      : validate,
     evaluateByImages: createEvaluator(shared.owned),
     findForms: createFormFinder(shared, ports),
   }
@@ -104,7 +107,7 @@ export function isEnforced(key: string, { cluster, shared, isWhatIf }: AuditRun)
 function createGroupEvaluator(
   { plan, current, share }: SharedPlan,
   options: ClusterOptions,
-  getPinner?: (plan: AuditPlan) => Pinner | undefined,
+  getPinner?: (plan: AuditPlan) => Pinner,
 ) {
   const instance = createPlanInstance(plan, options)
   const pin = getPinner?.(plan)

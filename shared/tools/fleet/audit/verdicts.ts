@@ -9,7 +9,13 @@ import { CONCURRENT_PODS, type PodVerdict } from './evaluate-pod.ts'
 import type { StoredObject } from './objects/stored.ts'
 import type { EvaluatedObject } from './objects/workloads.ts'
 import { getOwnerKey } from './owners.ts'
-import { validateNextPod, validateReplacedPod, validatesImageNames } from './pinning/validating.ts'
+import {
+  validateNextPod,
+  validateReplacedPod,
+  validateRunningPod,
+  validatesImageNames,
+} from './pinning/validating.ts'
+import { isAboutToBePinned } from './pinning/workloads.ts'
 import type { ListedPod, PodGroup } from './pod-groups.ts'
 import type { AuditRun } from './run.ts'
 import { separateInjected } from './templates/finished.ts'
@@ -64,7 +70,7 @@ export function evaluatePods(
       const owner = findTopOwner(pod)
       const validate = (stored: StoredObject) => {
         if (group.first.isTemplate) return validateNextPod(stored, {}, run)
-        if (!pod.isReplaced) return run.evaluateObject(stored)
+        if (!pod.isReplaced) return validateRunningPod(stored, group, run)
         const hasTemplate = withTemplates.has(getOwnerKey(namespace, owner))
         return validateReplacedPod(stored, { group, hasTemplate }, run)
       }
@@ -114,11 +120,16 @@ export async function evaluateTemplates(
     const { group, labels, stored, owned, mutated, objects } = await makePod(
       template,
       isCovered ? mutate : undefined,
+      isAboutToBePinned(template, run.shared),
     )
     const isSelected = sample?.isSelected ?? matchesLabels(selector, labels)
     const validate = (next: StoredObject) => {
       const running = objectAt(sample?.stored?.request.object)
-      return validateNextPod(next, { running, own: listPlacedImages(objects.pod) }, run)
+      return validateNextPod(
+        next,
+        { running, own: listPlacedImages(objects.pod), hasPinnedTemplate: group.hasPinnedTemplate },
+        run,
+      )
     }
     const pod = await evaluatePod(
       { namespace, group, isSelected, stored },

@@ -51,10 +51,14 @@ export interface PlanVerdict {
  * now cause a denial, and did not before because its policy or cluster only audited.
  */
 export function markNew(proposed: PlanVerdict, current: PlanVerdict): PodVerdict {
+  // A Pod may run what both fail, while only the proposed policies would stop its replacement.
+  const stopsNext = ({ policy = '' }: PodFinding) =>
+    proposed.verdict.deniesNext?.includes(policy) && !current.verdict.deniesNext?.includes(policy)
   const isKnown = (finding: PodFinding) =>
     finding.type === 'skip' ||
     finding.passesByTag === true ||
     (((!current.plan.isAuditOnly && isDenied(current, finding)) || !isDenied(proposed, finding)) &&
+      !stopsNext(finding) &&
       current.verdict.findings.some((old) => covers(old, finding)))
   const findings = proposed.verdict.findings.map((each) => ({ ...each, isNew: !isKnown(each) }))
   return { ...proposed.verdict, findings }

@@ -13,7 +13,7 @@ import {
   type PlacedImage,
   toPlaced,
 } from '../../pod-images.ts'
-import { mayHaveAddedDigests } from '../audit/added-digests.ts'
+import { listMaybeAdded } from '../audit/added-digests.ts'
 import type { Origin } from '../native/next-pod.ts'
 
 /** A Pod that a controller may create. */
@@ -53,7 +53,7 @@ export interface ExpectedPod {
 
 /**
  * Describes a Pod that a controller may create. A digest in a `foreign` image may have been added
- * by admission, unless a running Pod has it to which admission has added none.
+ * by admission, unless the record of a running Pod shows that it was sent with it.
  */
 export function expectPod(
   object: JsonObject,
@@ -61,11 +61,11 @@ export function expectPod(
   foreign: readonly PlacedImage[],
   running: readonly JsonObject[],
 ): ExpectedPod {
-  const unpinned = running.filter((pod) => !mayHaveAddedDigests(pod))
-  const asWritten = unpinned.flatMap(listPlacedImages)
-  const maybeTags = foreign.filter(
-    (each) => isPinned(each.image) && /:[^/]*@/.test(each.image) && !hasPlaced(asWritten, each),
-  )
+  const asWritten = running.flatMap((pod) => {
+    const added = listMaybeAdded(pod)
+    return listPlacedImages(pod).filter(({ image }) => !added.includes(image))
+  })
+  const maybeTags = foreign.filter((each) => isPinned(each.image) && !hasPlaced(asWritten, each))
   return { object, sender, foreign, maybeTags }
 }
 

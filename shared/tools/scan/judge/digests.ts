@@ -1,12 +1,13 @@
-import { isPinned, withoutDigest } from '../../../image/pin.ts'
+import { withoutDigest } from '../../../image/pin.ts'
 import { type JsonObject, mapStrings } from '../../../json.ts'
 import { withoutStandIns } from '../../../policy/digest-reads.ts'
 import { listDigests } from '../../../policy/may-pin.ts'
+import { listAddedImages } from '../../../seal/added-digests.ts'
 import { blameAddedDigests, mayReadImageNames } from '../../name-rules.ts'
 import { NO_REGISTRY } from '../kyverno/unknown.ts'
 import type { PolicyJudgement, UnplacedFinding } from '../ports.ts'
 
-/** An object that validating admission gets, and the policies that are evaluated on it. */
+/** An object as the cluster's own admission policies get it. They see the pinned names. */
 export interface PinnedObject {
   /** The object with the digests that are known. */
   object: JsonObject
@@ -17,43 +18,24 @@ export interface PinnedObject {
   hasRegistry: boolean
   /** The expressions and parameters of each policy, by its name. */
   sources: ReadonlyMap<string, string>
-  evaluate(object: JsonObject, asks: (policy: string) => boolean): Promise<PolicyJudgement[]>
-}
-
-/** Lists the pinned images that `after` has and `before` lacks, wherever an extractor finds them. */
-export function listAddedImages(
-  before: JsonObject | null,
-  after: JsonObject | undefined,
-): string[] {
-  if (before === null || after === undefined) return []
-  const known = listPinned(before)
-  return listPinned(after).filter((image) => !known.includes(image))
-}
-
-function listPinned(object: JsonObject): string[] {
-  const found = new Set<string>()
-  mapStrings(object, (text) => {
-    if (isPinned(text)) found.add(text)
-    return text
-  })
-  return [...found]
+  evaluate(object: JsonObject, asks: (policy: string) => boolean): PolicyJudgement[]
 }
 
 /**
  * Says which findings a digest has caused, and adds those that the unknown digests would cause. A
  * finding about a tag stays even if its digest would end it, because only a registry proves the digest.
  */
-export async function reviseForDigests(
+export function reviseForDigests(
   judgements: readonly PolicyJudgement[],
   pinned: PinnedObject,
-): Promise<PolicyJudgement[]> {
+): PolicyJudgement[] {
   const { object, added, sources, evaluate } = pinned
   const readsNames = (policy: string) => mayReadImageNames(sources.get(policy) ?? '')
   const failing = judgements.filter(isFailure).filter(({ policy }) => readsNames(policy))
   const unpin = (text: string) => (added.includes(text) ? withoutDigest(text) : text)
   const asks = (policy: string) => failing.some((each) => each.policy === policy)
   const asWritten =
-    added.length > 0 && failing.length > 0 && (await evaluate(mapStrings(object, unpin), asks))
+    added.length > 0 && failing.length > 0 && evaluate(mapStrings(object, unpin), asks)
   const revised = judgements.map((each) =>
     asWritten && isFailure(each) && failing.includes(each) && !isAmong(each, asWritten)
       ? blame(each, added)
@@ -62,7 +44,7 @@ export async function reviseForDigests(
   const { guessed } = pinned
   if (guessed === undefined || ![...sources.keys()].some(readsNames)) return revised
   const images = listAddedImages(object, guessed)
-  const further = (await evaluate(guessed, readsNames))
+  const further = evaluate(guessed, readsNames)
     .filter(isFinding)
     .filter((each) => !isAmong(each, judgements))
     .map((each) =>

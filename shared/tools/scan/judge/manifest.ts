@@ -1,4 +1,5 @@
 import { type JsonObject, stringifyJson } from '../../../json.ts'
+import { listAddedImages, listPinnedTexts } from '../../../seal/added-digests.ts'
 import { RESOURCE_QUOTA } from '../../apiserver/kinds/plugins/resource-quota.ts'
 import type { PolicyInvocation } from '../../apiserver/policies/select.ts'
 import { StatusError } from '../../apiserver/status.ts'
@@ -15,7 +16,7 @@ import {
   SERVER_LABEL,
   type TrackingContext,
 } from './context.ts'
-import { listAddedImages, reviseForDigests } from './digests.ts'
+import { reviseForDigests } from './digests.ts'
 import { describeStop, type Followed, type Hear, PodFollower, withFields } from './follow.ts'
 import { UNKNOWN_REMOVAL, withWatches } from './guesses.ts'
 import { watchParams } from './placeholders.ts'
@@ -162,27 +163,34 @@ export class ManifestJudge {
         isOldKnown,
         asks,
         watch,
+        addedImages: served.addedImages,
       }
     }
     const first = start(seen.object, asks)
     const { judgements: own = [], pinned, guessed } = (await kyverno?.judge(first)) ?? {}
     const asked = pinned ? { ...first, request: { ...seen, object: pinned } } : first
     const { judgements, due } = this.#validate(asked, served, own)
-    const added = [...(served.addedImages ?? []), ...listAddedImages(seen.object, pinned)]
     const { object } = asked.request
+    const addedImages = [
+      ...(served.addedImages ?? []),
+      ...((guessed ?? pinned) ? listAddedImages(seen.object, guessed ?? object) : []),
+    ]
+    const added = listPinnedTexts(addedImages.length > 0 ? object : null).filter((image) =>
+      addedImages.includes(image),
+    )
     const revised =
       kyverno && object && (guessed || added.length > 0)
-        ? await reviseForDigests(judgements, {
+        ? reviseForDigests(judgements, {
             ...{ object, added, guessed, hasRegistry: kyverno.hasRegistry },
-            sources: new Map([...kyverno.sources, ...listSources(due)]),
-            evaluate: async (other, isWanted) => {
+            sources: new Map(listSources(due)),
+            evaluate: (other, isWanted) => {
               const again = start(other, (policy) => asks(policy) && isWanted(policy))
-              return this.#validate(again, served, await kyverno.validate(again)).judgements
+              return this.#validate(again, served, []).judgements
             },
           })
         : judgements
     for (const each of revised) hear(each)
-    return { ...asked, addedImages: added }
+    return { ...asked, addedImages }
   }
 
   /** Evaluates the ValidatingAdmissionPolicies, and adds the results of the project's `own` policies. */

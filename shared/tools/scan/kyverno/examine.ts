@@ -14,6 +14,7 @@ import { namesSigner } from '../../../policy/analysis/signers.ts'
 import { countsFor } from '../../../policy/default-deny.ts'
 import { listRemarks, withRemarks } from '../../../policy/denial-message.ts'
 import { matchesImage } from '../../../policy/images.ts'
+import { hasDigestExceptions } from '../../../policy/may-pin.ts'
 import type { PreparedPolicy } from '../../../policy/prepare.ts'
 import { type Evaluated, type Examination, evaluateChecks, isUnknown } from './checks.ts'
 import { noteEndingExceptions } from './ending-exceptions.ts'
@@ -110,8 +111,16 @@ function createSteps(sent: Examination, keepsTags: boolean) {
       const pinned = kept ? { ...sent, view: kept.view } : sent
       const findings: Finding[] = []
       for (const prepared of applied.policies) {
-        const match = { prepared, exemption: applied.exemptions.get(prepared) }
         const exam = kept?.demanding.includes(prepared) ? sent : pinned
+        const match =
+          exam !== sent && hasDigestExceptions(prepared.policy)
+            ? await matchPolicy(prepared, { ...exam, call })
+            : { prepared, exemption: applied.exemptions.get(prepared) }
+        if (!('prepared' in match)) {
+          matches.set(prepared, match)
+          if (match.finding) findings.push(match.finding)
+          continue
+        }
         const result = await evaluateChecks(match, exam)
         open.set(prepared, result.unknownReasons)
         findings.push(result.value)

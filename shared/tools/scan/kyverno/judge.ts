@@ -4,7 +4,6 @@ import { isDefaultDeny } from '../../../policy/default-deny.ts'
 import { withoutStandIns } from '../../../policy/digest-reads.ts'
 import { isPolicyKind } from '../../../policy/document/kinds.ts'
 import { withoutIndex } from '../../../policy/policy-index.ts'
-import { everyExpression } from '../../../policy/prepare.ts'
 import {
   type CompiledPolicy,
   isImagePolicy,
@@ -20,7 +19,12 @@ import type { JudgedRequest, KyvernoJudge, PolicyJudgement } from '../ports.ts'
 import type { ScanFinding, ScanPolicy } from '../report.ts'
 import { loadDocuments } from './documents.ts'
 import { findImageFields } from './fields.ts'
-import { admitImages, type RequestOutcomes, type ScanDeployment } from './request.ts'
+import {
+  admitImages,
+  type PinnedImages,
+  type RequestOutcomes,
+  type ScanDeployment,
+} from './request.ts'
 import type { KyvernoSettings, PolicyCheck } from './types.ts'
 import { getWebhooks } from './webhooks.ts'
 
@@ -76,39 +80,18 @@ export async function createKyvernoJudge(
   const judgeImages = createJudge(images, engine, admitImages)
   const judgeOthers =
     validating && createJudge(validating, engine, (await import('./validating.ts')).admitValidating)
-  const validate = async (asked: JudgedRequest) => (await judgeOthers?.(asked))?.judgements ?? []
   return {
-    validate,
-    sources: new Map(
-      validating?.deployed.map((each) => [
-        validating.getName(policyKey(each)),
-        describeRules(each),
-      ]),
-    ),
     hasRegistry: settings.services !== undefined,
     policies: families.flatMap(({ policies }) => policies),
     errors: families.flatMap(({ errors }) => errors),
     notices: families.flatMap(({ notices }) => notices),
     mutate: mutating && (await createMutator(mutating, engine)),
     async judge(asked) {
-      const first = await judgeImages(asked)
-      if (judgeOthers === undefined) return first
-      // Validating webhooks get the object with the digests that mutate adds.
-      const request = first.pinned ? { ...asked.request, object: first.pinned } : asked.request
-      return {
-        ...first,
-        judgements: [...first.judgements, ...(await validate({ ...asked, request }))],
-      }
+      const { pins, ...first } = await judgeImages(asked)
+      const { judgements = [] } = (await judgeOthers?.(asked, pins)) ?? {}
+      return { ...first, judgements: [...first.judgements, ...judgements] }
     },
   }
-}
-
-function describeRules(policy: CompiledPolicy): string {
-  const values = policy.exceptions.flatMap(({ images = [], allowedValues = [] }) => [
-    ...images,
-    ...allowedValues,
-  ])
-  return [...everyExpression(policy).map(({ source }) => source), ...values].join('\n')
 }
 
 async function loadFamily(
@@ -150,13 +133,20 @@ async function loadFamily(
 function createJudge(
   { webhooks, reporters, getName }: LoadedFamily,
   engine: ScanEngine,
-  admit: (asked: JudgedRequest, deployment: ScanDeployment) => Promise<RequestOutcomes>,
-): KyvernoJudge['judge'] {
-  return async (asked) => {
+  admit: (
+    asked: JudgedRequest,
+    deployment: ScanDeployment,
+    pins?: PinnedImages,
+  ) => Promise<RequestOutcomes>,
+) {
+  return async (
+    asked: JudgedRequest,
+    pins?: PinnedImages,
+  ): Promise<{ judgements: PolicyJudgement[] } & Omit<RequestOutcomes, 'outcomes'>> => {
     const due = reporters.filter(({ name }) => asked.asks(name))
     if (due.length === 0) return { judgements: [] }
     const asks = (key: string) => asked.asks(getName(key))
-    const { outcomes, ...pinning } = await admit({ ...asked, asks }, { ...engine, webhooks })
+    const { outcomes, ...pinning } = await admit({ ...asked, asks }, { ...engine, webhooks }, pins)
     return { judgements: reportAll(due, outcomes), ...pinning }
   }
 }

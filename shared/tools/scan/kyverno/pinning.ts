@@ -44,7 +44,10 @@ export async function pinRequest(sent: AdmissionRequest, run: ScanRun): Promise<
     ({ image, isWritten }) => isWritten && digests.get(image) === STAND_IN_DIGEST,
   )
   const judged = isGuessed ? withPatches(view.request, writePins(pins, digests)) : known
-  return { known, judged }
+  // A Pod has the digests of its pinned template from the start, also those that are not known.
+  const inherited = run.asked.addedImages ?? []
+  const addedDigests = judged.addedDigests?.filter((image) => !inherited.includes(image))
+  return { known, judged: inherited.length > 0 && isGuessed ? { ...judged, addedDigests } : judged }
 }
 
 /**
@@ -65,6 +68,7 @@ async function resolveTags(pins: readonly Pin[], view: RequestView, run: ScanRun
   const standIn = (image: string, why: string) => {
     standIns.set(image, STAND_IN_DIGEST)
     run.unresolved.set(withDigest(image, STAND_IN_DIGEST), why)
+    for (const pin of tags) if (pin.onlyTo && pin.image === image) run.undecided.set(pin, why)
   }
   if (run.settings.services === undefined) {
     for (const image of groupByTag(tags).keys()) standIn(image, NO_REGISTRY)

@@ -3,6 +3,7 @@ import type { AdmissionRequest } from '../../../admission/types.ts'
 import { toListItem } from '../../../cluster/list.ts'
 import type { ClusterSession, Collection } from '../../../cluster/types.ts'
 import { createInstanceState, type InstanceState } from '../../../engine/instance.ts'
+import type { Pin } from '../../../engine/pins.ts'
 import { selectImagePolicies } from '../../../engine/policies-to-evaluate.ts'
 import { getPinScope } from '../../../engine/types.ts'
 import { AdmissionError } from '../../../errors.ts'
@@ -22,6 +23,7 @@ import type { JudgedRequest, PinnedForms } from '../ports.ts'
 import { checkImages, type Examination } from './checks.ts'
 import { withCoverage } from './coverage.ts'
 import { examineCall, type WebhookCall } from './custom-workloads.ts'
+import { examineSpellings, reviseUndecided } from './digests.ts'
 import { examine } from './examine.ts'
 import { getOutcome } from './match.ts'
 import { leaveUnpinned, pinRequest } from './pinning.ts'
@@ -42,7 +44,14 @@ export interface ScanDeployment {
   select: InstanceState['select']
 }
 
+/** What the mutate phase leaves to the ValidatingPolicies. */
+export interface PinnedImages extends Pick<ScanRun, 'unresolved' | 'undecided'> {
+  /** The request with its digests, and with placeholders for those that are not known. */
+  judged: AdmissionRequest
+}
+
 export interface RequestOutcomes extends PinnedForms {
+  pins?: PinnedImages
   outcomes: { policy: CompiledPolicy; outcome: PolicyOutcome; request: AdmissionRequest }[]
 }
 
@@ -57,19 +66,21 @@ export async function admitImages(
   const attributes = getAttributes(asked)
   const sent = toAdmissionRequest(attributes.resource, attributes)
   const start = getEngine(asked, deployment)
-  const pins =
+  const pinning = start({ scope: 'ivpol', policies: [] })
+  const { known, judged } =
     getReach(sent, asked, deployment.settings.cluster) === 'called'
-      ? await pinRequest(sent, start({ scope: 'ivpol', policies: [] }))
+      ? await pinRequest(sent, pinning)
       : leaveUnpinned(sent)
-  const { known, judged } = pins
   const outcomes: RequestOutcomes['outcomes'] = []
   for (const { route, resource } of called) {
     const started = startCall(start(route), resource, judged.object, judged.addedDigests)
-    const found = await examineCall(started, examineImages)
+    const found = await examineCall(started, (exam) => examineSpellings(exam, examineImages))
     for (const [policy, outcome] of found) outcomes.push({ policy, outcome, request: judged })
   }
+  const { unresolved, undecided } = pinning
   return {
     outcomes,
+    pins: { judged, unresolved, undecided },
     ...(known !== sent && known.object !== null && { pinned: known.object }),
     ...(judged !== known && judged.object !== null && { guessed: judged.object }),
   }
@@ -84,7 +95,7 @@ async function examineImages(exam: Examination): Promise<Outcomes> {
     ? `${why}, so its Pods are checked instead`
     : 'the update adds no image and changes nothing that the policy reads'
   const outcomes = await examine(exam, { ...selection, whySkipped, check: checkImages })
-  return withCoverage(outcomes, selection.concerned, exam)
+  return withCoverage(reviseUndecided(outcomes, exam), selection.concerned, exam)
 }
 
 /**
@@ -167,7 +178,11 @@ export function getEngine(
     hasPinWorkloads: cluster.pin === 'workloads',
     ...getSignerSetting(cluster),
   }
-  const images = { unresolved: new Map<string, string>(), missing: new Map<string, string>() }
+  const images = {
+    unresolved: new Map<string, string>(),
+    missing: new Map<string, string>(),
+    undecided: new Map<Pin, string>(),
+  }
   return (route) => {
     const call = { ...common, ...enabled, ...route }
     return { ...images, asked, settings, instance, call, resolver: instance.createResolver(call) }

@@ -2,6 +2,7 @@ import type { Faulted } from '../../../cel/fault.ts'
 import type { HttpClient } from '../../../cluster/types.ts'
 import type { Live } from '../../../engine/host-calls/types.ts'
 import type { EngineRun } from '../../../engine/instance.ts'
+import type { Pin } from '../../../engine/pins.ts'
 import type { LoadOptions } from '../../../policy/document/options.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
 import type { WebhookOptions } from '../../webhook/types.ts'
@@ -55,6 +56,8 @@ export interface ScanRun extends EngineRun {
   unresolved: Map<string, string>
   /** The request's images that are not in their registry, each with mutate's error message. */
   missing: Map<string, string>
+  /** The pins that take only a digest which an exception or a block names, and why theirs is unknown. */
+  undecided: Map<Pin, string>
 }
 
 /** The result of one check that did not pass. */

@@ -97,7 +97,7 @@ export class ScanCallCache extends CallCache {
         this.#seen.unknownReasons.push({ message: describeMissingNamespace(request.namespace) })
       return typeof namespaceObject === 'function' ? namespaceObject() : namespaceObject
     }
-    return { ...view, activation }
+    return { ...view, activation, derive: (...call) => this.viewOf(...call) }
   }
 
   /** Only expressions get the watched values, because the engine itself reads the whole request. */

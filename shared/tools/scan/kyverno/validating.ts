@@ -4,10 +4,12 @@ import { toWrittenFields } from '../attribution/written.ts'
 import type { JudgedRequest } from '../ports.ts'
 import type { Evaluated, Examination } from './checks.ts'
 import { examineCall } from './custom-workloads.ts'
+import { checkMatchDigests, examineSpellings, reviseValidations } from './digests.ts'
 import { examine } from './examine.ts'
 import {
   calledWebhooks,
   getEngine,
+  type PinnedImages,
   type RequestOutcomes,
   type ScanDeployment,
   startCall,
@@ -23,15 +25,24 @@ const UNCHANGED =
 export async function admitValidating(
   asked: JudgedRequest,
   deployment: ScanDeployment,
+  pins?: PinnedImages,
 ): Promise<RequestOutcomes> {
   const outcomes: RequestOutcomes['outcomes'] = []
   const calls = mergeCalls(asked, deployment.webhooks)
   if (calls.length === 0) return { outcomes }
   const start = getEngine(asked, deployment)
+  const { judged, ...unknown } = pins ?? { judged: undefined }
   for (const { resource, ...route } of calls) {
-    const call = startCall(start(route), resource)
+    const call = startCall(
+      { ...start(route), ...unknown },
+      resource,
+      judged?.object,
+      judged?.addedDigests,
+    )
     const { request } = call.exam.view
-    const found = await examineCall(call, (exam) => examineValidating(exam, resource))
+    const found = await examineCall(call, (exam) =>
+      examineSpellings(exam, (each) => examineValidating(each, resource)),
+    )
     for (const [policy, outcome] of found) outcomes.push({ policy, outcome, request })
   }
   return { outcomes }
@@ -59,7 +70,7 @@ function mergeCalls(asked: JudgedRequest, webhooks: readonly ScanWebhook[]): Mer
 async function examineValidating(exam: Examination, resource: ServedResource): Promise<Outcomes> {
   const { view, asked } = exam
   async function check(policy: Evaluated) {
-    const checks = await checkValidations(policy, resource.kind)
+    const checks = reviseValidations(await checkValidations(policy, resource.kind), policy)
     // The policy may have got the object in another version.
     for (const each of resource === asked.request.resource ? [] : checks) {
       each.fields &&= toWrittenFields(
@@ -71,5 +82,10 @@ async function examineValidating(exam: Examination, resource: ServedResource): P
     return checks
   }
   const selection = await selectValidatingPolicies(view, exam)
-  return examine(exam, { ...selection, whySkipped: UNCHANGED, check })
+  const outcomes = await examine(exam, { ...selection, whySkipped: UNCHANGED, check })
+  for (const { policy } of selection.concerned) {
+    const open = checkMatchDigests(policy, exam)
+    if (open) outcomes.set(policy, { checks: [open] })
+  }
+  return outcomes
 }

@@ -1,7 +1,9 @@
 import { planWith } from '../../../cel/run/plan/planner.ts'
 import { createPass } from '../../../engine/host-calls/call-cache.ts'
+import { findDigestUse } from '../../../policy/digest-use.ts'
 import { loadRuntime, type PreparedPolicy, planOptions } from '../../../policy/prepare.ts'
 import { createView } from '../../../policy/request-view.ts'
+import { hideDigests } from '../../../policy/written-names.ts'
 import type { ServedKind } from '../../apiserver/catalog.ts'
 import {
   type AttributedPolicy,
@@ -55,7 +57,8 @@ async function findFields(
   validation: PreparedPolicy['validations'][number],
   kind: ServedKind,
 ): Promise<FailingField[]> {
-  const { request } = view
+  const { testsAny } = findDigestUse(validation.program.checked, prepared.policy.variables)
+  const { request } = hideDigests(view, (!testsAny && view.request.addedDigests) || [])
   const { object } = request
   if (object === null) return []
   const policy = attributed.get(prepared) ?? (await prepareAttribution(prepared))

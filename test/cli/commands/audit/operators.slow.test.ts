@@ -18,6 +18,12 @@ const OPERATED: PodOptions = { owner: ['postgresql.cnpg.io/v1', 'Cluster', 'db']
 const DENY = policyText(world.keys)
 const withSpec = (spec: string) => policyText(world.keys, { spec: `  ${spec}` })
 const AUDIT = withSpec('validationActions: [Audit]')
+/** It verifies nothing, and pins the tags that are exempt from the other. */
+const PINNING = policyText(world.keys, {
+  name: 'pinning',
+  spec: '  validationConfigurations: {required: false}',
+  validations: '    - expression: "true"',
+})
 
 const exception = (spec: object) =>
   JSON.stringify({
@@ -67,15 +73,27 @@ testVariants<[string, object[], Setup, (string | number)[]]>(
       ['db operator-tag', 0],
     ],
     [
-      'a tag that an exception names is named with that exception',
+      'an exempt tag is not pinned',
       [db(unsigned)],
       whatIf(DENY, exception({ images: [unsigned.tagged] })),
+      [0],
+    ],
+    [
+      'a tag is pinned if an exception names its digest',
+      [db(unsigned)],
+      whatIf(DENY, exception({ images: [unsigned.pinned] })),
+      ['db operator-tag', 0],
+    ],
+    [
+      'an exempt tag that another policy pins is named with its exception',
+      [db(unsigned)],
+      whatIf(DENY, PINNING, exception({ images: [unsigned.tagged] })),
       ['db operator-tag shop/vendors', 0],
     ],
     [
       'an exception for the whole repository needs no change',
       [db(unsigned)],
-      whatIf(DENY, exception({ images: [`${unsigned.reference}*`] })),
+      whatIf(DENY, PINNING, exception({ images: [`${unsigned.reference}*`] })),
       ['db operator-tag', 0],
     ],
     [
@@ -139,7 +157,7 @@ test.each(['text', 'yaml', 'csv', 'html', 'policyreport'])(
 test.each([false, true])('the advice says if the tag has moved: %s', async (hasMoved) => {
   const image = await world.push(`moving-${hasMoved}`, [])
   if (hasMoved) await pushImage(image.target, { text: 'next', tag: '1.0' })
-  const setup = whatIf(DENY, exception({ images: [`${image.reference}*`] }))
+  const setup = whatIf(DENY, PINNING, exception({ images: [`${image.reference}*`] }))
   const [warning] = (await audit([db(image)], setup)).workloads[0]!.warnings!
   expect(warning!.fix.endsWith(`the Pod runs ${image.digest}`)).toBe(hasMoved)
 })
@@ -170,7 +188,10 @@ describe('the way out', () => {
     ["a vendor's repository", [], (tag: string) => [tag.replace(':1.0', '*')]],
   ])('for %s leaves the Pod as written after the tag has moved', async (name, keys, exempt) => {
     const image = await world.push(name.replace(/\W+/g, '-'), keys)
-    const toPolicies = (images: string[]) => [DENY, ...(images[0] ? [exception({ images })] : [])]
+    const toPolicies = (images: string[]) => [
+      DENY,
+      ...(images[0] ? [PINNING, exception({ images })] : []),
+    ]
     const before = toPolicies(exempt(image.tagged))
     expect(await create(before, image.tagged)).toMatchObject(asWritten(image.pinned))
 

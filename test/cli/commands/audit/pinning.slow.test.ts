@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest'
-import { runningPod } from '#test/fakes/running.ts'
+import { withMetadata } from '#shared/json/fields.ts'
+import type { JsonObject } from '#shared/json.ts'
+import { runningPod, withRecord } from '#test/fakes/running.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
 import { ownedPod, storedWorkload } from '#test/fakes/workloads.ts'
 import { policyText } from '#test/fakes/world.ts'
-import { DIGEST_SAYS } from '#test/sentences/digests.ts'
 import { runs, startAudits } from './setup.ts'
 
 const { world, signed, unsigned, run, audit } = await startAudits()
@@ -11,52 +12,58 @@ const { world, signed, unsigned, run, audit } = await startAudits()
 const VERSION_AT_END = "c.image.matches(':[0-9.]+$')"
 const owner = ['apps/v1', 'ReplicaSet', 'web'] as const
 
-const rule = (test: string) =>
+const POD_ONLY = { podControllers: { controllers: [] } }
+
+const rule = (test: string, autogen: object = POD_ONLY) =>
   requireTeam('names', ['pods'], {
     spec: {
       validationActions: ['Deny'],
-      autogen: { podControllers: { controllers: [] } },
+      autogen,
       validations: [{ expression: `object.spec.containers.all(c, ${test})` }],
     },
   })
 
-test.each([
-  ['a manifest', ownedPod('web', [signed.tagged]), 'fail'],
-  [
-    "an operator's Pod",
-    runningPod('web-0', [runs(signed)], { owner: ['example.com/v1', 'Database', 'web'] }),
-    'cannot-restart',
-  ],
-  [
-    'a Pod whose template the dump lacks',
-    runningPod('web-0', [runs(signed)], { owner }),
-    'cannot-restart',
-  ],
-])('a ValidatingPolicy gets %s as it will be pinned', async (_, stored, type) => {
-  const pod = type === 'fail' ? { ...stored, metadata: { name: 'web', namespace: 'shop' } } : stored
-  const policies = [policyText(world.keys), rule(VERSION_AT_END)]
-  const { found, workloads } = await audit([pod], { policies })
-  expect(found).toEqual([`web ${type}`, 1])
-  expect(workloads[0]?.findings[0]?.message).toContain(`${DIGEST_SAYS.added} ${signed.tagged}`)
+const BANS_TAG = "!c.image.endsWith(':1.0')"
+const operator = ['example.com/v1', 'Database', 'web'] as const
+
+/** A Pod that runs a pinned image, and whose seal lists `added`. Without that list, it has an older seal. */
+const pinnedPod = (image: string, added: string[] | undefined, options = {}) =>
+  withRecord(runningPod('web', [[image, image]], options), added)
+
+// biome-ignore format: one row per line
+test.each<[string, () => JsonObject, string | undefined, string | undefined]>([
+  ['a manifest', () => ({ ...ownedPod('web', [signed.tagged]), metadata: { name: 'web', namespace: 'shop' } }), undefined, 'fail'],
+  ['a CronJob', () => storedWorkload('CronJob', 'web', [signed.tagged]), undefined, 'fail'],
+  ["an operator's Pod with a tag", () => runningPod('web', [runs(signed)], { owner: operator }), undefined, 'fail'],
+  ["an operator's Pod that mutate has pinned", () => pinnedPod(signed.pinned, [signed.pinned], { owner: operator }), undefined, 'fail'],
+  ['a bare Pod that mutate has pinned', () => pinnedPod(signed.pinned, [signed.pinned]), undefined, 'fail'],
+  ['a Pod whose operator has written the digest', () => pinnedPod(signed.pinned, [], { owner: operator }), 'fail', undefined],
+  ['a Pod that does not record who has pinned it', () => pinnedPod(signed.pinned, undefined, { owner: operator }), 'unknown', 'unknown'],
+])('rules get %s with the name that its creator sends', async (_, getObject, ...expected) => {
+  const toValidation = (test: string) =>
+    policyText(world.keys, { validations: `  - expression: "object.spec.containers.all(c, ${test})"`, spec: `  autogen: ${JSON.stringify(POD_ONLY)}\n  validationConfigurations: {required: false}` })
+  for (const [at, test] of [VERSION_AT_END, BANS_TAG].entries())
+    for (const policies of [[policyText(world.keys), rule(test)], [toValidation(test)]]) {
+      const { found } = await audit([getObject()], { policies })
+      expect.soft(found.slice(0, -1), `${test} in ${policies.length} policies`).toEqual(expected[at] ? [`web ${expected[at]}`] : [])
+    }
 })
 
 test.each([
-  ['both images', VERSION_AT_END, true],
-  ['only the sidecar', `!c.image.startsWith('mesh.') || ${VERSION_AT_END}`, false],
-])(
-  "beside a sidecar's digest, ours is blamed only if it breaks a rule: %s",
-  async (_, test, is) => {
-    const sidecar = `mesh.test/proxy:1@sha256:${'a'.repeat(64)}`
-    const objects = [storedWorkload('CronJob', 'nightly', [signed.tagged, sidecar])]
-    const policies = [policyText(world.keys), rule(test)]
-    const { workloads } = await audit(objects, { policies })
-    const finding = workloads[0]?.findings.find(({ policy }) => policy === 'names')
-    expect(finding?.message.includes(`${DIGEST_SAYS.added} ${signed.tagged}`)).toBe(is)
-  },
-)
+  ['a rule about its Pods', POD_ONLY],
+  ['a rule about itself too', {}],
+])('a manifest whose template gets pinned has to pass %s with the digest', async (_, autogen) => {
+  const manifest = withMetadata(storedWorkload('CronJob', 'web', [signed.tagged]), {
+    uid: undefined,
+  })
+  const policies = [policyText(world.keys), rule(VERSION_AT_END, autogen)]
+  const find = async (pin: string) =>
+    (await audit([manifest], { policies, cluster: { pin } })).found
+  expect([await find('pods'), await find('workloads')]).toEqual([[0], ['web fail', 1]])
+})
 
 test('a cluster in audit mode pins nothing, but its what-if does', async () => {
-  const policies = [policyText(world.keys), rule(VERSION_AT_END)]
+  const policies = [policyText(world.keys), rule("!c.image.contains('@')")]
   const objects = [
     storedWorkload('CronJob', 'nightly', [signed.tagged]),
     runningPod('bare', [runs(signed)]),
@@ -67,35 +74,6 @@ test('a cluster in audit mode pins nothing, but its what-if does', async () => {
     'nightly fail new',
     1,
   ])
-})
-
-test('a running image is verified by a policy whose condition selects its tag', async () => {
-  const matchConditions = [
-    { name: 'releases', expression: `object.spec.containers.exists(c, ${VERSION_AT_END})` },
-  ]
-  const policies = [
-    policyText(world.keys, { spec: `  matchConditions: ${JSON.stringify(matchConditions)}` }),
-  ]
-  const pods = [signed, unsigned].map((image, at) => runningPod(`web-${at}`, [runs(image)]))
-  const { found, report } = await audit(pods, { policies })
-  expect(found).toEqual(['web-1 fail', 1])
-  expect(report.clusters[0]?.coverage).toMatchObject({ verified: 1, failing: 1, unchecked: 0 })
-})
-
-test.each([
-  ['a signed image', signed, [0]],
-  ['an unsigned image', unsigned, ['nightly fail', 'web cannot-restart', 1]],
-])('an extractor that selects the tag of %s is evaluated on that tag', async (_, image, found) => {
-  const expression = `object.spec.containers.filter(c, ${VERSION_AT_END}).map(c, c.image)`
-  const spec = `  images: ${JSON.stringify([{ name: 'releases', expression }])}
-  autogen: {podControllers: {controllers: []}}
-  validationConfigurations: {required: false}`
-  const policy = policyText(world.keys, { spec }).replace('images.containers', 'images.releases')
-  const objects = [
-    storedWorkload('CronJob', 'nightly', [image.tagged]),
-    runningPod('web-0', [runs(image)], { owner: ['example.com/v1', 'Database', 'web'] }),
-  ]
-  expect((await audit(objects, { policies: [policy] })).found).toEqual(found)
 })
 
 test('a rule about names makes the audit ask the registry nothing more', async () => {

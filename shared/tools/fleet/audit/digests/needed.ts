@@ -98,7 +98,7 @@ function listOfPod(pod: Evaluated['pods'][number]): Omit<NeededDigest, 'pods'>[]
     const policy = findPolicy(verdict, image)
     // Admission pins only what a policy covers or exempts.
     const isByTag = policy !== undefined && group.followedTags.includes(image)
-    if (isByTag && !group.hasCustomController) return []
+    if (isByTag && !(group.hasCustomController && group.assumedDigests?.includes(image))) return []
     return { namespace, owner, image, policy, mayBeTag: isByTag }
   })
 }

@@ -77,7 +77,11 @@ function createEvaluator(
   const apply = async ({ request, namespace, granted }: StoredObject, own: AbortSignal) => {
     const results: AppliedPolicy[] = []
     for (const call of listCalls(plan, namespace, own)) {
-      const { applied, status } = await validate(request, { ...call, ...(granted && { granted }) })
+      const { applied, status } = await validate(request, {
+        ...call,
+        ...(granted && { granted }),
+        forCommand: {},
+      })
       if (applied === undefined) throw new AdmissionError('INTERNAL', status?.message ?? '')
       results.push(...applied())
     }

@@ -77,6 +77,13 @@ export function readObject(
   }
 }
 
+export function withAddedDigests(
+  stored: StoredObject,
+  addedDigests: readonly string[] | undefined,
+): StoredObject {
+  return { ...stored, request: { ...stored.request, addedDigests } }
+}
+
 /** The conditions of a Job that makes no more Pods. */
 const JOB_ENDS = ['Complete', 'Failed', 'SuccessCriteriaMet', 'FailureTarget']
 

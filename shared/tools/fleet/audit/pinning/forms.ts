@@ -13,13 +13,14 @@ import {
   mapPlaced,
   type PlacedImage,
 } from '../../../pod-images.ts'
-import { mayHaveAddedDigests } from '../added-digests.ts'
+import { hasTagAndDigest, readAddedDigests } from '../added-digests.ts'
 import {
   CONCURRENT_PODS,
   createPlanPinner,
   type EvaluationPorts,
   POD_TIMEOUT_MS,
 } from '../evaluate-pod.ts'
+import { PODS, readObject } from '../objects/stored.ts'
 import { withWorkTimeout } from '../pauses.ts'
 import type { SharedPlan } from '../plans.ts'
 import type { AuditPlan, PlannedPolicy } from '../policies.ts'
@@ -45,6 +46,8 @@ export interface PodOrigin {
   own?: readonly PlacedImage[]
   /** The webhooks leave the Pod out, so nothing of ours pins it. */
   isExcluded?: boolean
+  /** Its template has yet to be pinned, and the digests will then count as written. */
+  hasPinnedTemplate?: boolean | undefined
 }
 
 /** A workload's next Pod, with the digests that it gets or might get. */
@@ -53,8 +56,6 @@ export interface PodForms {
   written: JsonObject
   /** The Pod that validating admission gets. */
   pinned: JsonObject
-  /** A denying image policy applies to `written`, and not in full to `pinned`. */
-  isTakenOut: boolean
   /** Lists the forms that the policies in force may give it. Outside a what-if, that is `pinned`. */
   listInForce(): Promise<JsonObject[]>
   /** Says what to do if a digest, or the lack of one, is why a rule fails `pinned`. */
@@ -76,6 +77,12 @@ export function hasSameImages(a: JsonObject, b: JsonObject): boolean {
   return listImages(a).join() === listImages(b).join()
 }
 
+/** The images of `pod` that have a digest where `written` has the plain tag. */
+export function listAddedDigests(written: JsonObject, pod: JsonObject): string[] {
+  const tags = listImages(written)
+  return listImages(pod).filter((image) => isPinned(image) && tags.includes(withoutDigest(image)))
+}
+
 /** Returns the function that finds a next Pod's forms. The Pod may be the copy of a running one. */
 export function createFormFinder({ plan, current }: SharedPlan, ports: FormPorts): FormFinder {
   const { inForce } = ports
@@ -84,23 +91,28 @@ export function createFormFinder({ plan, current }: SharedPlan, ports: FormPorts
   const getPinnerOfAll = once(async () => createPlanPinner(toPinningAll(plan), ports))
   const limit = pLimit(CONCURRENT_PODS)
   return async (pod, { running = {}, own = [], isExcluded = false } = {}) => {
+    const { recorded, unknown } = readAddedDigests(running)
     const mayBeAdded = listPlacedImages(running).filter(
-      (each) => /:[^/]*@/.test(each.image) && !hasPlaced(own, each),
+      (each) =>
+        (recorded.includes(each.image) || hasTagAndDigest(each.image)) && !hasPlaced(own, each),
     )
     const ran = new Map(mayBeAdded.map(({ image }) => [withoutDigest(image), image]))
     const guess = (tag: string) => ran.get(tag) ?? `${tag}@${STAND_IN_DIGEST}`
     const pin = async (object: JsonObject, pinner: Pinner, other?: Parameters<Pinner>[2]) =>
       isExcluded
-        ? { object, isTakenOut: false }
-        : limit(() => pinOrGuess(object, (...call) => pinner(...call, other), guess, ports))
+        ? object
+        : limit(() =>
+            pinOrGuess(object, (sent, signal) => pinner(sent, signal, other), guess, ports),
+          )
     const bare = mapPlaced(pod, mayBeAdded, withoutDigest)
-    const pinAll = once(async () => (await pin(bare, await getPinnerOfAll())).object)
+    const pinAll = once(async () => pin(bare, await getPinnerOfAll()))
 
-    // A running Pod does not record who has added a digest, so it counts as ours if we could have.
-    const isOurs = async (tag: PlacedImage) => {
-      if (isExcluded || !mayHaveAddedDigests(running)) return false
+    // If the running Pod does not record who has added a digest, it counts as ours if we could have.
+    const isOurs = async ({ place, image }: PlacedImage) => {
+      if (isExcluded || !unknown.includes(image)) return recorded.includes(image)
+      const tag = { place, image: withoutDigest(image) }
       const isPinnedIn = (object: JsonObject) => !hasPlaced(listPlacedImages(object), tag)
-      if (known && isPinnedIn((await pin(bare, known)).object)) return true
+      if (known && isPinnedIn(await pin(bare, known))) return true
       const mayBeLost = inForce?.mayAlsoPin === 'any'
       return hasPlaced(own, tag)
         ? mayBeLost || isPinnedIn(await pinAll())
@@ -109,7 +121,7 @@ export function createFormFinder({ plan, current }: SharedPlan, ports: FormPorts
     // Another's digest holds only for its container, even if a second one has the same tag.
     const foreign = new Map<string, string>()
     for (const { place, image } of mayBeAdded)
-      if (!(await isOurs({ place, image: withoutDigest(image) }))) foreign.set(place, image)
+      if (!(await isOurs({ place, image }))) foreign.set(place, image)
     const findForeign = (tag: string, place: string) => {
       const image = foreign.get(place)
       return image && withoutDigest(image) === tag ? image : undefined
@@ -117,12 +129,12 @@ export function createFormFinder({ plan, current }: SharedPlan, ports: FormPorts
     const withForeign = (object: JsonObject) =>
       mapImages(object, (image, place) => findForeign(withoutDigest(image), place) ?? image)
     const written = mapImages(bare, (image, place) => findForeign(image, place) ?? image)
-    const { object: pinned, isTakenOut } = await pin(written, proposed)
+    const pinned = await pin(written, proposed)
 
     async function listInForce(): Promise<JsonObject[]> {
-      if (inForce === undefined) return [known ? (await pin(written, known)).object : pinned]
+      if (inForce === undefined) return [known ? await pin(written, known) : pinned]
       const { unchanged: granted, mayAlsoPin } = inForce
-      const forms = [(await pin(written, proposed, { granted })).object]
+      const forms = [await pin(written, proposed, { granted })]
       if (mayAlsoPin) forms.push(withForeign(await pinAll()))
       // If the workload has a Pod, that shows which other tags get digests.
       const pinOther = (tag: string) =>
@@ -144,7 +156,7 @@ export function createFormFinder({ plan, current }: SharedPlan, ports: FormPorts
         : ''
       return blameMissingDigests(tags) + remark
     }
-    return { written, pinned, isTakenOut, listInForce: once(listInForce), explain }
+    return { written, pinned, listInForce: once(listInForce), explain }
   }
 }
 
@@ -155,7 +167,7 @@ async function failsByAdded(
   passes: Parameters<PodForms['explain']>[0],
 ): Promise<boolean> {
   if (await passes(written)) return true
-  const earlier = listImages(written).filter((image) => /:[^/]*@/.test(image))
+  const earlier = listImages(written).filter(hasTagAndDigest)
   const strip = (pod: JsonObject) =>
     mapImages(pod, (image) => (earlier.includes(image) ? withoutDigest(image) : image))
   return earlier.length > 0 && (await passes(strip(written))) && !(await passes(strip(pinned)))
@@ -167,17 +179,18 @@ async function failsByAdded(
  */
 async function pinOrGuess(
   pod: JsonObject,
-  pin: (pod: JsonObject, signal: AbortSignal) => ReturnType<Pinner>,
+  pin: Pinner,
   guess: (tag: string) => string,
   ports: EvaluationPorts,
-): Promise<{ object: JsonObject; isTakenOut: boolean }> {
-  const { object, pins } = await withWorkTimeout(ports, POD_TIMEOUT_MS, 'pinning a Pod', (signal) =>
-    pin(pod, signal),
+): Promise<JsonObject> {
+  const sent = { ...readObject(pod, PODS).request, object: pod }
+  const { request, pins } = await withWorkTimeout(
+    ports,
+    POD_TIMEOUT_MS,
+    'pinning a Pod',
+    (signal) => pin(sent, signal),
   )
   const needed = pins.filter(({ isWritten, onlyTo }) => isWritten && !onlyTo)
   const isNeeded = (tag: string) => needed.some(({ image }) => image === tag)
-  return {
-    object: mapImages(object, (image) => (isNeeded(image) ? guess(image) : image)),
-    isTakenOut: false,
-  }
+  return mapImages(request.object ?? pod, (image) => (isNeeded(image) ? guess(image) : image))
 }

@@ -1,17 +1,17 @@
 import type { JsonObject } from '../../../../json.ts'
 import type { PodFinding } from '../report.ts'
 import type { AuditRun } from '../run.ts'
-import type { PodOrigin } from './forms.ts'
-import { dependsOnPins } from './image-policies.ts'
+import { listAddedDigests, type PodOrigin } from './forms.ts'
+import { dependsOnPins } from './pinner.ts'
 import { validatesImageNames } from './validating.ts'
 
 /** The forms of a new Pod that the functions are asked about. */
 export interface AskedForms {
   object: JsonObject
+  /** The images of `object` whose digests its creator does not send. */
+  addedDigests?: readonly string[] | undefined
   /** The forms that the policies in force may give the Pod. It is set only if a policy may deny it. */
   inForce?: readonly JsonObject[]
-  /** A denying image policy applies to `object` only as long as it has no digests. */
-  isTakenOut?: boolean
 }
 
 /**
@@ -29,12 +29,14 @@ export function createCheckPinner({ shared, findForms }: AuditRun) {
       ({ type, isBreakGlass }) => type === 'not-covered' && !isBreakGlass,
     )
     if (!isNeeded || isExcluded) return { object }
-    const { pinned, isTakenOut, listInForce } = await findForms(object, origin)
+    const { written, pinned, listInForce } = await findForms(object, origin)
     // If an image could not be verified here, the functions have to resolve its tag themselves.
     const isOpen = findings.some(
       ({ type, policyKind }) => !policyKind && (type === 'unknown' || type === 'cannot-restart'),
     )
-    const asked = { object: isOpen || isTakenOut ? object : pinned, isTakenOut }
+    const asked = isOpen
+      ? { object }
+      : { object: pinned, addedDigests: listAddedDigests(written, pinned) }
     const mayBeDenied = findings.some(({ type }) => type !== 'skip')
     return mayBeDenied ? { ...asked, inForce: await listInForce() } : asked
   }

@@ -4,20 +4,28 @@ import type { JsonObject } from '../../../../json.ts'
 import { withoutStandIns } from '../../../../policy/digest-reads.ts'
 import { isAboutImageNames } from '../../../name-rules.ts'
 import { listPlacedImages } from '../../../pod-images.ts'
-import { needsPods } from '../../needs.ts'
 import type { PodVerdict } from '../evaluate-pod.ts'
-import { PODS, readObject, type StoredObject } from '../objects/stored.ts'
+import { PODS, readObject, type StoredObject, withAddedDigests } from '../objects/stored.ts'
 import type { SharedPlan } from '../plans.ts'
 import type { PodGroup } from '../pod-groups.ts'
 import type { PodFinding } from '../report.ts'
-import type { AuditRun } from '../run.ts'
-import { hasSameImages, type PodForms, type PodOrigin } from './forms.ts'
+import { evaluateAssumed } from './assumed.ts'
+import {
+  type FormFinder,
+  hasSameImages,
+  listAddedDigests,
+  type PodForms,
+  type PodOrigin,
+} from './forms.ts'
 
-type Run = Pick<AuditRun, 'evaluateObject' | 'findForms'>
+interface Run {
+  evaluateObject: (object: StoredObject) => Promise<PodVerdict>
+  findForms: FormFinder
+}
 
-/** True if a ValidatingPolicy may tell a Pod from its pinned form. */
+/** True if a ValidatingPolicy may tell an object from its pinned form. */
 export function validatesImageNames({ objects }: SharedPlan): boolean {
-  return objects.plan.needs.some((need) => needsPods(need) && isAboutImageNames(need.policy))
+  return objects.plan.needs.some(({ policy }) => isAboutImageNames(policy))
 }
 
 /** Evaluates the ValidatingPolicies on a Pod that has yet to be created, as it will be pinned. */
@@ -27,7 +35,8 @@ export async function validateNextPod(
   run: Run,
 ): Promise<PodVerdict> {
   const find = ({ request }: StoredObject) => run.findForms(objectAt(request.object), origin)
-  const forms = await find(stored)
+  const found = await find(stored)
+  const forms = origin.hasPinnedTemplate ? { ...found, written: found.pinned } : found
   return validateForms(forms, stored.current ? await find(stored.current) : forms, run)
 }
 
@@ -35,17 +44,32 @@ export async function validateNextPod(
 async function validateForms(forms: PodForms, current: PodForms, { evaluateObject }: Run) {
   const [inForce = current.pinned] = await current.listInForce()
   const verdict = await evaluateObject({
-    ...readObject(forms.pinned, PODS),
-    current: readObject(inForce, PODS),
+    ...readForm(forms.pinned, forms),
+    current: readForm(inForce, current),
   })
   const explain = async (finding: PodFinding): Promise<PodFinding> => {
     const passes = async (pod: JsonObject) =>
-      !hasFailure(await evaluateObject(readObject(pod, PODS)), finding)
+      !hasFailure(await evaluateObject(readForm(pod, forms)), finding)
     const cause = isFailure(finding) ? await forms.explain(passes) : undefined
     const message = withoutStandIns(finding.message)
     return { ...finding, message: cause ? `${message}; ${cause}` : message }
   }
   return { ...verdict, findings: await Promise.all(verdict.findings.map(explain)) }
+}
+
+function readForm(pod: JsonObject, { written }: PodForms): StoredObject {
+  return withAddedDigests(readObject(pod, PODS), listAddedDigests(written, pod))
+}
+
+/** Evaluates the ValidatingPolicies on a running Pod, with the names that its creator has sent. */
+export function validateRunningPod(
+  stored: StoredObject,
+  group: PodGroup,
+  run: Run,
+): Promise<PodVerdict> {
+  return evaluateAssumed(group, ({ addedDigests }) =>
+    run.evaluateObject(withAddedDigests(stored, addedDigests)),
+  )
 }
 
 /**
@@ -57,7 +81,7 @@ export async function validateReplacedPod(
   { group, hasTemplate }: { group: PodGroup; hasTemplate: boolean },
   run: Run,
 ): Promise<PodVerdict> {
-  const verdict = await run.evaluateObject(stored)
+  const verdict = await validateRunningPod(stored, group, run)
   if (hasTemplate && !verdict.findings.some(isFailure)) return verdict
   const running = objectAt(stored.request.object)
   const own = listPlacedImages(running).flatMap(({ place, image }) => {
@@ -71,6 +95,7 @@ export async function validateReplacedPod(
   const ofRunning = verdict.findings.map((finding): PodFinding => {
     if (!isFailure(finding)) return finding
     const same = next.findings.find((each) => isFailure(each) && each.policy === finding.policy)
+    if (finding.type === 'unknown' && group.assumedDigests?.length) return finding
     if (same)
       return {
         ...finding,

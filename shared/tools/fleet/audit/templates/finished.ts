@@ -1,9 +1,10 @@
 import { findController } from '../../../../admission/owner.ts'
 import { isForbidden, type KubeClient, type ListOptions } from '../../../../cluster/kube-client.ts'
+import { withoutDigest } from '../../../../image/pin.ts'
 import { objectAt, objectsAt, stringAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { getRepository, readContainerImages } from '../../../pod-images.ts'
-import { mayHaveAddedDigests } from '../added-digests.ts'
+import { hasTagAndDigest, readAddedDigests } from '../added-digests.ts'
 import { getOwnerKey } from '../owners.ts'
 import type { PodFinding, RunningImage } from '../report.ts'
 
@@ -52,10 +53,11 @@ export function recordFinishedPod(kept: FinishedPods, stored: JsonObject): void 
   const key = getOwnerKey(stringAt(metadata, 'namespace') || 'default', controller)
   const created = stringAt(metadata, 'creationTimestamp')
   if (created < (kept.get(key)?.created ?? '')) return
-  const mayBePinned = mayHaveAddedDigests(stored)
+  const { recorded, unknown } = readAddedDigests(stored)
+  const added = [...recorded, ...unknown.filter(hasTagAndDigest)]
   const toSent = (container: JsonObject) => {
     const image = stringAt(container, 'image')
-    const tag = mayBePinned ? image.replace(/(:[^/@]+)@.*/, '$1') : image
+    const tag = added.includes(image) ? withoutDigest(image) : image
     return { name: stringAt(container, 'name'), image: tag }
   }
   const lists = LISTS.map((list) => [list, objectsAt(stored, 'spec', list).map(toSent)])

@@ -8,6 +8,7 @@ import { isPinned } from '../../../../image/pin.ts'
 import { objectAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { withValue } from '../../../../policy/mutation/stored.ts'
+import { getPinScopeOf } from '../../../../policy/pin-scope.ts'
 import { labelsIn, matchesLabels } from '../../../../policy/selector.ts'
 import { listImages } from '../../../pod-images.ts'
 import type { NextImages } from '../digests/needed.ts'
@@ -22,6 +23,7 @@ import { pinsOnlyPods } from '../followed-tags.ts'
 import { dropNeedlessSkips } from '../needless-skips.ts'
 import type { VariantPlan } from '../objects/plan.ts'
 import { withWorkTimeout } from '../pauses.ts'
+import { createWorkloadPinner } from '../pinning/workloads.ts'
 import { readPod } from '../pod.ts'
 import { listCalls } from '../policies.ts'
 import { WORKLOAD_RESOURCES } from '../resources.ts'
@@ -127,7 +129,8 @@ function withMutations(images: VariantPlan, mutations: VariantPlan): VariantPlan
 function createEvaluator(own: VariantPlan, mutations: VariantPlan, { cluster, ports }: AuditRun) {
   const mutate = createRequestMutator(mutations, own.variants, ports)
   const validate = createAuditValidate(own.variants, ports)
-  // No mutate phase pins here, so validate evaluates a tag with the digest that it would get.
+  const pin = createWorkloadPinner(own, ports)
+  // If the template keeps its tags, validate evaluates them with the digests that they would get.
   const pinning = {
     pin: 'nothing',
     hasPinWorkloads: cluster.pin === 'workloads',
@@ -150,7 +153,11 @@ function createEvaluator(own: VariantPlan, mutations: VariantPlan, { cluster, po
       pinsOnlyPods([template], cluster) && !listImages(getTemplate(object)).every(isPinned)
     if (pod === undefined || (operation === 'restart' && object === sent && !rollsOutTags))
       return { ...NOTHING, findings: refusals }
-    const request = toOwnRequest(object)
+    const unpinned = toOwnRequest(object)
+    const isPinning = getPinScopeOf(object, plan.pinning?.pin) === 'workloads'
+    const { exceptions } = plan
+    const pinned = isPinning ? await pin(unpinned, signal, exceptions && { exceptions }) : undefined
+    const request = pinned?.failures.length === 0 ? pinned.request : unpinned
     const results = new Map<string, AppliedPolicy>()
     for (const call of listCalls(plan, namespace, signal)) {
       const { applied, status } = await validate(request, { ...call, ...pinning })

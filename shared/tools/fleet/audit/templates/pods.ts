@@ -61,7 +61,11 @@ export function createPodMaker({ getKey, objects }: SharedPlan) {
   const { needs } = objects.plan
   const hasPodPolicy = needs.some(needsPods)
   const toGroup = createGrouper(getKey)
-  return async (template: Template, mutate: PodMutator | undefined): Promise<NextPod> => {
+  return async (
+    template: Template,
+    mutate: PodMutator | undefined,
+    hasPinnedTemplate = false,
+  ): Promise<NextPod> => {
     const { object, finished, self } = template
     const { pod: sent, owned } = createNextPod(object)
     const made = { pod: sent, job: owned?.kind === 'Job' ? owned : undefined }
@@ -80,7 +84,7 @@ export function createPodMaker({ getKey, objects }: SharedPlan) {
     const first = readNewPod(inject(pod), shown)
     const current = other && readNewPod(inject(other), shown)
     return {
-      group: toGroup(first, current),
+      group: toGroup(first, current, hasPinnedTemplate),
       objects: { pod: first.object, current: (current ?? first).object },
       labels: labelsIn(pod),
       mutated: mutated?.verdict,
@@ -96,10 +100,21 @@ export function createPodMaker({ getKey, objects }: SharedPlan) {
 /** Returns the function that gives one group to the new Pods that policies cannot tell apart. */
 export function createGrouper(getKey: SharedPlan['getKey']) {
   const groups = new Map<string, PodGroup>()
-  return (first: RunningPod, current: RunningPod | undefined): PodGroup => {
-    const key = `template${getKey(first)}${current ? getKey(current) : ''}`
+  return (
+    first: RunningPod,
+    current: RunningPod | undefined,
+    hasPinnedTemplate = false,
+  ): PodGroup => {
+    const key = `template${hasPinnedTemplate}${getKey(first)}${current ? getKey(current) : ''}`
     const images = toRunningImages(first.containers)
-    const group = groups.get(key) ?? { key, first, current, images, followedTags: [] }
+    const group = groups.get(key) ?? {
+      key,
+      first,
+      current,
+      images,
+      followedTags: [],
+      hasPinnedTemplate,
+    }
     groups.set(key, group)
     return group
   }

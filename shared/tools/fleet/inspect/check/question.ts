@@ -70,6 +70,7 @@ function withUsualFields(pod: JsonObject): JsonObject {
 export function createCheckPod(asked: AskedPod, namespace: string): JsonObject {
   const question: CheckQuestion = {
     pod: namespace === asked.namespace.name ? asked.object : withoutValues(asked.object),
+    ...(asked.addedDigests?.length && { added: [...asked.addedDigests] }),
     namespaceLabels: asked.namespace.labels,
     keys: !isRunning(asked),
   }

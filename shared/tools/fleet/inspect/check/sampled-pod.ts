@@ -17,6 +17,7 @@ import { getAnnotation, OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '../../../..
 import { groupsOf } from '../../../grouped.ts'
 import { listImages } from '../../../pod-images.ts'
 import { selectPolicies } from '../../../webhook/cluster-options.ts'
+import { readAddedDigests } from '../../audit/added-digests.ts'
 import { dropDebugContainers, readPod } from '../../audit/pod.ts'
 import type { Namespace } from '../dry-run/namespaces.ts'
 import type { DeployedCluster } from '../wanted.ts'
@@ -41,6 +42,8 @@ export interface SampledPod {
   object: JsonObject
   /** The images of the containers, as the Pod's spec names them. */
   images: string[]
+  /** The images to which admission has added their digests, according to the Pod's record. */
+  addedDigests?: readonly string[] | undefined
   /** A key that is equal for all Pods of one workload, whatever their images are. */
   workload: string
   /** The images that the Pod's seal names. There are none if a policy has failed the Pod. */
@@ -100,6 +103,7 @@ export function toSampledPod(
     namespace,
     object: kept,
     images,
+    addedDigests: readAddedDigests(stored).recorded,
     workload: `${namespace.name}/${getWorkloadName(owner) ?? withVolumes}`,
     sealedImages: selectSealed(withVolumes, stored),
     verifiedBy: new Set(),

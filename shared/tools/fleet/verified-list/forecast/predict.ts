@@ -70,7 +70,7 @@ export async function createPredictor(
   const applied = await readApplied(files, listing, now, options)
   const expand = createNameExpander(deployment, cluster, hash)
   const server = await createServer(applied, policies, { namespaces, now, expand })
-  const findSent = await createSentPodFinder(listing, { ...planned, policies, now, ports })
+  const findSent = await createSentPodFinder(listing, { ...planned, now, ports })
   // Even if the webhook fails open, the functions deny an image whose registry does not answer.
   const deniesWhileUp = (policy: CompiledPolicy) =>
     ports !== undefined && cluster.mode !== 'audit' && isImagePolicy(policy) && denies(policy)

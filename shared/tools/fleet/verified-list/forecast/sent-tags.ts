@@ -1,18 +1,16 @@
-import { toPodCreation } from '../../../../admission/creation.ts'
 import { MARK_ANNOTATION } from '../../../../admission/digest-mark.ts'
 import { withoutDigest } from '../../../../image/pin.ts'
 import { objectAt, stringAt, withFields, withMetadata } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
-import { loadRuntime, preparePolicy } from '../../../../policy/prepare.ts'
-import { createView } from '../../../../policy/request-view.ts'
-import { findTags } from '../../../../policy/tags.ts'
-import { type CompiledPolicy, isImagePolicy } from '../../../../policy/types.ts'
-import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '../../../../seal/annotation.ts'
-import { mapPlaced, type PlacedImage } from '../../../pod-images.ts'
-import { mayCoverAny } from '../../../webhook/verified-list/filter/overlap.ts'
+import type { CompiledPolicy } from '../../../../policy/types.ts'
+import {
+  OUTCOMES_ANNOTATION,
+  SEAL_ANNOTATION,
+  UNSEALED_ANNOTATION,
+} from '../../../../seal/annotation.ts'
+import { mapPlaced } from '../../../pod-images.ts'
 import type { ImageList } from '../../../webhook/verified-list/lists.ts'
 import type { Listing, ListingPorts } from '../../audit/listing.ts'
-import { matchesByImageName } from '../../audit/pinning/image-policies.ts'
 import { createTagFinder } from '../../digest-map/pinned-tags.ts'
 import { createImageResolver, type Resolution } from '../../digest-map/resolve.ts'
 import type { ExpectedPod } from '../expected-pod.ts'
@@ -33,46 +31,28 @@ export interface SentPod {
 }
 
 interface Options {
-  policies: readonly CompiledPolicy[]
   lists: readonly ImageList[]
   now: number
   ports: ListingPorts | undefined
 }
 
 /**
- * Returns a function that lists the forms in which a next Pod may reach mutate. There are several
+ * Returns a function that lists the forms in which a next Pod may reach mutate. There are two
  * if a digest is known only from a running Pod: mutate may have added it, or it was sent like that.
  */
 export async function createSentPodFinder(
   listing: Listing,
-  { policies, lists, now, ports }: Options,
+  { lists, now, ports }: Options,
 ): Promise<(expected: ExpectedPod) => Promise<SentPod[]>> {
   const findMapped = await createTagFinder(lists, listing, now)
   const resolve = ports && createImageResolver(ports)
-  const pinning = await Promise.all(
-    policies
-      .filter((policy) => isImagePolicy(policy) && policy.mutateDigest && !policy.autogen)
-      .map(async (policy) => preparePolicy(policy, await loadRuntime(policy))),
-  )
-  const isMatchedByName = matchesByImageName(listing.shared.plan)
   return async (expected) => {
     const { maybeTags, sender, origin } = expected
     const written = origin ? expected.object : asCreated(expected.object)
     const namespace = stringAt(written, 'metadata', 'namespace')
-    const unpin = (some: readonly PlacedImage[]) => mapPlaced(written, some, withoutDigest)
-    const listPinned = () => {
-      const view = createView(toPodCreation({ name: '', namespace, object: unpin(maybeTags) }))
-      const mayCover = mayCoverAny(maybeTags.map(({ image }) => image))
-      const tags = pinning
-        .filter(({ policy }) => mayCover(policy))
-        .flatMap((each) => findTags(each, view).map(({ image }) => image))
-      return maybeTags.filter(({ image }) => tags.includes(withoutDigest(image)))
-    }
-    const pinned = maybeTags.length > 0 ? listPinned() : []
-    // A policy that tests names may leave out the Pod with all tags, and match it with only one.
-    const mixed = isMatchedByName && pinned.length > 1 ? pinned.map((one) => unpin([one])) : []
+    const unpinned = maybeTags.length > 0 ? [mapPlaced(written, maybeTags, withoutDigest)] : []
     const sent: SentPod[] = []
-    for (const object of pinned.length > 0 ? [unpin(pinned), ...mixed, written] : [written]) {
+    for (const object of [...unpinned, written]) {
       const tags: SentTag[] = []
       for (const [tag, policies] of findMapped(namespace, object, sender))
         tags.push({ tag, policies, current: await resolve?.(tag, policies) })
@@ -88,6 +68,7 @@ function asCreated(pod: JsonObject): JsonObject {
     [MARK_ANNOTATION]: undefined,
     [OUTCOMES_ANNOTATION]: undefined,
     [SEAL_ANNOTATION]: undefined,
+    [UNSEALED_ANNOTATION]: undefined,
   })
   const { nodeName: _, ephemeralContainers: __, ...spec } = objectAt(pod, 'spec')
   const hasSome = Object.keys(annotations).length > 0

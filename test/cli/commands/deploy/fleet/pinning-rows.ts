@@ -26,11 +26,12 @@ export type Row = [name: string, outcome: Outcome, getChange: () => Change, offl
 /** Whether admission lets the Pod in before the change, and after it. */
 type Outcome = 'is denied' | 'runs' | 'runs again' | 'is still denied'
 
-const tagOf = (image: ImageName) => getImage({ name: '', image })
+export const tagOf = (image: ImageName) => getImage({ name: '', image })
 const all = (test: string) => `object.spec.containers.all(c, ${test})`
 
 export const VERSION_AT_END = all("c.image.matches(':[0-9.]+$')")
 export const HAS_DIGEST = all("c.image.contains('@')")
+export const BANS_TAG = all("!c.image.endsWith(':1.0')")
 const POD_ONLY = { autogen: { podControllers: { controllers: [] } } }
 
 export function validating(expression: string, spec: object = POD_ONLY) {
@@ -60,10 +61,11 @@ const ifAny = (test: string) => [
 const exempting = (test: string) =>
   exception('ImageValidatingPolicy', 'signed', { matchConditions: ifAny(test) })
 const BY_TAG = () => exempting(`c.image == '${tagOf('unsigned')}'`)
+export const forImage = (image: string) =>
+  exception('ImageValidatingPolicy', 'signed', { images: [image] })
 const BY_DIGEST = () => exempting(`c.image.endsWith('${digests.get('unsigned')}')`)
 
 const NO_AUTOGEN = `  autogen: ${JSON.stringify(POD_ONLY.autogen)}`
-const RELEASES = `${NO_AUTOGEN}\n  matchConditions: ${JSON.stringify(ifAny("c.image.matches(':[0-9.]+$')"))}`
 
 /** An image policy that verifies nothing. */
 function other(validationConfigurations: object, spec: object = {}) {
@@ -104,11 +106,11 @@ const UNSIGNED = { image: 'unsigned' } as const
 
 // biome-ignore format: one row per line
 export const ROWS: Row[] = [
-  ['Deny beside a list of allowed tags', 'is denied', () => ({ ...toDeny(allowing([tagOf('both')])), ...ADDED }), 1],
+  ['Deny beside a list of allowed tags', 'runs', () => toDeny(allowing([tagOf('both')]))],
   ["Deny beside the cluster's rule for version tags", 'is denied', () => ({ ...toDeny(), native: requiring(VERSION_AT_END), ...ADDED }), 1],
   ['Deny beside a list that follows the advice', 'runs', () => toDeny(allowing([tagOf('both')], "c.image.split('@')[0]"))],
   ['Deny beside a list that has the digest too', 'runs', () => toDeny(allowing([tagOf('both'), `${tagOf('both')}@${digests.get('both')}`]))],
-  ['Deny beside a new rule for digests', 'runs', () => ({ ...toDeny(), after: files('Deny', [validating(HAS_DIGEST)]) }), 1],
+  ['Deny beside a new rule for digests', 'runs', () => ({ ...toDeny(), after: files('Deny', [validating(HAS_DIGEST)]) })],
   ["Deny beside the cluster's rule for digests", 'runs again', () => ({ ...toDeny(), native: requiring(HAS_DIGEST) }), 1],
   ['a trial again beside a rule for digests', 'is denied', () => ({ ...toTrial([validating(HAS_DIGEST)]), ...MISSING }), 1],
   ["a trial again beside the cluster's rule for digests", 'is denied', () => ({ ...toTrial(), native: requiring(HAS_DIGEST), ...MISSING }), 1],
@@ -116,12 +118,13 @@ export const ROWS: Row[] = [
   ['a trial again with a new rule for version tags', 'runs', () => ({ ...toTrial(), after: files('Audit', [validating(VERSION_AT_END)]) })],
   ['a ban of a digest that a denying policy adds', 'is denied', () => adding(blocking())],
   ['a ban of a digest that only a trial resolves', 'runs', () => ({ ...adding(blocking(), [], 'Audit'), isIdle: true })],
-  ['Deny for release tags, of a signed image', 'runs', () => toDeny([], RELEASES)],
-  ['Deny for release tags, of an unsigned image', 'is denied', () => ({ ...toDeny([], RELEASES), ...UNSIGNED })],
+  ['a ban of a tag that gets a digest', 'is denied', () => adding(validating(BANS_TAG)), 1],
+  ['Deny with an exception for every digest of the repository', 'is denied', () => ({ ...toDeny([forImage(`${tagOf('unsigned').replace(':1.0', '')}@sha256:*`)]), ...UNSIGNED })],
+  ['Deny with an exception for the digest of the tag', 'runs', () => ({ ...toDeny([forImage(`${tagOf('unsigned')}@${digests.get('unsigned')}`)]), ...UNSIGNED })],
   ['Deny with an exception whose condition names the tag', 'runs', () => ({ ...toDeny([BY_TAG()]), ...UNSIGNED }), 0],
   ['Deny with an exception whose condition names the digest', 'runs', () => ({ ...toDeny([BY_DIGEST()]), ...UNSIGNED })],
   ['Deny with an exception for any digest', 'is denied', () => ({ ...toDeny([exempting("c.image.contains('@')")]), ...UNSIGNED })],
-  ['a policy that needs the digest of an exempt tag', 'is denied', () => ({ ...adding(other({}), [BY_TAG()]), ...UNSIGNED })],
+  ['a policy that needs the digest of an exempt tag', 'runs', () => ({ ...adding(other({}), [BY_TAG()]), ...UNSIGNED })],
   ["another policy after the cluster's rule has stopped the Pod", 'is still denied', () => ({ ...adding(other({})), native: requiring(VERSION_AT_END), ...ADDED }), 1],
-  ['another policy after a rule has stopped the Pod', 'is still denied', () => ({ ...adding(other({}), [validating(VERSION_AT_END)]), ...ADDED }), 1],
+  ['another policy after a rule has stopped the Pod', 'is still denied', () => adding(other({}), [validating(BANS_TAG)]), 1],
 ]

@@ -17,9 +17,12 @@ import { admit, getImage, type Workload } from './cluster.ts'
 import { toPolicies } from './files.ts'
 import { type Fleet, openFleet } from './fleet.ts'
 import {
+  BANS_TAG,
   type Change,
+  forImage,
   HAS_DIGEST,
   ROWS,
+  tagOf,
   toDeny,
   toTrial,
   VERSION_AT_END,
@@ -79,7 +82,7 @@ async function scan(fleet: Fleet, objects: readonly object[], flags = '') {
 const deployment = (image: string): JsonObject =>
   withMetadata(JSON.parse(JSON.stringify(workload('Deployment', image))), { namespace: 'shop' })
 
-const MAIN_ROWS = [0, 7, 13]
+const MAIN_ROWS = [0, 1, 7, 12]
 
 testVariants(ROWS, (_, at) => MAIN_ROWS.includes(at))(
   'after %s, every command says as admission does that the Pod %s',
@@ -185,6 +188,30 @@ testVariants<[string, () => Change]>([
     expect(await fleet.deploy()).toMatchObject({ code: 1, said })
   },
 )
+
+test.each<[string, () => Change]>([
+  ['a ban of its tag', () => toDeny([validating(BANS_TAG)])],
+  [
+    'a rule for digests beside its exempt tag',
+    () => ({ ...toDeny([validating(HAS_DIGEST), forImage(tagOf('unsigned'))]), image: 'unsigned' }),
+  ],
+])('an upgrade is stopped if only the new functions deny a Pod by %s', async (_, getChange) => {
+  const { after, image = 'both' } = getChange()
+  const workloads: Workload[] = [
+    { name: 'web', image },
+    { name: 'db', image, kind: 'Database' },
+  ]
+  const fleet = await openFleet({ ...after, version: '0.10.0' }, { east: workloads })
+  const serving = fleet.getServing()
+  const { invoke } = serving
+  // Those functions do not know which digests were added, so their rules see the pinned names.
+  serving.invoke = (kind, question) =>
+    invoke(kind, JSON.parse(JSON.stringify(question).replace('\\"added\\"', '\\"ignored\\"')))
+  await fleet.edit({ ...after, version: '0.11.0' })
+  const { code, said } = await fleet.deploy()
+  expect([code, said]).toEqual([1, expect.stringContaining('Deployment shop/web')])
+  expect(said).toContain('Database shop/db')
+})
 
 test('a policy goes back to a trial although the workloads cannot be listed', async () => {
   const change = { ...toTrial(), native: requiring("object.spec.containers.all(c, c.image != '')") }
