@@ -22,7 +22,7 @@ import { type Pin, takesDigest } from '../pins.ts'
 import { matchForMutate, planPins, selectPinning } from '../plan-pins.ts'
 import { selectOfAllWebhooks } from '../policies-to-evaluate.ts'
 import type { SelectPolicies } from '../selection.ts'
-import { readLeftDigests } from '../tag-facts.ts'
+import { readLeftDigests, readSealedDigests } from '../tag-facts.ts'
 import type { EngineDecision } from '../types.ts'
 import { needsMutateResult } from './explain.ts'
 import { isRecordedOutage } from './recorded.ts'
@@ -114,9 +114,11 @@ async function findMissingDigest(inquiry: Inquiry): Promise<string | undefined> 
   // An image policy gives the reason itself, if the seal vouches for it.
   const isExplained =
     seal.opened && findings.every(({ prepared }) => isImagePolicy(prepared.policy))
-  const hasReason = ({ policy, onlyTo }: Pin) => {
+  // A mutate with other files has resolved these tags, and its verdict is not why it has left them.
+  const resolved = readSealedDigests(seal.facts)
+  const hasReason = ({ image, policy, onlyTo }: Pin) => {
     const record = findRecord(policy)
-    if (onlyTo || record === undefined) return false
+    if (onlyTo || record === undefined || resolved.has(image)) return false
     return record.status === 'error'
       ? isExplained || !isRecordedOutage(record)
       : record.status === 'fail'
