@@ -105,22 +105,27 @@ test('the histories draw each annotation of a policy or a workload, or there is 
   )
 })
 
-test.each(Object.entries(LIMITS))(
-  'the manual states the limit: %s',
-  (_, { says: [page, sentence] }) => {
-    expect(read(`docs/${page}`)).toContain(sentence)
+test('there are at most ten limits', () => {
+  expect(Object.keys(LIMITS).length).toBeLessThanOrEqual(10)
+})
+
+test.each(Object.entries(LIMITS).filter(([, { admits }]) => admits))(
+  'the page on security states the limit: %s',
+  (_, { says }) => {
+    expect(read('docs/reference/security.md')).toContain(
+      says ?? 'a limit that admits needs a sentence',
+    )
   },
 )
 
-test.each(['rules', 'limits', 'limit-terms', 'history'])(
-  '%s.ts imports nothing of the product',
-  async (name) => {
-    const imported = (await importsOf(`test/histories/${name}.ts`)).map(({ to }) => to)
-    expect(
-      imported.filter((file) => !/^test\/histories\/(history|rules|limit-terms)\.ts$/.test(file)),
-    ).toEqual([])
-  },
+const ORACLE = ['history', 'attempt', 'names', 'rules', 'in-force', 'limits'].map(
+  (name) => `test/histories/${name}.ts`,
 )
+
+test.each(ORACLE)('%s imports nothing of the product', async (file) => {
+  const imported = (await importsOf(file)).map(({ to }) => to)
+  expect(imported.filter((each) => !ORACLE.includes(each))).toEqual([])
+})
 
 test('the histories list an exception for all namespaces in each way, and sometimes not at all', () => {
   const exceptions = HISTORIES.flatMap(({ files }) =>

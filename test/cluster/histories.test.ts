@@ -3,9 +3,10 @@ import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { DIGEST_MAP_MINOR } from '#shared/tools/webhook/digest-map/format.ts'
+import type { Attempt } from '#test/histories/attempt.ts'
 import { checkHistory } from '#test/histories/check.ts'
 import { drawHistory } from '#test/histories/draw/history.ts'
-import type { Attempt, History } from '#test/histories/history.ts'
+import type { History } from '#test/histories/history.ts'
 import { ModelApiServer } from '#test/histories/play/model.ts'
 import { Stage } from '#test/histories/play/play.ts'
 import { printHistory } from '#test/histories/print.ts'
@@ -21,7 +22,7 @@ const readSaved = (name: string): History =>
 const HISTORIES: [string, History][] = [
   ...listSeeds(10, 2).map((seed): [string, History] => [`seed ${seed}`, drawHistory(seed)]),
   // These depend on when the API server calls a webhook again, and on when it generates a name.
-  ['an exception that a digest ends', readSaved('other-digest-brings-back-policy')],
+  ['an exception that reads the names of two images', readSaved('other-digest-keeps-exception')],
   ['a generated name', readSaved('generated-name-is-pinned')],
 ]
 

@@ -1,5 +1,6 @@
+import type { Attempt } from './attempt.ts'
 import { excuse } from './excuse.ts'
-import type { Attempt, History } from './history.ts'
+import type { History } from './history.ts'
 import { applyChange, type Stage } from './play/play.ts'
 import { describeBroken } from './print.ts'
 import { checkPlay, comparePlays } from './rules.ts'

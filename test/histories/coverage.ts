@@ -1,6 +1,8 @@
 // Which features have met in one request that both applied to.
+
+import type { Attempt } from './attempt.ts'
 import { FEATURES, type Met } from './draw/features.ts'
-import type { Attempt } from './history.ts'
+import { parseName, resolveTag } from './names.ts'
 import {
   applies,
   ask,
@@ -9,8 +11,6 @@ import {
   listEvidence,
   listExceptions,
   listPolicies,
-  parseName,
-  resolveTag,
 } from './rules.ts'
 
 /** What a history adds to a project's features. `first` is the first request of its play. */

@@ -1,17 +1,17 @@
 import type { Files } from './history.ts'
-import { LIMITS, type Limit } from './limits.ts'
+import { LIMITS, type Limit, UNORDERED } from './limits.ts'
 import { ask, type Broken, isAllowedByAll, isInStep, PROMISES } from './rules.ts'
-
-/** All other limits are about webhooks and commands, so they excuse no answer to an ImageReview. */
-const ABOUT_EVIDENCE = 'nothing orders the attestations of a copy and its origin'
 
 /** The names of the limits that excuse a broken promise. Undefined if they do not. */
 export function excuse(broken: Broken): string[] | undefined {
   const { promise, attempt, other, objections } = broken
   const find = (holds: (limit: Limit) => unknown) =>
-    (attempt.request.isReview ? [ABOUT_EVIDENCE] : Object.keys(LIMITS)).find((name) =>
+    // All other limits are about webhooks, so they excuse no answer to an ImageReview.
+    (attempt.request.isReview ? [UNORDERED] : Object.keys(LIMITS)).find((name) =>
       holds(LIMITS[name]!),
     )
+  if (([PROMISES.foretold, PROMISES.pinning, PROMISES.current] as string[]).includes(promise))
+    return undefined
   if (objections) {
     const excuses = objections.map((all) =>
       all.map((each) => find((limit) => limit.admits?.(each, attempt))),
@@ -34,11 +34,8 @@ export function excuse(broken: Broken): string[] | undefined {
       // Until the sync, a further webhook brings requests to policies that have not seen them before.
       const isLimited =
         !attempt.admitted && !isInStep(attempt) && limit.refuses?.(attempt, question)
-      if (other)
-        return wasLimited || isLimited || limit.differs?.({ promise, attempt, other }, question)
-      return promise === PROMISES.foretold
-        ? limit.surprises?.(attempt, question)
-        : limit.refuses?.(attempt, question)
+      if (other) return wasLimited || isLimited || limit.differs?.({ promise, attempt, other })
+      return limit.refuses?.(attempt, question)
     }),
   )
   return name === undefined ? undefined : [name]

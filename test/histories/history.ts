@@ -63,11 +63,11 @@ export interface Config {
 export type Document = Policy | Exception
 export type Policy = ImagePolicy | DefaultDeny | Block | Rule | Rewrite
 
-/** A test of the name of a container's image, or of the build that the name spells out. */
+/** A test of an image's name. `shop` is about its registry, and a build about the digest that it spells out. */
 export interface NameTest {
-  has: 'latest' | 'version' | 'digest' | Build
+  has: 'shop' | 'latest' | 'version' | 'digest' | Build
   isNegated?: true
-  /** The test cuts off the digest first, as the manual advises. */
+  /** The test cuts off the digest first. */
   ignoresDigest?: true
 }
 
@@ -117,6 +117,10 @@ export interface ImagePolicy extends Scope {
   eachPlatform?: true
   /** Its checks are only for the containers that an extractor selects by this test. */
   extracts?: NameTest
+  /** Its validations check only the images that pass this test. */
+  checksOnly?: NameTest
+  /** A further validation wants every image to pass this test. */
+  every?: NameTest
   /** Its globs are written as `${REGISTRY}/…`, which nothing fills in. */
   hasVariable?: true
   /** Without it, the policy pins tags and requires digests. */
@@ -199,8 +203,8 @@ export interface Workload {
 }
 
 export type RegistryStep =
-  /** Without a build, the tag is deleted. */
-  | { do: 'tag'; image: string; build?: Build }
+  /** Without a build, the tag is deleted. A hasty pipeline starts the next step's rollout within a second. */
+  | { do: 'tag'; image: string; build?: Build; isHasty?: true }
   | { do: 'sign' | 'unsign'; image: string; by: Key }
   | { do: 'attest'; image: string; claim: Claim; by: Key; hasFailed?: true; daysOld?: number }
   /** It copies a tag of `shop.example.com` to `cache.example.com`. */
@@ -211,8 +215,16 @@ export type WorkloadStep =
   | ({ do: 'apply' } & Workload)
   | { do: 'restart' | 'replace Pod' | 'scale'; name: string }
   | { do: 'debug' | 'set image'; name: string; image: string }
-  /** Somebody creates a Pod with the owner and the annotations of this workload's Pod, and by default its containers. */
-  | { do: 'forge'; name: string; image?: string; also?: string; inLab?: true; isStrict?: true }
+  /** Somebody creates a Pod with the owner and the annotations of this workload's Pod, and by default its containers. A bare one has no owner. */
+  | {
+      do: 'forge'
+      name: string
+      image?: string
+      also?: string
+      inLab?: true
+      isStrict?: true
+      isBare?: true
+    }
 
 export type Step =
   | RegistryStep
@@ -228,83 +240,3 @@ export type Step =
   | { do: 'wait'; hours: number }
   | ({ do: 'outage' } & Outage)
   | { do: 'recover' }
-
-/** What the registries hold. */
-export interface Registry {
-  /** By `REPOSITORY:TAG`. */
-  tags: Readonly<Record<string, Build | undefined>>
-  /** In the order of pushing. */
-  evidence: readonly Evidence[]
-}
-
-/** A signature, or with `claim` an attestation. */
-export interface Evidence {
-  repository: string
-  build: Build
-  by: Key
-  claim?: Claim
-  hasFailed?: true
-  /** Hours since the history has begun, as every time here. */
-  time: number
-}
-
-export interface Image {
-  /** As the user wrote it. In a template that was rewritten, it has the new repository. */
-  name: string
-  place: 'container' | 'init' | 'volume' | 'sidecar' | 'late sidecar' | 'debug'
-  /** The digest that Countersign has added earlier, to the template or the object that is updated. */
-  stored?: Build | undefined
-  /** The request updates a Pod, and leaves this container as it is. */
-  isRunning?: boolean
-  /** The Pod that this one replaces has the image from another repository. */
-  wasRewritten?: boolean
-}
-
-/** A request for an object with images. */
-export interface Request {
-  kind: 'Pod' | 'workload' | 'debug' | 'scale'
-  namespace: Namespace
-  /** A generated name is given only up to its first `-`. */
-  name: string
-  isStrict: boolean
-  owner?: Workload['kind'] | undefined
-  isUpdate?: boolean
-  /** It has the annotations of another Pod. */
-  isForged?: true
-  /** It comes from an API server that has ImagePolicyWebhook, and no webhooks. */
-  isReview?: true
-  images: readonly Image[]
-}
-
-/** How things stand when a request is made. Files are undefined before there is a Countersign. */
-export interface Situation {
-  now: number
-  registry: Registry
-  /** With a bundle, these two have its policies and the deployed config. */
-  mutate: Files | undefined
-  validate: Files | undefined
-  synced: Files | undefined
-  outage: Outage | undefined
-  /** So many commands have done nothing, because their files did not load. */
-  failedLoads: number
-  /** The refreshes whose entries may still be on the verified list. */
-  refreshes: readonly {
-    files: Files
-    registry: Registry
-    time: number
-    outage: Situation['outage']
-  }[]
-}
-
-/** A request, and what the API server has made of it. */
-export interface Attempt extends Situation {
-  /** The same in both plays of a history, such as `7: the next Pod of web`. */
-  title: string
-  request: Request
-  code: number
-  message: string
-  /** The names of the request's images in the admitted object. Undefined if it was refused. */
-  admitted: readonly string[] | undefined
-  /** The command that has said that this request would be admitted. */
-  foretoldBy?: 'audit' | 'what-if' | 'deploy' | 'outage forecast' | undefined
-}

@@ -1,5 +1,6 @@
 import { Document, stringify, visit } from 'yaml'
-import type { Attempt, History } from './history.ts'
+import type { Attempt } from './attempt.ts'
+import type { History } from './history.ts'
 import { START } from './play/clock.ts'
 import { writeDocuments } from './play/documents.ts'
 import { writeConfig } from './play/project.ts'

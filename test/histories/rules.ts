@@ -1,53 +1,18 @@
 // What Countersign promises, for the random histories. This file imports nothing of the product, and
-// knows nothing of webhooks, seals or caches. `limits.ts` has the cases that the manual leaves out.
+// knows nothing of webhooks, seals or caches. `limits.ts` has the cases in which a promise does not hold.
+import type { Attempt, Evidence, Image, Registry, Request, Situation } from './attempt.ts'
 import type {
-  Attempt,
   Build,
   Change,
   Check,
-  Document,
-  Evidence,
   Exception,
   Files,
-  Image,
   ImagePolicy,
   NameTest,
-  ObjectNameTest,
   Policy,
-  Registry,
-  Request,
-  Situation,
 } from './history.ts'
-
-// Names
-
-export const [ORIGIN, CACHE] = ['shop.example.com/', 'cache.example.com/']
-
-/** Several spellings name one repository. */
-export function parseName(name: string) {
-  const [tagged = '', digest] = name.split('@') as [string, Build | undefined]
-  const [, written = '', tag = 'latest'] = /^(.*?)(?::([\w.]+))?$/.exec(tagged)!
-  const repository = (written.includes('/') ? written : `docker.io/library/${written}`)
-    .toLowerCase()
-    .replace(/^index\./, '')
-    .replace(/:0*443\//, '/')
-  return { repository, tag, digest }
-}
-
-export function resolveTag(name: string, { tags }: Registry): Build | undefined {
-  const { repository, tag } = parseName(name)
-  return tags[`${repository}:${tag}`]
-}
-
-function passesTest({ has, isNegated, ignoresDigest }: NameTest, name: string): boolean {
-  const tests = { latest: /:latest$/, version: /:[\d.]+$/, digest: /@/ } as Record<string, RegExp>
-  const read = ignoresDigest ? name.split('@')[0]! : name
-  return (tests[has]?.test(read) ?? read.endsWith(`@${has}`)) !== (isNegated === true)
-}
-
-function isNamed({ startsWith, isWhole, isNegated }: ObjectNameTest, { name }: Request): boolean {
-  return (isWhole ? name === startsWith : name.startsWith(startsWith)) !== (isNegated === true)
-}
+import { selectReviewed } from './in-force.ts'
+import { CACHE, isNamed, matchesGlob, ORIGIN, parseName, passesTest, resolveTag } from './names.ts'
 
 // What the files ask for
 
@@ -55,13 +20,16 @@ function isNamed({ startsWith, isWhole, isNegated }: ObjectNameTest, { name }: R
 export interface Running extends Image {
   build: Build | undefined
   /** False if the node gets a tag, and so runs whatever that points to by then. */
-  isPinned?: boolean
+  isPinned: boolean
+  /** The request has only its tag, and the files want it to get a digest. */
+  getsDigest?: boolean
 }
 
 export interface Question {
   files: Files
   registry: Registry
   now: number
+  outage: Situation['outage']
   request: Request
   images: readonly Running[]
 }
@@ -89,10 +57,27 @@ const listStarting = ({ request, images }: Question) =>
 export const listPolicies = ({ documents }: Files) =>
   documents.filter((each) => each.kind !== 'exception')
 
+export const isImagePolicy = ({ kind }: Policy) => kind !== 'rule' && kind !== 'rewrite'
+
+/** The name in the request. The controller of a pinned template sends its digest too. */
+export const getSent = ({ name, stored, isSentAsTag }: Image) =>
+  stored && !isSentAsTag && !name.includes('@') ? `${name}@${stored}` : name
+
+/**
+ * A rule sees the name that its author wrote. It sees a digest that Countersign adds only if it spells
+ * that digest out, or is a validation that tests for any digest.
+ */
+function holds(test: NameTest, image: Running, isValidation = false): boolean {
+  const sent = getSent(image)
+  const seesDigest = test.has === image.build || (test.has === 'digest' && isValidation)
+  const isShown = seesDigest && image.isPinned && !sent.includes('@')
+  return passesTest(test, isShown ? `${sent}@${image.build}` : sent)
+}
+
 export function applies(policy: Policy, question: Question): boolean {
   const { kind, namespace, isStrict } = question.request
   const { inShop, ifStrict, ifAny, ifNamed, leavesOut } = policy
-  const isForDebug = leavesOut !== 'debug' && policy.kind !== 'rule' && policy.kind !== 'rewrite'
+  const isForDebug = leavesOut !== 'debug' && isImagePolicy(policy)
   return (
     question.files.config.excludes !== namespace &&
     (kind !== 'debug' || isForDebug) &&
@@ -101,34 +86,32 @@ export function applies(policy: Policy, question: Question): boolean {
     (!inShop || namespace === 'shop') &&
     (!ifStrict || isStrict) &&
     (!ifNamed || isNamed(ifNamed, question.request)) &&
-    (!ifAny || listContainers(question).some(({ name }) => passesTest(ifAny, name)))
+    (!ifAny || listContainers(question).some((each) => holds(ifAny, each)))
   )
 }
 
-/** A glob is `*`, `REGISTRY/*` or `REPOSITORY:*`. */
-function matchesGlob(glob: string, name: string): boolean {
-  return `${parseName(name).repository}:`.startsWith(glob.slice(0, -1))
-}
-
-/** An exception has such a glob, or a name with a tag, a digest or both. */
-function matches(pattern: string, { name, build }: Running, registry: Registry): boolean {
+/** An exception has a glob, or a name with a tag, a digest, both, or `@sha256:*`. */
+function matches(pattern: string, image: Running, registry: Registry): boolean {
+  const { name, build, isPinned } = image
   const { repository, tag } = parseName(name)
   if (!pattern.includes(':') && pattern.endsWith('*')) return matchesGlob(pattern, name)
   const wanted = parseName(pattern.replace(':*', ''))
   if (wanted.repository !== repository) return false
+  if (pattern.endsWith('@sha256:*')) return getSent(image).includes('@')
   if (wanted.digest)
-    return wanted.digest === build && (!pattern.includes(':') || wanted.tag === tag)
+    return isPinned && wanted.digest === build && (!pattern.includes(':') || wanted.tag === tag)
   // A tag stands for the build that it points to now, whatever digest is written behind it.
   return (pattern.endsWith(':*') || wanted.tag === tag) && resolveTag(name, registry) === build
 }
 
 export function covers(policy: Policy, image: Running): boolean {
-  if (policy.isForReviews && image.place === 'volume') return false
-  if (policy.kind === 'image policy')
-    return policy.images.some((glob) => matchesGlob(glob, image.name))
+  const { name, place, build, isPinned, getsDigest } = image
+  if (policy.isForReviews && place === 'volume') return false
+  if (policy.kind === 'image policy') return policy.images.some((glob) => matchesGlob(glob, name))
   if (policy.kind !== 'block') return true
   return (
-    image.build === policy.build || policy.repositories.includes(parseName(image.name).repository)
+    (build === policy.build && (isPinned || getsDigest === true)) ||
+    policy.repositories.includes(parseName(name).repository)
   )
 }
 
@@ -139,29 +122,35 @@ export const CENTRAL = 'governance'
 export const getHome = ({ namespace, isCentral }: Exception) =>
   namespace && isCentral ? CENTRAL : (namespace ?? 'shop')
 
+/** True if the exception is for this policy, is kept where it counts, and has not expired. */
+function isValid(exception: Exception, policy: Policy, { files, now }: Question): boolean {
+  const home = getHome(exception)
+  return (
+    exception.policies.includes(policy.name) &&
+    (policy.inShop !== 'namespaced' || home === 'shop') &&
+    [files.config.exceptionsFrom ?? home, CENTRAL].includes(home) &&
+    now < (exception.endsAfterHours ?? Number.POSITIVE_INFINITY)
+  )
+}
+
 export function listExceptions(policy: Policy, image: Running, question: Question): Exception[] {
-  const { files, request, now, registry } = question
-  const { exceptionsFrom } = files.config
+  const { files, request, registry } = question
   return files.documents
     .filter((each) => each.kind === 'exception')
     .filter((exception) => {
-      const { policies, namespace, ifStrict, ifEvery, ifNamed, endsAfterHours, images } = exception
-      const home = getHome(exception)
+      const { namespace, ifStrict, ifEvery, ifNamed, images } = exception
       return (
-        policies.includes(policy.name) &&
-        (policy.inShop !== 'namespaced' || home === 'shop') &&
-        [exceptionsFrom ?? home, CENTRAL].includes(home) &&
+        isValid(exception, policy, question) &&
         (namespace ?? request.namespace) === request.namespace &&
         (!ifStrict || request.isStrict) &&
         (!ifNamed || isNamed(ifNamed, request)) &&
-        (!ifEvery || listContainers(question).every(({ name }) => passesTest(ifEvery, name))) &&
-        now < (endsAfterHours ?? Number.POSITIVE_INFINITY) &&
+        (!ifEvery || listContainers(question).every((each) => holds(ifEvery, each))) &&
         (images?.some((pattern) => matches(pattern, image, registry)) ?? true)
       )
     })
 }
 
-export const isExempt = (policy: Policy, image: Running, question: Question) =>
+const isExempt = (policy: Policy, image: Running, question: Question) =>
   listExceptions(policy, image, question).length > 0
 
 /** The evidence about a build in the image's repository, and for a copy also at its origin. */
@@ -200,50 +189,56 @@ function holdsFor(
 }
 
 /** An extractor lists containers. Another image counts only if the object spells it as one of them. */
-function isChecked({ extracts }: ImagePolicy, image: Running, question: Question): boolean {
-  const isListed = ({ name, stored }: Running) => name === image.name && stored === image.stored
-  return !extracts || (listContainers(question).some(isListed) && passesTest(extracts, image.name))
+function isChecked(policy: ImagePolicy, image: Running, question: Question): boolean {
+  const { extracts, checksOnly } = policy
+  const isListed = listContainers(question).some((each) => getSent(each) === getSent(image))
+  return (
+    (!extracts || (isListed && holds(extracts, image))) &&
+    (!checksOnly || holds(checksOnly, image, true))
+  )
 }
 
-export const passes = (policy: ImagePolicy, image: Running, question: Question) =>
-  !isChecked(policy, image, question) ||
-  holdsFor(policy, image, question, (evidence) =>
-    policy.checks.every((check) => passesCheck(check, evidence, question.now)),
-  )
+const passes = (policy: ImagePolicy, image: Running, question: Question) =>
+  (!policy.every || holds(policy.every, image, true)) &&
+  (!isChecked(policy, image, question) ||
+    holdsFor(policy, image, question, (evidence) =>
+      policy.checks.every((check) => passesCheck(check, evidence, question.now)),
+    ))
 
-/**
- * Default deny takes the word only of a cluster-wide policy that denies, applies, and requires a
- * signature or else provenance that names the signer. Under an exception, any one of those is enough,
- * whatever the provenance says.
- */
-export function isSignerOf(policy: Policy, image: Running, question: Question): boolean {
-  if (policy.kind !== 'image policy' || policy.isOnTrial || policy.inShop === 'namespaced')
-    return false
-  if (!applies(policy, question) || !covers(policy, image) || !isChecked(policy, image, question))
-    return false
+/** A signer's policy is cluster-wide, and requires a signature or else provenance that names the signer. */
+function listNaming(policy: Policy): Check[] {
+  if (policy.kind !== 'image policy' || policy.inShop === 'namespaced') return []
   const signatures = policy.checks.filter((check) => 'signedBy' in check)
   const provenance = policy.checks.filter(
     (check) => policy.namesSigner && 'passed' in check && check.passed === 'provenance',
   )
-  const naming = signatures.length > 0 ? signatures : provenance
-  if (!isExempt(policy, image, question))
-    return naming.length > 0 && passes(policy, image, question)
+  return signatures.length > 0 ? signatures : provenance
+}
+
+const isSigners = (policy: Policy) => listNaming(policy).length > 0
+
+/**
+ * Default deny takes the word only of a signer's policy that denies and applies. Under an exception, any
+ * one of its signatures is enough, and so is its provenance, whatever that says.
+ */
+function isSignerOf(policy: Policy, image: Running, question: Question): boolean {
+  if (policy.kind !== 'image policy' || !isSigners(policy)) return false
+  if (!listCovering(image, question).includes(policy) || !isChecked(policy, image, question))
+    return false
+  if (!isExempt(policy, image, question)) return passes(policy, image, question)
   const namesMaker = (evidence: readonly Evidence[]) =>
-    naming.some((check) =>
+    listNaming(policy).some((check) =>
       'passed' in check
         ? evidence.some(({ claim, by }) => claim === 'provenance' && by === 'builder')
         : passesCheck(check, evidence, question.now),
     )
-  return holdsFor(policy, image, question, namesMaker) && !lacksDigest(policy, image)
+  // An exempt tag gets its digest only in the Pods.
+  const mayMove = question.request.kind !== 'workload' && lacksDigest(policy, image)
+  return holdsFor(policy, image, question, namesMaker) && !mayMove
 }
 
-/** A request that has not been answered yet can count on a policy that pins. */
-function lacksDigest(
-  { digests }: Pick<ImagePolicy, 'digests'>,
-  { name, stored, isPinned }: Running,
-): boolean {
-  return digests !== 'not needed' && !(isPinned ?? (!digests || name.includes('@') || stored))
-}
+const lacksDigest = ({ digests }: Pick<ImagePolicy, 'digests'>, { isPinned }: Running) =>
+  digests !== 'not needed' && !isPinned
 
 function findFault(policy: Policy, image: Running, question: Question): Objection['why'] | false {
   switch (policy.kind) {
@@ -260,24 +255,24 @@ function findFault(policy: Policy, image: Running, question: Question): Objectio
     case 'rule':
       if (!policy.every) return !question.request.isStrict && 'fails'
       return (
-        listContainers(question).includes(image) && !passesTest(policy.every, image.name) && 'fails'
+        listContainers(question).includes(image) && !holds(policy.every, image, true) && 'fails'
       )
     case 'rewrite':
       return false
   }
 }
 
-/** The denying policies that have a say about an image. */
-export function listDeciding(image: Running, question: Question): Policy[] {
+/** The denying policies that apply to the request and cover the image. */
+export function listCovering(image: Running, question: Question): Policy[] {
   if (question.files.config.mode === 'audit') return []
   return listPolicies(question.files).filter(
-    (policy) =>
-      !policy.isOnTrial &&
-      applies(policy, question) &&
-      covers(policy, image) &&
-      !isExempt(policy, image, question),
+    (policy) => !policy.isOnTrial && applies(policy, question) && covers(policy, image),
   )
 }
+
+/** Those that have a say about it. */
+const listDeciding = (image: Running, question: Question) =>
+  listCovering(image, question).filter((policy) => !isExempt(policy, image, question))
 
 export function listObjections(question: Question): Objection[] {
   return listStarting(question).flatMap((image) => [
@@ -308,26 +303,95 @@ function listBroken(question: Question): Policy[] {
   )
 }
 
-/** The question about a request as the files would have it: rewritten, and with the build of each name. */
-export function ask(
-  files: Files,
-  { request, registry, now }: Attempt,
-  keepsStored = true,
-): Question {
+// Which tags get a digest
+
+const pins = (policy: Policy) =>
+  policy.kind === 'image policy' ? !policy.digests : policy.kind === 'block' || 'pins' in policy
+
+/** Asks about a tag in a request in which no tag has got its digest yet. */
+function getsDigest(image: Running, question: Question): boolean {
+  const { files, request, outage } = question
+  const covering = listCovering(image, question).filter(isImagePolicy)
+  const deciding = covering.filter((policy) => !isExempt(policy, image, question))
+  const exempting = covering.filter((policy) => !deciding.includes(policy))
+  // A policy verifies it.
+  if (deciding.some(pins)) return true
+  // In a Pod, the policy that exempts it pins it for another one that needs the digest.
+  const needs = (policy: Policy, of: Policy) =>
+    policy.kind === 'default deny' ? isSigners(of) : Object(policy).digests === 'by the author'
+  const isNeeded = (of: Policy) => pins(of) && deciding.some((policy) => needs(policy, of))
+  if (request.kind !== 'workload' && exempting.some(isNeeded)) return true
+  // An exception names the digest that it points to.
+  const asPinned = { ...image, isPinned: true }
+  const isExcepted = (policy: Policy) =>
+    (deciding.includes(policy) && isExempt(policy, asPinned, question)) ||
+    files.documents.some(
+      (each) =>
+        each.kind === 'exception' &&
+        each.ifEvery?.has === image.build &&
+        isValid(each, policy, question),
+    )
+  if (covering.some((each) => (pins(each) || !isSigners(each)) && isExcepted(each))) return true
+  // It is exempt, and its registry says that it points to a blocked digest.
+  const isUnreadable =
+    outage?.of === 'registry' &&
+    !outage.onlySignatures &&
+    parseName(image.name).repository.startsWith(`${outage.host}/`)
+  const isBlocked = (policy: Policy) => policy.kind === 'block' && policy.build === image.build
+  return exempting.length > 0 && !isUnreadable && listCovering(asPinned, question).some(isBlocked)
+}
+
+/** Gives the tags of a request their digests. One that an update leaves stays as it is. */
+function pinTags(question: Question): Question {
+  const starting = listStarting(question)
+  const images = question.images.map((image) =>
+    !image.isPinned && !image.isRunning && starting.includes(image) && getsDigest(image, question)
+      ? { ...image, isPinned: true, getsDigest: true }
+      : image,
+  )
+  return { ...question, images }
+}
+
+/** The question about a request as the files would have it: rewritten, pinned, and with the build of each name. */
+export function ask(files: Files, attempt: Attempt, keepsStored = true): Question {
+  const { request, registry, now, outage } = attempt
   const toRunning = (image: Image): Running => {
-    const { name, stored } = image
-    const kept = keepsStored ? stored : undefined
-    const build = parseName(name).digest ?? kept ?? resolveTag(name, registry)
-    return { ...image, stored: kept, build }
+    const stored = keepsStored || !image.isSentAsTag ? image.stored : undefined
+    const digest = parseName(image.name).digest ?? stored
+    const build = digest ?? resolveTag(image.name, registry)
+    return { ...image, stored, build, isPinned: digest !== undefined }
   }
-  const written = { files, request, registry, now, images: request.images.map(toRunning) }
+  const written = { files, request, registry, now, outage, images: request.images.map(toRunning) }
   const images = written.images.map((image) =>
     findRewrite(image, written)
       ? toRunning({ ...image, name: image.name.replace(ORIGIN, CACHE) })
       : image,
   )
-  return { ...written, images }
+  return pinTags({ ...written, images })
 }
+
+/** A template that is pinned has to pass as its Pods will be sent too. Otherwise, a ValidatingPolicy sees its tags. */
+function objectToRequest(question: Question): Objection[] {
+  const { files, request } = question
+  const own = listObjections(question)
+  if (request.kind !== 'workload') return own
+  const change = (to: (image: Running) => Partial<Running>) => {
+    const images = question.images.map((image) => ({ ...image, ...to(image) }))
+    return listObjections({ ...question, images })
+  }
+  if ((request.pin ?? files.config.pin) === 'workloads' && !request.owner)
+    return [
+      ...own,
+      ...change(({ isPinned, build }) => (isPinned ? { stored: build, isSentAsTag: false } : {})),
+    ]
+  const asTags = change(({ getsDigest }) => (getsDigest ? { isPinned: false } : {}))
+  return [
+    ...own.filter(({ policy }) => isImagePolicy(policy)),
+    ...asTags.filter(({ policy }) => !isImagePolicy(policy)),
+  ]
+}
+
+// Rewrites
 
 function findRewrite(image: Running, question: Question) {
   const isRewritten =
@@ -337,26 +401,30 @@ function findRewrite(image: Running, question: Question) {
     : undefined
 }
 
-/** A rewrite must leave an image under a denying policy that wants a signature or an attestation. */
-function listEscapes(after: Question): Objection[] {
-  const images = after.images.map((image, at) => ({
+/**
+ * A rewrite may take an image out of a denying policy only to a signer's policy that did not cover it
+ * before. No exception changes that, and a template counts as its Pods do.
+ */
+function listEscapes({ request, ...meant }: Question): Objection[] {
+  const asSent = (image: Running) => ({
     ...image,
-    name: after.request.images[at]!.name,
-  }))
-  const before = { ...after, images }
+    isPinned: getSent(image).includes('@'),
+    getsDigest: false,
+  })
+  const renamed = meant.images.map(asSent)
+  const images = renamed.map((image, at) => ({ ...image, name: request.images[at]!.name }))
+  const sent = { ...meant, request, images }
+  const before = request.kind === 'workload' ? { ...sent, request: toPod(request) } : sent
+  const after = { ...before, images: renamed }
   return images.flatMap((image, at) => {
-    const rewrite = findRewrite(image, before)
+    const rewrite = findRewrite(image, sent)
     if (rewrite === undefined || rewrite.allowsUnverified) return []
-    const covering = listPolicies(after.files).filter(
-      (each) => !each.isOnTrial && applies(each, after) && covers(each, after.images[at]!),
-    )
-    const wantsEvidence = (policy: Policy) =>
-      policy.kind === 'image policy' &&
-      isChecked(policy, after.images[at]!, after) &&
-      policy.checks.some((check) => 'signedBy' in check || 'passed' in check)
-    if (covering.some((each) => wantsEvidence(each) && !covers(each, image))) return []
-    return listDeciding(image, before)
-      .filter((policy) => policy.kind !== 'rule' && !covering.includes(policy))
+    const [had, has] = [listCovering(image, before), listCovering(renamed[at]!, after)]
+    const takesOver = (policy: Policy) =>
+      policy.kind === 'image policy' && isSigners(policy) && isChecked(policy, renamed[at]!, after)
+    if (has.some((policy) => !had.includes(policy) && takesOver(policy))) return []
+    return had
+      .filter((policy) => isImagePolicy(policy) && !has.includes(policy))
       .map((policy) => ({
         question: before,
         policy,
@@ -366,70 +434,7 @@ function listEscapes(after: Question): Objection[] {
   })
 }
 
-// Which files are in force
-
-/** The entries of `exceptions.clusterWide`. */
-export function listClusterWide(files: Files): string[] {
-  const entries = files.documents
-    .filter((each) => each.kind === 'exception')
-    .filter(({ namespace, listed }) => !namespace && listed !== 'nowhere')
-    .map(({ name, listed }) => (listed ? 'shop' : `shop/${name}`))
-  return [...new Set(entries)]
-}
-
-export const hasCentral = ({ documents }: Files) => documents.some((each) => 'isCentral' in each)
-
-/** True if the exception applies in every namespace, and the config of these files does not list it. */
-export function isUnlisted({ name, namespace }: Exception, files: Files): boolean {
-  const entries = listClusterWide(files)
-  return !namespace && !entries.includes('shop') && !entries.includes(`shop/${name}`)
-}
-
-/**
- * A bundle holds policies and exceptions, and the deployed config decides. So an exception leaves the
- * namespace in which it is kept only if that config allows it.
- */
-export function bringUnder(deployed: Files, bundle: Files): Files {
-  // These two members stand for documents.
-  const { vendors: _, isPlain: __, ...config } = deployed.config
-  const { vendors, isPlain } = bundle.config
-  const keepInside = (each: Document): Document => {
-    if (each.kind !== 'exception') return each
-    if (getHome(each) === CENTRAL && !hasCentral(deployed)) return { ...each, policies: [] }
-    const { isCentral: _, ...kept } = each
-    return isUnlisted(each, deployed) ? { ...kept, namespace: 'shop', listed: 'nowhere' } : each
-  }
-  return {
-    config: { ...config, ...(vendors && { vendors }), ...(isPlain && { isPlain }) },
-    documents: bundle.documents.map(keepInside),
-  }
-}
-
-/** The name by which the config lists a policy. */
-export const getKey = ({ name, inShop }: Policy) =>
-  inShop === 'namespaced' ? `shop/${name}` : name
-
-/** An ImageReview is about every namespace, and about every policy that the config does not leave out. */
-export function selectReviewed({ config: { excludes: _, ...config }, documents }: Files): Files {
-  const { reviews } = config
-  const isLeftOut = (each: Document) =>
-    each.kind !== 'exception' && Array.isArray(reviews) && !reviews.includes(getKey(each))
-  return { config, documents: documents.filter((each) => !isLeftOut(each)) }
-}
-
-/** True if the policy and its exceptions read only what an ImageReview has. */
-export function isReviewable(policy: Policy, { documents }: Files): boolean {
-  const readsMore = (each: Document) =>
-    ['ifStrict', 'ifAny', 'ifEvery', 'ifNamed', 'extracts'].some((member) => member in each)
-  const exceptions = documents.filter(
-    (each) => each.kind === 'exception' && each.policies.includes(policy.name),
-  )
-  return (
-    ['image policy', 'default deny'].includes(policy.kind) &&
-    policy.inShop !== 'by label' &&
-    ![policy, ...exceptions].some(readsMore)
-  )
-}
+const toPod = (request: Request): Request => ({ ...request, kind: 'Pod' })
 
 // The promises
 
@@ -444,9 +449,12 @@ export interface Broken {
 
 export const PROMISES = {
   forbidden: 'No new image starts that the files forbid',
+  workload: 'No workload gets a new image that the files forbid',
   allowed: 'What the files allow runs, when all is up and synced',
+  pinning: 'A tag gets a digest if the files want that, and otherwise stays as it is written',
+  current: 'A new rollout gets the build that its tag points to',
   switching: 'What the files allow runs while a trial starts or ends',
-  passing: 'A passing fault never gives 403',
+  passing: 'A passing fault, or a digest that is missing for one, never gives 403',
   foretold: 'What a command has said would get a Pod gets one',
   reviewed: 'An ImageReview admits nothing that the files forbid',
   trial: 'A trial changes no verdict',
@@ -466,6 +474,7 @@ function objectToStart(files: Files, attempt: Attempt): Objection[] {
       ...image,
       name: image.name.includes('@') ? started : tagged,
       build,
+      stored: digest && image.stored,
       isPinned: !!digest,
     }
   })
@@ -512,16 +521,54 @@ function checkStart(attempt: Attempt): Broken | undefined {
   return { promise: PROMISES.forbidden, attempt, objections }
 }
 
+/** A workload starts nothing itself, but its author learns at once what its Pods would be told. */
+function checkWorkload(attempt: Attempt): Broken | undefined {
+  const { admitted, request, validate } = attempt
+  if (!admitted || !validate || request.kind !== 'workload' || !isSettled(attempt)) return undefined
+  const objections = [true, false].map((keepsStored) =>
+    objectToRequest(ask(validate, attempt, keepsStored)).filter(
+      ({ image }) => image.build && !image.isRunning,
+    ),
+  )
+  if (objections.some((each) => each.length === 0)) return undefined
+  return { promise: PROMISES.workload, attempt, objections }
+}
+
+/** Holds the digests of an admitted Pod against those that the files want. */
+function checkDigests(attempt: Attempt): Broken | undefined {
+  const { admitted, request, validate } = attempt
+  if (!admitted || !validate || !isSettled(attempt) || request.kind === 'scale') return undefined
+  const isTemplate = request.kind === 'workload'
+  // Only the Pods get digests, unless the workloads are to be pinned.
+  const getsNone = isTemplate && (request.pin ?? validate.config.pin) !== 'workloads'
+  for (const [at, image] of ask(validate, attempt).images.entries()) {
+    if (image.name.includes('@') || image.stored || image.isRunning || !image.build) continue
+    const { digest } = parseName(admitted[at]!)
+    if (digest && digest !== image.build) return { promise: PROMISES.current, attempt }
+    const isWanted = image.isPinned && !getsNone
+    if (digest ? !isWanted : isWanted && !isTemplate) return { promise: PROMISES.pinning, attempt }
+  }
+  return undefined
+}
+
 /** An update may keep the digests that the object has, or take those of its tags, so both have to pass. */
 export function isAllowed(files: Files | undefined, attempt: Attempt): boolean {
   if (files === undefined) return true
   return [true, !attempt.request.isUpdate].every((keepsStored) => {
     const question = ask(files, attempt, keepsStored)
+    // A ReplicaSet or a Job is not pinned, and has no sidecar yet.
+    const template: Question = {
+      ...question,
+      request: { ...question.request, kind: 'workload' },
+      images: question.images.filter(({ place }) => !place.endsWith('sidecar')),
+    }
+    const ofOwner = attempt.isOwnerRefused ? objectToRequest(template) : []
     // A template's blank image is filled in later, and no Pod can have it.
     const isBlank = ({ name }: Running) => name.trim() === ''
     return (
       listStarting(question).every((image) => image.build || isBlank(image)) &&
-      [...listObjections(question), ...listEscapes(question)].every(
+      ofOwner.every(({ policy }) => isImagePolicy(policy)) &&
+      [...objectToRequest(question), ...listEscapes(question)].every(
         ({ policy, image }) => policy.kind !== 'rule' && isBlank(image),
       )
     )
@@ -540,7 +587,7 @@ export const isSettled = (situation: Situation) => isInStep(situation) && !situa
 export const isLockedOut = ({ outage }: Pick<Situation, 'outage'>) =>
   ['denies access', 'hides all'].includes(Object(outage).how)
 
-export function differBeyondTrials(one: Files | undefined, other: Files | undefined): boolean {
+function differBeyondTrials(one: Files | undefined, other: Files | undefined): boolean {
   const [first, second] = [one, other].map((files) => [
     files?.config,
     files?.documents.map((each) => JSON.stringify({ ...each, isOnTrial: undefined })).sort(),
@@ -551,11 +598,15 @@ export function differBeyondTrials(one: Files | undefined, other: Files | undefi
 function checkRefusal(attempt: Attempt): Broken | undefined {
   const { admitted, code, foretoldBy } = attempt
   if (admitted) return undefined
+  // A deployment names the workloads that a block stops, and goes on.
+  const isBlocked = ({ why }: Objection) => why === 'is blocked'
+  if (foretoldBy === 'deploy' && listObjections(ask(attempt.validate!, attempt)).some(isBlocked))
+    return undefined
   if (foretoldBy) return { promise: PROMISES.foretold, attempt }
   if (!isAllowedByAll(attempt)) return undefined
   if (isSettled(attempt)) return { promise: PROMISES.allowed, attempt }
   const { mutate, validate, synced, outage } = attempt
-  if (!outage && [mutate, validate].every((files) => !differBeyondTrials(files, synced)))
+  if (!outage && mutate === validate && !differBeyondTrials(validate, synced))
     return { promise: PROMISES.switching, attempt }
   return code === 403 && !isLockedOut(attempt) ? { promise: PROMISES.passing, attempt } : undefined
 }
@@ -579,9 +630,15 @@ export function checkPlay(attempts: readonly Attempt[]): Broken[] {
     (attempt) =>
       (attempt.request.isReview
         ? checkReview(attempt)
-        : (checkStart(attempt) ?? checkRefusal(attempt))) ?? [],
+        : (checkStart(attempt) ??
+          checkWorkload(attempt) ??
+          checkDigests(attempt) ??
+          checkRefusal(attempt))) ?? [],
   )
 }
+
+const countPinned = (attempt: Attempt) =>
+  attempt.mutate ? ask(attempt.mutate, attempt).images.filter((each) => each.isPinned).length : 0
 
 /** Compares each request of a history with the same request after the one change. It needs no oracle. */
 export function comparePlays(
@@ -601,7 +658,9 @@ export function comparePlays(
     )
     // Whether a good Pod gets past a registry that shuts Countersign out depends on what else runs.
     const isByChance = isLockedOut(other) && isAllowedByAll(attempt)
-    const isMore = attempt.admitted && other.code === 403 && isCurrent && !isByChance
+    // A further policy may pin the tag of which another one wants a digest.
+    const pinsMore = of === 'strictness' && countPinned(attempt) > countPinned(other)
+    const isMore = attempt.admitted && other.code === 403 && isCurrent && !isByChance && !pinsMore
     const starts = attempt.request.kind !== 'workload'
     const broken = [
       of === 'trial' && !isSame && PROMISES.trial,

@@ -2,7 +2,7 @@
 files:
   config: {onMissing: deny}
   documents:
-    - {kind: image policy, name: signed, images: ["*"], checks: [{signedBy: [release]}], extracts: {has: version, isNegated: true, ignoresDigest: true}}
+    - {kind: image policy, name: signed, images: ["*"], checks: [{signedBy: [release]}], checksOnly: {has: version, isNegated: true, ignoresDigest: true}}
 steps:
   - {do: tag, image: shop.example.com/app:1.0, build: b1}
   - {do: apply, name: w1, kind: Job, containers: [shop.example.com/app:1.0]}

@@ -2,7 +2,7 @@
 files:
   config: {list: digests}
   documents:
-    - {kind: image policy, name: signed, images: [shop.example.com/*], checks: [{signedBy: [release]}], ifAny: {has: version, isNegated: true}}
+    - {kind: image policy, name: signed, images: [shop.example.com/*], checks: [{signedBy: [release]}], checksOnly: {has: version, isNegated: true}}
 steps:
   - {do: sign, image: shop.example.com/app@b1, by: release}
   - {do: tag, image: shop.example.com/app:1.0, build: b1}

@@ -1,10 +1,10 @@
-# A signer's policy keeps its own evidence after mutate has evaluated default deny for a digest
+# A signer's policy keeps its own evidence beside a default deny that has a condition
 files:
   config: {}
   documents:
     - {kind: image policy, name: signed, images: [shop.example.com/*], checks: [{signedBy: [release]}]}
     - {kind: image policy, name: signed-too, images: [stranger.example.com/shell:*], checks: [{signedBy: [second]}]}
-    - {kind: default deny, name: default-deny, ifAny: {has: version}}
+    - {kind: default deny, name: default-deny, ifAny: {has: shop}}
 steps:
   - {do: sign, image: shop.example.com/app@b1, by: release}
   - {do: sign, image: stranger.example.com/shell@b1, by: second}

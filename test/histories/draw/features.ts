@@ -1,7 +1,9 @@
 // Everything in a project that bears on a verdict. A history has three to five of these.
 import type { Random } from '#test/generator/random.ts'
 import type { Check, Config, Document, Exception, ImagePolicy, Key, Policy } from '../history.ts'
-import { CACHE, getKey, isReviewable, listPolicies, ORIGIN } from '../rules.ts'
+import { getKey, isReviewable } from '../in-force.ts'
+import { CACHE, ORIGIN } from '../names.ts'
+import { listPolicies } from '../rules.ts'
 import {
   type Draft,
   drawBlock,
@@ -10,6 +12,7 @@ import {
   drawKey,
   drawObjectNameTest,
   drawPatterns,
+  drawRegistryTest,
   drawResult,
   drawRule,
   drawTest,
@@ -212,6 +215,25 @@ export const FEATURES = {
     },
     appliesTo: hasSetting('hasCopies'),
   },
+  'a glob with a tag': {
+    weight: 2,
+    draw({ documents, focus }, random) {
+      const policies = documents.filter((each) => each.kind === 'image policy')
+      // The tag `1.0` has no `e`, and every digest has one.
+      const tag = random.pick(['1.0', '1.*', 'latest', '*e*'])
+      if (policies.length > 0)
+        random.pick(policies).images = [`${random.pick([focus, focus, '*'])}:${tag}`]
+    },
+    appliesTo: hasImagePolicy(({ images }) => images.some((glob) => /:(?!\*$)/.test(glob))),
+  },
+  'a validation on names': {
+    weight: 3,
+    draw: change<ImagePolicy>(
+      ({ kind }) => kind === 'image policy',
+      (random) => ({ [random.pick(['every', 'checksOnly'])]: drawTest(random) }),
+    ),
+    appliesTo: hasImagePolicy(({ every, checksOnly }) => every ?? checksOnly),
+  },
   platforms: {
     draw: change<ImagePolicy>(
       ({ kind }) => kind === 'image policy',
@@ -283,7 +305,13 @@ export const FEATURES = {
   },
   'a condition on names': {
     weight: 2,
-    draw: change(checksImages, (random) => ({ ifAny: drawTest(random) })),
+    draw(draft, random) {
+      const hasRule = draft.documents.some(({ kind }) => kind === 'rule')
+      const ofRule = hasRule && random.chance(0.8)
+      change(ofRule ? ({ kind }) => kind === 'rule' : checksImages, () => ({
+        ifAny: (ofRule ? drawTest : drawRegistryTest)(random),
+      }))(draft, random)
+    },
     appliesTo: hasPolicy(({ ifAny }) => ifAny),
   },
   "a condition on the object's name": {
@@ -305,7 +333,7 @@ export const FEATURES = {
   'an extractor': {
     draw: change<ImagePolicy>(
       ({ kind }) => kind === 'image policy',
-      (random) => ({ extracts: drawTest(random) }),
+      (random) => ({ extracts: drawRegistryTest(random) }),
     ),
     appliesTo: hasImagePolicy(({ extracts }) => extracts),
   },
@@ -331,6 +359,10 @@ export const FEATURES = {
       images: [`${repository}${random.pick(['', '', ':1.0'])}@${drawBuild(random)}`],
     })),
     appliesTo: hasException(({ images }) => images?.some((each) => each.includes('@'))),
+  },
+  'an exception for any digest': {
+    draw: except('any-digest', (repository) => ({ images: [`${repository}@sha256:*`] })),
+    appliesTo: hasException(({ images }) => images?.[0]?.endsWith('@sha256:*')),
   },
   'an exception with a condition on names': {
     weight: 2,
@@ -361,6 +393,24 @@ export const FEATURES = {
       )
     },
     appliesTo: hasException(({ endsAfterHours }) => endsAfterHours),
+  },
+  'a renamed or split policy': {
+    weight: 0,
+    // Until the sync, the webhooks name a policy that is gone, or that has only a part of its images.
+    draw({ documents }, random) {
+      const fit = listPolicies({ config: {}, documents }).filter(isEditable)
+      if (fit.length === 0) return
+      const policy = random.pick(fit)
+      const successor = { ...structuredClone(policy), name: `${policy.name}-${random.below(9)}` }
+      for (const each of documents)
+        if (each.kind === 'exception' && each.policies.includes(policy.name))
+          each.policies = [...each.policies, successor.name]
+      if (policy.kind === 'image policy' && random.chance(0.6))
+        policy.images = ['old.example.com/*']
+      else documents.splice(documents.indexOf(policy), 1)
+      documents.push(successor)
+    },
+    appliesTo: hasPolicy(({ name }) => /-\d$/.test(name)),
   },
   'a policy bundle': {
     weight: 0,
@@ -448,6 +498,23 @@ function coverCopies({ documents }: Draft, random: Random): void {
     each.images = random.chance(0.45)
       ? each.images.map((glob) => random.pick([glob, glob.replace(ORIGIN, CACHE)]))
       : [...new Set(each.images.flatMap((glob) => [glob, glob.replace(ORIGIN, CACHE)]))]
+}
+
+/** Gives up what the loader would refuse, as the project's author would. */
+export function makeLoadable({ config, documents }: Draft): void {
+  const policies = documents.filter((each) => each.kind === 'image policy')
+  const needsLabels =
+    documents.some((each) => 'inShop' in each && each.inShop === 'by label') &&
+    documents.some(({ kind }) => kind === 'default deny' || kind === 'rewrite')
+  if (needsLabels) config.hasApiLogin = true
+  // The player writes a first check of an attestation as `!(…)`, so the count of signers may have to be exact.
+  const needsAbsence = ({ checks }: ImagePolicy) =>
+    checks.some(
+      (check) =>
+        'notSignedBy' in check ||
+        ('passed' in checks[0]! && 'signedBy' in check && check.signedBy.length > 1),
+    )
+  if (policies.some(needsAbsence)) delete config.onMissing
 }
 
 export const getWeight = (name: FeatureName) => (FEATURES[name] as Feature).weight ?? 1

@@ -1,25 +1,36 @@
 import { Random } from '#test/generator/random.ts'
-import type { Config, Document, History, Outage, Step, Workload } from '../history.ts'
+import type { Config, Document, History, Outage, Step } from '../history.ts'
 import { drawEnding } from './endings.ts'
 import { DrawnImages } from './images.ts'
 import { maybe } from './policies.ts'
 import { DrawnProject } from './project.ts'
+import { DrawnWorkloads } from './workloads.ts'
 
-type Event = 'release' | 'push' | 'workload' | 'outage' | 'wait' | 'refresh' | 'audit'
+type Event =
+  | 'release'
+  | 'push'
+  | 'rollout'
+  | 'revocation'
+  | 'workload'
+  | 'outage'
+  | 'wait'
+  | 'refresh'
+  | 'audit'
 
 const EVENTS: Event[] = [
   'release',
   'release',
   'push',
   'push',
-  'workload',
+  'rollout',
+  'revocation',
   'workload',
   'workload',
   'outage',
   'wait',
   'audit',
 ]
-const WITH_LIST: Event[] = [...EVENTS, 'outage', 'outage', 'refresh', 'refresh', 'audit']
+const WITH_LIST: Event[] = [...EVENTS, 'revocation', 'revocation', 'outage', 'refresh', 'audit']
 
 /** The same seed gives the same history. */
 export function drawHistory(seed: number): History {
@@ -115,6 +126,19 @@ function drawEvent(
       [...images.drawPush(), ...random.several(1, () => ({ do: 'wait' as const, hours: 0 }))],
       [random.pick([workloads.drawStep(), { do: 'refresh' }, { do: 'wait', hours: 1 }])],
     ]
+  if (event === 'rollout') {
+    const push = images.drawHastyPush()
+    return [[{ do: 'wait', hours: 0 }, push, workloads.drawRollout(push.image)], []]
+  }
+  // Seals, caches and the entries of the list all remember a build that has stopped passing.
+  if (event === 'revocation') {
+    const ends: Step[] = [{ do: 'refresh' }, { do: 'refresh' }, { do: 'wait', hours: 26 }]
+    const end = config.list ? [random.pick(ends)] : []
+    return [
+      [...workloads.replaceAll(), ...images.drawBreak(), ...workloads.drawCopies(), ...end],
+      [],
+    ]
+  }
   if (event === 'workload') return [[workloads.drawStep(), workloads.drawStep()], []]
   if (event === 'outage') {
     const during = random.pick<Step[]>([[], [workloads.drawStep()], [{ do: 'refresh' }]])
@@ -194,89 +218,5 @@ function drawRegistryOutage(random: Random, { hosts }: DrawnImages): Outage {
     ...maybe(random, 0.6, { how }),
     // A registry that hides only the signatures is one that has none.
     ...maybe(random, how === 'hides all' ? 0 : 0.3, { onlySignatures: true }),
-  }
-}
-
-class DrawnWorkloads {
-  readonly #random: Random
-  readonly #images: DrawnImages
-  readonly #all: Workload[] = []
-
-  constructor(random: Random, images: DrawnImages) {
-    this.#random = random
-    this.#images = images
-  }
-
-  drawNew(): Step {
-    const random = this.#random
-    const name = () => this.#images.drawName()
-    const kind = random.pick([
-      'Deployment',
-      'Deployment',
-      'Deployment',
-      'Database',
-      'Database',
-      'CronJob',
-      'Job',
-      'Pod',
-    ] as const)
-    const isBlank = kind === 'Deployment' && this.#all.length > 0 && random.chance(0.05)
-    const workload: Workload = {
-      name: `w${this.#all.length + 1}`,
-      kind,
-      containers: isBlank
-        ? [' ']
-        : random.chance(0.35)
-          ? [name(), this.#images.drawName(0.4)]
-          : [name()],
-      ...maybe(random, 0.07, { init: name() }),
-      ...maybe(random, 0.07, { volume: name() }),
-      ...maybe(random, 0.12, { sidecar: name(), ...maybe(random, 0.5, { isInjectedLate: true }) }),
-      ...maybe(random, 0.2, { inLab: true }),
-      ...maybe(random, 0.7, { isStrict: true }),
-      ...maybe(random, 0.05, { pin: random.pick(['pods', 'workloads'] as const) }),
-    }
-    this.#all.push(workload)
-    return { do: 'apply', ...workload }
-  }
-
-  /** Then the Pods are such as Countersign has admitted, and the list has their entries. */
-  replaceAll(): Step[] {
-    return [...this.#all.map(({ name }): Step => ({ do: 'replace Pod', name })), { do: 'refresh' }]
-  }
-
-  scaleAll(): Step[] {
-    return this.#all.map(({ name }) => ({ do: 'scale', name }))
-  }
-
-  drawStep(): Step {
-    const random = this.#random
-    const { name, kind } = random.pick(this.#all)
-    const image = this.#images.drawName()
-    const what = random.pick([
-      'new',
-      'new',
-      'apply',
-      'apply',
-      'restart',
-      'replace Pod',
-      'scale',
-      'debug',
-      'debug',
-      'set image',
-      'forge',
-      'forge',
-    ] as const)
-    if (what === 'new') return this.drawNew()
-    if (what === 'apply') return { do: what, name, kind, containers: [image] }
-    if (what === 'forge')
-      return {
-        do: what,
-        name,
-        ...random.pick([{ image }, { also: image }, {}]),
-        ...maybe(random, 0.2, { inLab: true }),
-        ...maybe(random, 0.6, { isStrict: true }),
-      }
-    return what === 'debug' || what === 'set image' ? { do: what, name, image } : { do: what, name }
   }
 }

@@ -1,6 +1,7 @@
 import type { Random } from '#test/generator/random.ts'
 import type { Build, Check, Claim, Files, RegistryStep } from '../history.ts'
-import { CACHE, listPolicies, ORIGIN } from '../rules.ts'
+import { CACHE, ORIGIN } from '../names.ts'
+import { listPolicies } from '../rules.ts'
 import { AGENT, maybe, STRANGER, TOOL } from './policies.ts'
 
 const SPELLINGS: Record<string, string[]> = {
@@ -108,6 +109,18 @@ export class DrawnImages {
     })
   }
 
+  /** The build that most workloads run loses one thing that a policy wants, for good. */
+  drawBreak(): RegistryStep[] {
+    const steps = this.drawBreakAndRepair().filter((_, at) => at % 2 === 0)
+    return steps.length > 0 ? [this.#random.pick(steps)] : []
+  }
+
+  /** A pipeline moves a tag, and does not wait. */
+  drawHastyPush(): RegistryStep {
+    const build = this.#random.pick(this.#builds.slice(1))
+    return { do: 'tag', image: `${this.#focus}:1.0`, build, isHasty: true }
+  }
+
   #drawNews(): RegistryStep[] {
     const random = this.#random
     if (this.#checks.length === 0) return []
@@ -144,9 +157,7 @@ export class DrawnImages {
       repository.replace('/', ':0443/'),
       repository.replace('example', 'EXAMPLE'),
     ]
-    const spelt = random.chance(repository === AGENT ? 0.7 : 0.04)
-      ? random.pick(others)
-      : repository
+    const spelt = random.chance(repository === AGENT ? 0.7 : 0.1) ? random.pick(others) : repository
     const digest = `@${random.pick([this.#builds[0], ...this.#builds])}`
     return (
       spelt +

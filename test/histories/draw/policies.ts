@@ -34,19 +34,27 @@ export const drawBuild = (random: Random): Build => random.pick(['b1', 'b1', 'b2
 
 function drawGlobs({ focus }: Draft, random: Random): string[] {
   const registry = `${focus.split('/')[0]}/*`
-  return [random.pick([`${focus}:*`, registry, registry, '*'])]
+  const own = random.pick([`${focus}:*`, `${focus}:*`, registry, registry, '*'])
+  // No image matches the other glob, so a policy has to be found by each of its globs.
+  return random.pick([[own], [own], [own, 'old.example.com/*'], ['old.example.com/app:*', own]])
 }
 
 export const drawKey = (random: Random) => random.pick(['release', 'release', 'second'] as const)
 
 export function drawTest(random: Random): NameTest {
-  const has = random.pick(['latest', 'version', 'version'] as const)
+  const has = random.pick(['latest', 'latest', 'version', 'version', 'digest', 'b1'] as const)
   return {
     has,
     ...maybe(random, 0.4, { isNegated: true }),
-    ...maybe(random, 0.25, { ignoresDigest: true }),
+    ...maybe(random, has === 'latest' || has === 'version' ? 0.2 : 0, { ignoresDigest: true }),
   }
 }
+
+/** A policy that denies may choose its requests and its images by no more than their repositories. */
+export const drawRegistryTest = (random: Random): NameTest => ({
+  has: 'shop',
+  ...maybe(random, 0.25, { isNegated: true }),
+})
 
 /** The workloads are `w1`, `w2` and so on, and a generated name goes on with `-`. */
 export function drawObjectNameTest(random: Random): ObjectNameTest {
@@ -85,8 +93,8 @@ export function drawBlock(name: string, { focus }: Draft, random: Random): Polic
 export function drawRule(name: string, random: Random): Policy {
   const every = random.pick<NameTest | undefined>([
     undefined,
-    { has: 'latest', isNegated: true, ...maybe(random, 0.5, { ignoresDigest: true }) },
-    { has: 'version', ...maybe(random, 0.5, { ignoresDigest: true }) },
+    { has: 'latest', isNegated: true, ...maybe(random, 0.2, { ignoresDigest: true }) },
+    { has: 'version', ...maybe(random, 0.2, { ignoresDigest: true }) },
     { has: 'digest' },
     { has: drawBuild(random), isNegated: true },
   ])

@@ -1,6 +1,6 @@
 import { Random } from '#test/generator/random.ts'
 import type { Change, Files, Policy, Step } from '../history.ts'
-import { FEATURES, type FeatureName, getWeight } from './features.ts'
+import { FEATURES, type FeatureName, getWeight, makeLoadable } from './features.ts'
 import {
   AGENT,
   APP,
@@ -9,6 +9,7 @@ import {
   drawImagePolicy,
   drawResult,
   drawRule,
+  drawTest,
   maybe,
 } from './policies.ts'
 
@@ -71,29 +72,54 @@ const THEMES: Theme[] = [
   // The other kinds of policy.
   {
     always: ['the verified list', 'a ValidatingPolicy'],
-    often: ['a rewrite', 'a rewrite', 'a label', 'failurePolicy', 'a block'],
+    often: [
+      'a rewrite',
+      'a rewrite',
+      'a condition on names',
+      'a label',
+      'failurePolicy',
+      'a block',
+    ],
   },
-  // Conditions that read an image's name.
+  // Rules that read an image's name.
   {
-    always: ['a condition on names'],
+    always: ['a validation on names'],
     often: [
       'default deny',
       'default deny',
       'the verified list',
       'the verified list',
+      'pinned workloads',
+      'pinned workloads',
+      'a ValidatingPolicy',
+      'a condition on names',
+      'a glob with a tag',
       'a second signer',
-      'a second signer',
-      'an extractor',
       'a block',
-      'timeouts',
     ],
   },
-  // Exceptions that do.
+  // Which tags get a digest.
+  {
+    always: ['an exception for some images'],
+    often: [
+      'a block',
+      'a block',
+      'a block',
+      'an exception for a digest',
+      'an exception for any digest',
+      'a policy that does not pin',
+      'a scan or a test',
+      'default deny',
+      'pinned workloads',
+      'the verified list',
+    ],
+  },
+  // Exceptions that read an image's name.
   {
     always: ['an exception with a condition on names'],
     often: [
       'an extractor',
-      'an extractor',
+      'a validation on names',
       'a ValidatingPolicy',
       'default deny',
       'pinned workloads',
@@ -205,7 +231,8 @@ export class DrawnProject {
     for (let tries = 0; ; tries++) {
       const own = random.pick([...this.#seeds.keys()])
       const other = random.chance(0.35) ? 'a trial' : this.#drawName()
-      const usual = tries > 10 || random.chance(0.45) ? other : own
+      const any = tries > 10 || random.chance(0.45) ? other : own
+      const usual = random.chance(0.2) ? 'a renamed or split policy' : any
       const name =
         before.config.hasBundle && random.chance(0.6) ? random.pick(BEARS_ON_BUNDLE) : usual
       if (name === STAYS && this.#seeds.has(name)) continue
@@ -268,6 +295,8 @@ export class DrawnProject {
       scan,
       rule,
       { kind: 'default deny', name: 'further' },
+      // Only a trial loads with such a condition.
+      { ...signer, ifAny: drawTest(random) },
     ])
     const timeout = maybe(random, 0.3, { timeoutSeconds: random.pick([5, 25]) })
     return of && { of, add: { ...trial, ...timeout } }
@@ -289,6 +318,7 @@ export class DrawnProject {
     const draft: Draft = { config: {}, documents: [], focus: this.focus }
     for (const name of NAMES.filter((each) => this.#seeds.has(each)))
       FEATURES[name].draw(draft, new Random(this.#seeds.get(name)!))
+    makeLoadable(draft)
     return { config: draft.config, documents: draft.documents }
   }
 }

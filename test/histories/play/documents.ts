@@ -18,7 +18,8 @@ import type {
   Rewrite,
   Rule,
 } from '../history.ts'
-import { CACHE, getHome, listPolicies, ORIGIN } from '../rules.ts'
+import { CACHE, ORIGIN } from '../names.ts'
+import { getHome, listPolicies } from '../rules.ts'
 import { HOUR_MS } from './clock.ts'
 import { getDigest, KEYS, withDigests } from './images.ts'
 import { CLAIMS } from './registries.ts'
@@ -36,13 +37,14 @@ const OF_ANY_KIND =
 
 const IS_STRICT = "object.metadata.?labels.strict.orValue('') == 'yes'"
 
-function writeTest({ has, isNegated, ignoresDigest }: NameTest): string {
+function writeTest({ has, isNegated, ignoresDigest }: NameTest, image = 'c.image'): string {
   const tests: Record<string, string> = {
+    shop: `startsWith('${ORIGIN}')`,
     latest: "endsWith(':latest')",
     version: "matches(':[0-9.]+$')",
     digest: "contains('@')",
   }
-  const name = ignoresDigest ? "c.image.split('@')[0]" : 'c.image'
+  const name = ignoresDigest ? `${image}.split('@')[0]` : image
   return `${isNegated ? '!' : ''}${name}.${tests[has] ?? withDigests(`endsWith('@${has}')`)}`
 }
 
@@ -77,7 +79,7 @@ function listKeys(check: Check): Key[] {
 }
 
 function writeImagePolicy(policy: ImagePolicy) {
-  const { images, checks, digests, extracts, hasVariable } = policy
+  const { images, checks, digests, extracts, checksOnly, every, hasVariable } = policy
   const keys = [...new Set(checks.flatMap(listKeys))]
   const attestors = keys.map((name, at) => {
     const key = name === 'release' ? { kms: SIGNING_KEY } : { data: KEYS[name].pem }
@@ -87,7 +89,8 @@ function writeImagePolicy(policy: ImagePolicy) {
   const [first = '', ...others] = checks.map((check) => writeCheck(check, keys))
   const unsigned = /^verifyImage.* > 0$/.test(first) ? first.replace('> 0', '== 0') : `!(${first})`
   const all = 'images.map(name, images[name]).flatten()'
-  const checked = extracts ? 'images.chosen' : all
+  const listed = extracts ? 'images.chosen' : all
+  const checked = checksOnly ? `${listed}.filter(image, ${writeTest(checksOnly, 'image')})` : listed
   const chosen =
     extracts && `${writeContainers(policy)}.filter(c, ${writeTest(extracts)}).map(c, c.image)`
   return {
@@ -101,13 +104,19 @@ function writeImagePolicy(policy: ImagePolicy) {
     ],
     attestors,
     attestations: [...claims].map((name) => ({ name, intoto: { type: CLAIMS[name].type } })),
-    variables: [{ name: 'unsigned', expression: renderUnsigned([unsigned]).replace(all, checked) }],
+    variables: [
+      { name: 'unsigned', expression: renderUnsigned([unsigned]).replace(all, () => checked) },
+    ],
     validations: [
       ...SIGNER.validations,
       ...others.map((test) => ({ expression: `${checked}.all(image, ${test})` })),
+      ...(every ? [{ expression: `${all}.all(image, ${writeTest(every, 'image')})` }] : []),
     ],
     validationConfigurations: {
-      required: !extracts && checks.some((check) => 'signedBy' in check || 'passed' in check),
+      required:
+        !extracts &&
+        !checksOnly &&
+        checks.some((check) => 'signedBy' in check || 'passed' in check),
       mutateDigest: digests === undefined,
       verifyDigest: digests !== 'not needed',
     },

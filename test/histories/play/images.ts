@@ -73,7 +73,7 @@ const BY_DIGEST = new Map(
 
 /** Turns `app@b1` into `app@sha256:…`. */
 export function withDigests(text: string): string {
-  return text.replace(/@([\w-]+)/g, (_, build: Build) => `@${getDigest(build)}`)
+  return text.replace(/@(?!sha256)([\w-]+)/g, (_, build: Build) => `@${getDigest(build)}`)
 }
 
 export function withBuilds(text: string): string {

@@ -2,7 +2,8 @@
 import { createHash } from 'node:crypto'
 import { objectAt, objectsAt, stringAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
-import type { Image, Workload } from '../history.ts'
+import type { Image } from '../attempt.ts'
+import type { Workload } from '../history.ts'
 import { INJECTORS, SIDECAR } from './api-server.ts'
 import { withBuilds, withDigests } from './images.ts'
 

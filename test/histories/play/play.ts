@@ -1,19 +1,11 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { DeploymentFiles } from '#cli/common/deployment.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
-import type {
-  Attempt,
-  Change,
-  Document,
-  Files,
-  History,
-  RegistryStep,
-  Situation,
-  Step,
-  Workload,
-} from '../history.ts'
-import { hasUnorderedTests } from '../limit-terms.ts'
-import { ask, bringUnder, isAllowed, isLockedOut } from '../rules.ts'
+import type { Attempt, Situation } from '../attempt.ts'
+import type { Change, Document, Files, History, RegistryStep, Step, Workload } from '../history.ts'
+import { bringUnder } from '../in-force.ts'
+import { hasUnorderedTests } from '../limits.ts'
+import { ask, isAllowed, isLockedOut } from '../rules.ts'
 import type { ApiServer } from './api-server.ts'
 import { type Clock, START, takeClock } from './clock.ts'
 import { type Built, Commands } from './commands.ts'
@@ -176,6 +168,8 @@ class Play {
   /** The workloads whose next Pod was admitted when they last asked. */
   #working = new Set<string>()
   #step = 0
+  /** A tag has just been moved, and no time has passed. */
+  #isInHaste = false
 
   constructor(stage: Stage, files: Files, clock: Clock) {
     this.#stage = stage
@@ -194,8 +188,16 @@ class Play {
   }
 
   async take(step: Step, at: number): Promise<void> {
+    const isHasty = this.#isInHaste && this.#workloads.startsRollout(step)
+    if (this.#isInHaste && !isHasty) this.#clock.pass(CACHES_LAST_HOURS)
+    this.#isInHaste = 'isHasty' in step
     this.#step = at
     this.#clock.pass(1 / 3600)
+    await this.#take(step)
+    if (isHasty) this.#clock.pass(CACHES_LAST_HOURS)
+  }
+
+  async #take(step: Step): Promise<void> {
     this.#forecasts = this.#forecasts.filter(({ by }) =>
       LASTS_THROUGH[by === 'outage forecast' ? by : 'others'].includes(step.do),
     )
@@ -206,7 +208,7 @@ class Play {
       case 'attest':
       case 'copy':
         await this.#registries.take(step)
-        return this.#clock.pass(this.#serving ? getWaitHours(step) : 0)
+        return this.#clock.pass(this.#serving && !this.#isInHaste ? getWaitHours(step) : 0)
       case 'edit':
         this.#files = applyEdit(this.#files, step)
         this.#versions.unshift(this.#files)

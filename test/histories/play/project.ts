@@ -7,16 +7,15 @@ import { TOKEN } from '#test/contract/deploy.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import type { Files } from '../history.ts'
 import {
-  CACHE,
-  CENTRAL,
   hasCentral,
   isReviewable,
   isUnlisted,
   listClusterWide,
-  listPolicies,
-  ORIGIN,
   selectReviewed,
-} from '../rules.ts'
+  selectsByTag,
+} from '../in-force.ts'
+import { CACHE, ORIGIN } from '../names.ts'
+import { CENTRAL, listPolicies } from '../rules.ts'
 import { writeDocuments } from './documents.ts'
 import { BUNDLE_KEY } from './images.ts'
 
@@ -72,6 +71,7 @@ function checkLoad(files: Files, loaded: DeploymentFiles | Error): void {
   const hasUnlisted = hasUnlistedException(files)
   if (!(loaded instanceof Error)) {
     if (hasUnlisted) throw new Error('an exception loads that the config has to list')
+    if (selectsByTag(files)) throw new Error('a policy loads that selects by a tag or a digest')
     return
   }
   if (!hasUnlisted && loaded.message.includes('clusterWide')) throw loaded

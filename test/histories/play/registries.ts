@@ -6,17 +6,9 @@ import { type RegistryReply, route } from '#cli/emulators/registry/routes.ts'
 import { StoredRepository } from '#cli/emulators/registry/store.ts'
 import { attestationTag, signatureTag } from '#shared/signature/layouts/cosign.ts'
 import { SCAN, scanOf } from '#test/fakes/scans.ts'
-import type {
-  Build,
-  Claim,
-  Config,
-  Evidence,
-  Outage,
-  Registry,
-  RegistryFault,
-  RegistryStep,
-} from '../history.ts'
-import { CACHE, ORIGIN, parseName } from '../rules.ts'
+import type { Evidence, Registry } from '../attempt.ts'
+import type { Build, Claim, Config, Outage, RegistryFault, RegistryStep } from '../history.ts'
+import { CACHE, ORIGIN, parseName } from '../names.ts'
 import { type Clock, HOUR_MS } from './clock.ts'
 import { BUILDS, CONFIGS, getDigest, KEYS, toBlob } from './images.ts'
 

@@ -1,15 +1,8 @@
 import { objectAt, objectsAt, stringAt, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
-import type {
-  Attempt,
-  Build,
-  Image,
-  Registry,
-  Request,
-  Workload,
-  WorkloadStep,
-} from '../history.ts'
-import { CACHE, ORIGIN, parseName, resolveTag } from '../rules.ts'
+import type { Attempt, Image, Registry, Request } from '../attempt.ts'
+import type { Build, Step, Workload, WorkloadStep } from '../history.ts'
+import { CACHE, ORIGIN, parseName, resolveTag } from '../names.ts'
 import type { ApiServer, Reply } from './api-server.ts'
 import { getDigest, withBuilds, withDigests } from './images.ts'
 import {
@@ -25,7 +18,10 @@ import {
 } from './objects.ts'
 
 /** A request about a workload, and its answer. */
-export type Answered = Pick<Attempt, 'title' | 'request' | 'code' | 'message' | 'admitted'> & {
+export type Answered = Pick<
+  Attempt,
+  'title' | 'request' | 'code' | 'message' | 'admitted' | 'isOwnerRefused'
+> & {
   workload: string
 }
 
@@ -83,6 +79,14 @@ export class Workloads {
       await this.#createPod(each, `the next Pod${occasion}`, true)
   }
 
+  /** True if none of the Pods that this step starts has the owner and the revision of an earlier Pod. */
+  startsRollout(step: Step): boolean {
+    const kind = 'name' in step && this.#all.get(step.name)?.written.kind
+    if (step.do === 'apply') return !kind
+    if (step.do === 'replace Pod') return kind === 'Database' || kind === 'CronJob'
+    return step.do === 'debug' || (step.do === 'restart' && kind !== 'Job')
+  }
+
   /** Only a Pod shows a sidecar, and only one of the current version shows what an operator asks for. */
   showsNextPod(name: string): boolean {
     const { written, pod } = this.#all.get(name) ?? {}
@@ -94,10 +98,11 @@ export class Workloads {
     if (running === undefined)
       return this.#write(workload, writeManifest(workload), undefined, 'the creation')
     // Only the images change. A Job's cannot, and a Pod keeps its number of containers.
-    const { kind, containers } = running.written
+    const { kind, containers, init } = running.written
     const updated = {
       ...running.written,
       containers: containers.map((each, at) => workload.containers[at] ?? each),
+      ...(init && { init: workload.init ?? init }),
     }
     if (kind === 'Job') return
     const object = structuredClone(running.stored)
@@ -105,6 +110,8 @@ export class Workloads {
       Object.assign(objectsAt(getTemplate(object), 'spec', 'containers')[at]!, {
         image: withDigests(image),
       })
+    for (const each of objectsAt(getTemplate(object), 'spec', 'initContainers'))
+      Object.assign(each, { image: withDigests(updated.init!) })
     return this.#write(updated, object, running, 'the update')
   }
 
@@ -135,7 +142,13 @@ export class Workloads {
       this.#record(
         written,
         what,
-        { ...describe(written), kind: isPod ? 'Pod' : 'workload', isUpdate: !!running, images },
+        {
+          ...describe(written),
+          kind: isPod ? 'Pod' : 'workload',
+          pin: written.pin,
+          isUpdate: !!running,
+          images,
+        },
         reply,
       )
       if (reply.code >= 300) return
@@ -175,6 +188,7 @@ export class Workloads {
         images: markRewritten(images, running.pod?.images),
       },
       reply,
+      owner.code >= 300,
     )
     if (isDry || reply.code >= 300) return
     const ended = [
@@ -259,7 +273,7 @@ export class Workloads {
 
   async #forge(
     { written, pod }: Running,
-    { image, also, inLab, isStrict }: Extract<WorkloadStep, { do: 'forge' }>,
+    { image, also, inLab, isStrict, isBare }: Extract<WorkloadStep, { do: 'forge' }>,
   ): Promise<void> {
     if (pod === undefined) return
     const forged: Workload = {
@@ -292,10 +306,10 @@ export class Workloads {
       generateName,
       labels,
       annotations,
-      ownerReferences,
+      ownerReferences: isBare ? undefined : ownerReferences,
     })
     const reply = await this.#ports.api.send('POST', `${getCollection(object)}?dryRun=All`, object)
-    const owner = written.kind === 'Pod' ? undefined : written.kind
+    const owner = written.kind === 'Pod' || isBare ? undefined : written.kind
     this.#record(
       written,
       'a forged Pod',
@@ -311,7 +325,13 @@ export class Workloads {
     )
   }
 
-  #record({ name }: Workload, what: string, request: Request, { code, body }: Reply): void {
+  #record(
+    { name }: Workload,
+    what: string,
+    request: Request,
+    { code, body }: Reply,
+    isOwnerRefused = false,
+  ): void {
     const admitted = code < 300 ? readNames(body) : undefined
     const message = admitted ? '' : withBuilds(stringAt(body, 'message'))
     this.#ports.record({
@@ -321,6 +341,7 @@ export class Workloads {
       code,
       message,
       admitted,
+      isOwnerRefused,
     })
   }
 }
@@ -382,6 +403,6 @@ function compareImages(
       parseName(old[at]!).tag === parseName(image.name).tag && !image.name.includes('@')
     const kept = isSameTag ? (before[at]!.stored ?? parseName(old[at]!).digest) : undefined
     const isRunning = now[at] === undefined ? image.name === before[at]!.name : old[at] === now[at]
-    return { ...image, stored: image.stored ?? kept, isRunning }
+    return { ...image, stored: image.stored ?? kept, isSentAsTag: !image.stored, isRunning }
   })
 }
