@@ -3,7 +3,6 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { GUIDE } from '#cli/commands/lint/names/rule.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { helpTexts } from './help.ts'
 import { blocksOf, commandsOf, isProjectFile, PAGES, readPage } from './pages.ts'
@@ -27,7 +26,6 @@ test.each(pages.filter(({ blocks }) => blocks.some(isProjectFile)))(
       await project.save(block)
       const { code, out, err } = await countersign(['lint', '--config', project.config])
       expect(code, `${block.heading}: ${out}${err}`).toBe(0)
-      expect(out + err, block.heading).not.toContain(GUIDE)
     }
   },
 )

@@ -1,60 +1,11 @@
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { parseAllDocuments } from 'yaml'
-import { GUIDE } from '#cli/commands/lint/names/rule.ts'
 import { scan } from '#cli/module/countersign.ts'
 import { EXAMPLES } from '#cli/pages/playground/examples/all.ts'
-import { scratch } from '#test/cli/commands/simulate/scratch.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { yamlOf } from '#test/shared/tools/apiserver/input/manifests.ts'
-import { blocksOf, PAGES, patternOf, ROOT, readPage } from './pages.ts'
-import { exampleProject } from './project.ts'
-
-const HEADING = "Rules about an image's name"
-const PINNING = readPage('docs/guides/pinning.md')
-const MIGRATING = readPage('docs/guides/migrating-validate-rules.md')
-
-const findBlock = (page: string, heading: string, language = 'yaml') =>
-  blocksOf(page).find((each) => each.heading === heading && each.language === language)?.text ?? ''
-
-/** The project that `init` writes, with its image policy under Deny. */
-async function openProject() {
-  const files = scratch({})
-  await exampleProject(files.at('.'))
-  const policy = 'policies/signed-images.yaml'
-  writeFileSync(files.at(policy), files.read(policy).replace('[Audit]', '[Deny]'))
-  return { ...files, lint: () => files.run('lint --config @countersign.yaml') }
-}
-
-test('lint warns of the policy on the page about pinning only if it lacks its split', async () => {
-  const { write, lint, at } = await openProject()
-  const policy = findBlock(PINNING, HEADING)
-  write('policies/no-latest.yaml', policy)
-  expect((await lint()).out).toContain('no errors, 0 warnings')
-  write('policies/no-latest.yaml', policy.replace(".split('@')[0]", ''))
-  expect((await lint()).out.replaceAll(at('/'), '')).toMatch(
-    patternOf(findBlock(PINNING, HEADING, 'text')),
-  )
-})
-
-test('lint gives the advice that the page about migrating names for its rule', async () => {
-  const { write, run, lint, read } = await openProject()
-  write('old/policies.yaml', findBlock(MIGRATING, 'Export the rules'))
-  await run('migrate @old --validate --kyverno-version 1.18 --out @migrated')
-  write('policies/fixed-tags.yaml', read('migrated/policies/fixed-tags.yaml'))
-  const [, advice] = /says to write `(.*?)`/.exec(MIGRATING) ?? []
-  expect((await lint()).out).toContain(`as in ${advice} `)
-})
-
-test('lint names no condition of the policies in infra/', async () => {
-  const { code, out, err } = await countersign([
-    'lint',
-    '--config',
-    `${ROOT}/infra/countersign.yaml`,
-  ])
-  expect(code).toBe(0)
-  expect(out + err).not.toContain(GUIDE)
-})
+import { blocksOf, PAGES, ROOT, readPage } from './pages.ts'
 
 const DIGEST = `sha256:${'ab'.repeat(32)}`
 const TAGS = [

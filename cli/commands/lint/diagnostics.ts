@@ -27,7 +27,6 @@ import { type Finding, toNote } from './finding.ts'
 import { type ExaminedFolder, selectLinted } from './folders.ts'
 import { findKyvernoNotes } from './kyverno-notes.ts'
 import { findMistakes } from './mistakes/find.ts'
-import { findNameMistakes } from './names/find.ts'
 import { findHiddenReferrers } from './referrers.ts'
 import { findRetiredKeys } from './retired-keys.ts'
 
@@ -92,10 +91,8 @@ export async function lintFiles(
     config: config?.read?.config,
     isPartial: true,
   }
-  const ofNames = await findNameMistakes(subject, files)
   const ignored = await lintIgnoredByDefaultDeny(subject, files, isSound)
   const warned = [
-    ...ofNames.warnings,
     ...ignored.warnings,
     ...(await lintConditions(loaded)),
     ...(await findMistakes(loaded, files, config?.read?.config)),
@@ -130,7 +127,7 @@ export async function lintFiles(
     ...(deployment && named ? findNeedlessEntries(named, deployment.config, loaded) : []),
     ...findExceptionNotes(loaded, files).map(toNote),
     ...kyverno.notes.map(locatePolicyError).map(toNote),
-    ...[...ofNames.notes, ...ignored.notes, ...(await lintSignerAnnotations(loaded))].map(toNote),
+    ...[...ignored.notes, ...(await lintSignerAnnotations(loaded))].map(toNote),
   ]
   return {
     files,

@@ -41,7 +41,7 @@ export async function addNameRules(story: Story): Promise<void> {
   await applyNameRules(story, WHOLE_NAME)
 }
 
-/** The trial leaves both rules as they were. Every command then warns of `Deny`, and the team follows the advice. */
+/** The trial leaves both rules as they were. The commands then warn of `Deny`, and the team follows the advice. */
 export async function foretellDigests(story: Story): Promise<void> {
   const { project, stage } = story
   expect((await tryNextPods(story)).refused, 'the workloads that the trial stops').toEqual([])
@@ -54,7 +54,7 @@ export async function foretellDigests(story: Story): Promise<void> {
   )
   await expectStop(story, listOwn(story))
   writeProjectRules(story)
-  await Promise.all([expectLintWarns(story), expectWhatIfFails(story), expectScanFails(story)])
+  await Promise.all([expectWhatIfFails(story), expectScanFails(story)])
 
   for (const name of Object.keys(PROJECT_RULES)) project.remove(nameFile(name))
   stage.workspace.write(POLICY, onTrial)
@@ -73,13 +73,6 @@ function writeProjectRules({ project }: Story): void {
         validations: [{ expression }],
       },
     })
-}
-
-async function expectLintWarns({ project }: Story): Promise<void> {
-  const { code, stdout, stderr } = await project.run('lint --strict')
-  const shown = stdout + stderr
-  const warned = shown.match(/(?<=policies\/)[\w-]+(?=\.yaml\S* error: .* adds that digest)/g)
-  expect.soft([code, warned?.sort()], shown).toEqual([1, Object.keys(PROJECT_RULES).sort()])
 }
 
 /** The workloads of which an audit says that a digest makes this rule refuse their next Pod. */
