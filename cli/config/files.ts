@@ -52,7 +52,13 @@ export async function readConfig(file: string, now: number = Date.now()): Promis
     }
     // The file has the key `exceptions` even if that holds only `maxDays`, so advice must not add it.
     const withKey = exceptionLimit.maxExceptionDays !== undefined && { exceptions: {} }
-    const policyOptions = { ...withKey, ...getPolicyOptions(config, trust, now) }
+    const policyOptions = {
+      ...withKey,
+      ...getPolicyOptions(config, trust, now),
+      // Only a whole config says these. The command that adds a login has to load the policies without them.
+      clustersWithoutApi: clusters.filter(({ api }) => api === undefined),
+      needsSeal: config.outcomes.onMissing === 'deny',
+    }
     const notes = () => [
       ...yaml.lookalikes,
       ...[...trust.notes(), ...getConfigWarnings(config, now)].map((note) =>

@@ -2,7 +2,7 @@ import type { AdmissionRequest } from '../admission/types.ts'
 import { unreachable } from '../errors.ts'
 import { fieldAt } from '../json/fields.ts'
 import { getOwn, isJsonObject, type JsonObject } from '../json.ts'
-import type { LabelSelector } from './types.ts'
+import { compareTexts, type LabelSelector } from './types.ts'
 
 /** Labels as a selector sees them. */
 export type Labels = Readonly<Record<string, string>>
@@ -92,6 +92,50 @@ export function selectorKey({
 }: LabelSelector = {}): string {
   const terms = matchExpressions.map(({ key, operator, values = [] }) => [key, operator, values])
   return JSON.stringify([Object.entries(matchLabels).sort(), terms])
+}
+
+/**
+ * The conjunction of two selectors, without empty parts. Conflicting values for a label are both
+ * kept, so nothing matches. Kyverno drops one, which widens the policy.
+ */
+export function mergeSelectors(
+  a: LabelSelector | undefined,
+  b: LabelSelector | undefined,
+): LabelSelector | undefined {
+  if (a === undefined || b === undefined) return withoutEmptyParts(a ?? b)
+  const contradictory = Object.entries(a.matchLabels ?? {}).filter(
+    ([key, value]) =>
+      b.matchLabels !== undefined &&
+      Object.hasOwn(b.matchLabels, key) &&
+      b.matchLabels[key] !== value,
+  )
+  return withoutEmptyParts({
+    matchLabels: { ...a.matchLabels, ...b.matchLabels },
+    matchExpressions: [
+      ...(a.matchExpressions ?? []),
+      ...(b.matchExpressions ?? []),
+      ...contradictory.map(([key, value]) => ({ key, operator: 'In' as const, values: [value] })),
+    ],
+  })
+}
+
+/** The selector with sorted labels, and without empty lists and maps. */
+export function withoutEmptyParts(selector: LabelSelector | undefined): LabelSelector | undefined {
+  if (selector === undefined) return undefined
+  const { matchLabels = {}, matchExpressions = [] } = selector
+  const labels = Object.entries(matchLabels).sort(([left], [right]) => compareTexts(left, right))
+  return {
+    ...(labels.length === 0 ? {} : { matchLabels: Object.fromEntries(labels) }),
+    ...(matchExpressions.length === 0
+      ? {}
+      : {
+          matchExpressions: matchExpressions.map(({ key, operator, values = [] }) => ({
+            key,
+            operator,
+            ...(values.length === 0 ? {} : { values: [...values] }),
+          })),
+        }),
+  }
 }
 
 /** The terms of a selector that the name of a namespace decides. */

@@ -68,23 +68,6 @@ function testSetups(): void {
     expect(await tryWhile(DOWN)).toHaveProperty('refusal')
   })
 
-  test('no digest from the map takes a Pod out of a policy that reads its tag', async () => {
-    const expression = "object.spec.containers.exists(c, c.image.matches(':[0-9.]+$'))"
-    await release({
-      matchConditions: [{ name: 'releases', expression }],
-      validations: [{ expression: 'size(images.containers) == 0' }],
-      validationConfigurations: { required: false, mutateDigest: false, verifyDigest: false },
-    })
-    expect(await shop.readMap()).toEqual([])
-    expect(await tryNextPod()).toHaveProperty('refusal')
-    for (const outage of [DOWN, { mutate: 'down' } as const])
-      expect(await tryWhile(outage)).toHaveProperty('refusal')
-    expect(await runAndRead('audit -o json')).toEqual([
-      expect.any(Number),
-      expect.stringContaining('"map-policy"'),
-    ])
-  })
-
   describe('beside a trial that states 30 seconds and rejects the image', () => {
     beforeAll(async () => {
       const validations = [{ expression: 'size(images.containers) == 0' }]

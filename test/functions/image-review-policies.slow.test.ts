@@ -236,10 +236,10 @@ describe('what lets something in', () => {
         .replace('operations: [CREATE, UPDATE]', 'operations: [CREATE]')
         .replace('pods, pods/ephemeralcontainers', 'pods')
     const spec = `  failurePolicy: Ignore
-  matchConditions: [{name: t, expression: "object.spec.containers.filter(c, c.image.split('@')[1] != '').size() > 0"}]`
+  matchConditions: [{name: t, expression: "object.spec.containers.filter(c, 100 / (c.image.contains('/scanner') ? 0 : 1) > 0).size() > 0"}]`
     const { ask } = await backend({ policies: [created(policy({ spec }))] })
     expect(await ask([signed.pinned])).toMatchObject({ allowed: true })
-    // In a container the first would be denied: that the other one has no digest says nothing of it.
+    // In a container the first would be denied: that the condition fails for the other one says nothing of it.
     const answer = await ask([unsigned.pinned, 'registry.example/scanner'])
     expect(answer).toMatchObject({ status: 200, allowed: false })
     expect(answer.reason).toMatch(/^Policy signed error: .*match condition t/)

@@ -173,8 +173,8 @@ unless --config is used with paths other than its policy folder.
 
 Warnings are about valid but suspicious things: globs and resources that match nothing, fields that
 do not exist or have no effect, gaps in what a policy covers, identities that a stranger can sign
-with, mutations that break a pinned image, and rules that give another result once an image has a
-digest.
+with, and mutations that break a pinned image. What cannot work is an error in a policy that denies,
+and a warning in a trial.
 
 Notes never fail the command. A field gets a note if Countersign enforces it and Kyverno ignores it.
 A config gets one for keys that have no effect. An exception gets one if it exempts every image from

@@ -95,7 +95,7 @@ export async function lintFiles(
   const warned = [
     ...ignored.warnings,
     ...(await lintConditions(loaded)),
-    ...(await findMistakes(loaded, files, config?.read?.config)),
+    ...(await findMistakes(loaded, files)),
     ...(isSound ? await checkDefaultDeny(subject) : []),
     ...(await lintDigestMap(deployment)),
     ...(await lintBudgets(deployment)),

@@ -4,22 +4,17 @@ import {
   TARGET,
   type WebhookSetup,
 } from '#cli/common/webhooks/setups.ts'
-import { loadRegex } from '#shared/cel/regex/load.ts'
 import type { Diagnostic } from '#shared/errors.ts'
 import { listUncovered } from '#shared/policy/analysis/glob-coverage.ts'
-import { countsAsSigner, namesSigner, verifiesAnything } from '#shared/policy/analysis/signers.ts'
+import { namesSigner, verifiesAnything } from '#shared/policy/analysis/signers.ts'
 import { listUnlistedAttestations } from '#shared/policy/analysis/sufficient-attestations.ts'
 import { denies } from '#shared/policy/decide.ts'
 import { isDefaultDeny } from '#shared/policy/default-deny.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import type { Attestation } from '#shared/signature/types.ts'
 import { distinct } from '#shared/tools/grouped.ts'
-import { webhookEnvironment } from '#shared/tools/webhook/conditions.ts'
-import { listSharing, mayOverlap } from '#shared/tools/webhook/default-deny.ts'
-import { groupIntoEntries } from '#shared/tools/webhook/entries.ts'
-import { prepareAsDenying } from '#shared/tools/webhook/prepare.ts'
+import { mayOverlap } from '#shared/tools/webhook/default-deny.ts'
 import { groupPolicySources, type PolicySource } from '#shared/tools/webhook/sources.ts'
-import type { WebhookOptions } from '#shared/tools/webhook/types.ts'
 import { explainUnlisted, namesBuilder } from './attestations.ts'
 import { explainMissedRequests } from './missed-requests.ts'
 import type { Obstacle } from './obstacle.ts'
@@ -29,8 +24,6 @@ interface Verifier {
   source: PolicySource
   /** The attestations by which an image can pass it, and which its annotation does not list. */
   unlisted: readonly Attestation[]
-  /** Whether it is in the webhook of the default-deny policy, once both deny. */
-  sharesWebhook: boolean
 }
 
 /** Names each policy that a default-deny policy does not count as its author expects. */
@@ -39,10 +32,8 @@ export async function findDefaultDenyMistakes(subject: ProjectOrPolicies): Promi
   return distinct((await Promise.all(setups.map(findInSetup))).flat())
 }
 
-async function findInSetup({ policies, options }: WebhookSetup): Promise<Diagnostic[]> {
+async function findInSetup({ policies }: WebhookSetup): Promise<Diagnostic[]> {
   const sources = groupPolicySources(policies).sources.filter(({ route }) => route === 'ivpol')
-  const environment = webhookEnvironment(options.minor, await loadRegex())
-  const entries = await groupIntoEntries(await prepareAsDenying(sources, environment, options))
   const verifying = await Promise.all(
     sources
       .filter(({ base }) => verifiesAnything(base))
@@ -54,13 +45,10 @@ async function findInSetup({ policies, options }: WebhookSetup): Promise<Diagnos
   return sources
     .filter(({ base }) => isDefaultDeny(base))
     .flatMap((defaultDeny) => {
-      const sharing = new Set(listSharing(defaultDeny, entries).map(({ key }) => key))
-      const verifiers = verifying
-        .filter(({ source }) => mayOverlap(defaultDeny.base, source.base))
-        .map((each) => ({ ...each, sharesWebhook: sharing.has(each.source.key) }))
+      const verifiers = verifying.filter(({ source }) => mayOverlap(defaultDeny.base, source.base))
       const signers = verifiers.filter((each) => namesSigner(each.source.base))
       return [
-        ...warnOfUncounted(signers, defaultDeny, options),
+        ...warnOfUncounted(signers, defaultDeny),
         ...verifiers
           .filter(({ unlisted }) => unlisted.length > 0)
           .flatMap((each) => warnOfUnlisted(each, signers, defaultDeny)),
@@ -86,16 +74,12 @@ function warnOfUnlisted(
 }
 
 /** Warns of each signer's policy that does not always count, unless one that does covers its images. */
-function warnOfUncounted(
-  signers: readonly Verifier[],
-  defaultDeny: PolicySource,
-  options: WebhookOptions,
-): Diagnostic[] {
+function warnOfUncounted(signers: readonly Verifier[], defaultDeny: PolicySource): Diagnostic[] {
   const examined = signers.map((signer) => {
     const { base } = signer.source
     const images = `the images of policy ${base.name}, even signed ones`
     const warnings = [
-      ...explainUncounted(signer, defaultDeny, options).map((each) =>
+      ...explainUncounted(base, defaultDeny.base).map((each) =>
         toWarning(base, defaultDeny, images, each),
       ),
       ...explainMissedRequests(signer.source, defaultDeny).map((each) =>
@@ -129,26 +113,9 @@ function toWarning(
 }
 
 /** Explains why a signer's policy counts in no request. */
-function explainUncounted(
-  { source: { base }, sharesWebhook }: Verifier,
-  defaultDeny: PolicySource,
-  options: WebhookOptions,
-): Obstacle[] {
-  const obstacles: Obstacle[] = []
-  if (denies(defaultDeny.base) && !denies(base)) {
-    obstacles.push({
-      field: 'spec.validationActions',
-      why: 'only the verifications of a policy that denies count',
-      fix: `set the validationActions of ${base.name} to [Deny]. To admit an image that fails it, add an exception that names both policies`,
-    })
-  }
-  // The policy names a signer, so only its selector can keep it from counting.
-  if (!countsAsSigner(base, { sharesWebhook, defaultDeny: [defaultDeny.base] }, options)) {
-    obstacles.push({
-      field: 'spec.matchConstraints.namespaceSelector',
-      why: `the functions cannot read the labels by which ${base.name} selects namespaces`,
-      fix: 'give each cluster the login api, with `countersign clusters add NAME --with api`, and deploy',
-    })
-  }
-  return obstacles
+function explainUncounted(signer: CompiledPolicy, defaultDeny: CompiledPolicy): Obstacle[] {
+  if (!denies(defaultDeny) || denies(signer)) return []
+  const why = 'only the verifications of a policy that denies count'
+  const fix = `set the validationActions of ${signer.name} to [Deny]. To admit an image that fails it, add an exception that names both policies`
+  return [{ field: 'spec.validationActions', why, fix }]
 }

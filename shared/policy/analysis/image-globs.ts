@@ -20,11 +20,31 @@ export function explainGlobMistake(
   glob: string,
   beside: readonly string[] = [],
 ): string | undefined {
-  const others = [glob, ...beside].flatMap(listAlternatives)
-  const hasTags = (name: string) => others.includes(`${name}:*`) || others.includes(`${name}*`)
+  return explainMissing(glob, beside, (each) => !/\*$|[:@][^/]*$/.test(simplify(each)))
+}
+
+/** The same, but not for a glob such as `shop/*-prod`, whose end may be meant for the end of a tag. */
+export function explainUselessGlob(glob: string, beside: readonly string[]): string | undefined {
+  return explainMissing(glob, beside, lacksTag)
+}
+
+/** True for a glob without braces that names no tag, and so matches none but `latest`. */
+export function lacksTag(glob: string): boolean {
+  return !/[*:@][^/]*$/.test(simplify(glob))
+}
+
+function explainMissing(
+  glob: string,
+  beside: readonly string[],
+  misses: (glob: string) => boolean,
+) {
+  const hasTags = (name: string) =>
+    [glob, ...beside]
+      .flatMap(listAlternatives)
+      .some((each) => each === `${name}:*` || each === `${name}*`)
   return explainAlternatives(
     glob,
-    (each) => explainDead(each) ?? (hasTags(each) ? undefined : explainMissingTag(each)),
+    (each) => explainDead(each) ?? (misses(each) && !hasTags(each) ? adviseEnd(each) : undefined),
   )
 }
 
@@ -90,11 +110,6 @@ function explainInvalidReference(text: string): string | undefined {
 
 function isHostAlone(text: string): boolean {
   return /^(localhost|[^/:@]+\.[^/:@]*[^/:@*])(:\d+)?$/.test(text)
-}
-
-/** Without a tag or a final star, a glob matches only `latest`. */
-function explainMissingTag(glob: string): string | undefined {
-  return /\*$|[:@][^/]*$/.test(simplify(glob)) ? undefined : adviseEnd(glob)
 }
 
 function adviseEnd(glob: string): string {

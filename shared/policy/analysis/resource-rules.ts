@@ -80,6 +80,17 @@ export function explainDeadEntry(rule: ResourceRule, entry: string): string | un
     : (explainVersions(rule, named) ?? explainRequests(rule, named))
 }
 
+/**
+ * True if an entry that matches no request resembles a built-in resource, or has one in the wrong
+ * group. Any other name may belong to another version of Kubernetes.
+ */
+export function isMisspelt({ apiGroups }: ResourceRule, entry: string): boolean {
+  if (listNamedResources(apiGroups, entry).length > 0) return false
+  const [name = ''] = entry.split('/')
+  const siblings = listNamedResources(apiGroups, `${name}/*`).map(nameOf)
+  return (siblings.length > 0 ? didYouMean(entry, siblings) : suggestResource(['*'], entry)) !== ''
+}
+
 function explainVersionForm({ apiVersions }: ResourceRule): string | undefined {
   return apiVersions.some((version) => /^(\*|[a-z][a-z\d-]*)$/.test(version))
     ? undefined
@@ -93,8 +104,7 @@ function explainUnknown(rule: ResourceRule, entry: string) {
   const [name = ''] = entry.split('/')
   if (name === '*') return custom.length > 0 ? undefined : explainGroups(apiGroups, entry)
   if (elsewhere.length > 0) {
-    const isMisspelt = (group: string) => didYouMean(group, elsewhere) !== ''
-    return custom.every(isMisspelt)
+    return custom.every((group) => didYouMean(group, elsewhere) !== '')
       ? `it is in the API group ${quoteAll(elsewhere)}: add that to apiGroups`
       : undefined
   }

@@ -54,6 +54,7 @@ import {
   withExceptions,
 } from './exception-targets.ts'
 import { type LoadedException, loadException } from './exceptions.ts'
+import { checkLabelSelector } from './label-selectors.ts'
 import { addPodNotes } from './pod-notes.ts'
 import { compilePolicy } from './policy.ts'
 import { addWriteNotes } from './write-notes.ts'
@@ -119,7 +120,7 @@ class Loader {
           withExceptions(await withSchemas(policy, definitions), loaded, exceptions),
         ),
     )
-    const policies = all.filter(({ admission }) => admission !== false)
+    const policies = this.#selectDecidable(all.filter(({ admission }) => admission !== false))
     // A policy that failed to load may close the gap that a warning would name.
     const isComplete = !this.#hasUnreadDocument && !this.#hasInvalidPolicy
     if (isComplete) for (const policy of policies) this.#addCoverageNotes(policy, policies)
@@ -317,6 +318,24 @@ class Loader {
       this.#wide.push({ key, note: finding, ...(isCentral && { central: namespace }) })
     else this.#errors.push(finding)
     return hasAnyReach ? exception : undefined
+  }
+
+  /** Runs after all files are read, because a selector is refused only beside certain other policies. */
+  #selectDecidable(policies: readonly CompiledPolicy[]): CompiledPolicy[] {
+    const written = policies.filter(({ autogen }) => autogen === undefined)
+    const refused = new Set<string>()
+    for (const policy of written) {
+      const source = this.#sources.get(policyId(policy))
+      if (source === undefined) continue
+      const { file, object } = source
+      const found = { errors: new Diagnostics(), notes: new Diagnostics() }
+      checkLabelSelector(policy, written, this.#options, [...object.path, 'spec'], found)
+      this.#report(file, object.document, found.errors.found)
+      this.#report(file, object.document, found.notes.found, this.#warnings)
+      if (found.errors.count > 0) refused.add(policyId(policy))
+    }
+    this.#hasInvalidPolicy ||= refused.size > 0
+    return policies.filter((each) => !refused.has(policyId(each)))
   }
 
   /** Runs after all files are read, because one policy may match what another leaves out. */

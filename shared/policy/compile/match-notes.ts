@@ -1,55 +1,85 @@
-import { explainDeadGlob, explainGlobMistake } from '../analysis/image-globs.ts'
-import { explainDeadEntry, listNamedResources, mayNameCustom } from '../analysis/resource-rules.ts'
+import { explainDeadGlob, explainGlobMistake, explainUselessGlob } from '../analysis/image-globs.ts'
+import { mayTestTagOrDigest } from '../analysis/name-tests.ts'
+import {
+  explainDeadEntry,
+  isMisspelt,
+  listNamedResources,
+  mayNameCustom,
+} from '../analysis/resource-rules.ts'
+import { denies } from '../decide.ts'
 import type { ExceptionSpec } from '../document/exception.ts'
 import { addNote, type Diagnostics, type Path } from '../document/shape.ts'
-import type { CompiledPolicy, ResourceRule } from '../types.ts'
+import { type CompiledPolicy, isImagePolicy, type ResourceRule } from '../types.ts'
 import { isReview, UNSENT_REVIEWS_MINOR } from '../unlabelled.ts'
 
-// These are warnings, not errors, because stored configs and bundles have to keep loading.
+export interface Found {
+  errors: Diagnostics
+  notes: Diagnostics
+}
 
-/** Warns of each glob and resource of a policy that does not match what it seems to name. */
-export function addMatchNotes(policy: CompiledPolicy, path: Path, notes: Diagnostics): void {
+/**
+ * Reports what cannot work. It is an error once it `isEnforced`. A trial gets a warning, so that its
+ * author does not learn of it afterwards.
+ */
+export function addRefusal(found: Found, isEnforced: boolean, path: Path, message: string): void {
+  if (isEnforced) found.errors.add(path, message)
+  else addNote(found.notes, path, `${message}. With Deny, this is an error`)
+}
+
+const TESTS_TAG =
+  "this may depend on an image's tag or digest, which whoever writes the Pod can add or leave out: select repositories in matchImageReferences, or test only those, as in image.startsWith('registry.example.com/shop/'). To exempt a tag, list it in an exception's images"
+
+/** Reports each condition, extractor, glob and resource of a policy that does not select what it seems to. */
+export function checkMatching(policy: CompiledPolicy, path: Path, found: Found): void {
+  const refuse = (at: Path, message: string) =>
+    addRefusal(found, denies(policy), [...path, ...at], message)
+  for (const list of isImagePolicy(policy) ? (['matchConditions', 'images'] as const) : []) {
+    for (const [index, { expression }] of policy[list].entries())
+      if (mayTestTagOrDigest(expression, [], policy.images))
+        refuse([list, index, 'expression'], TESTS_TAG)
+  }
   const globs = policy.matchImageReferences.flatMap((each) => ('glob' in each ? each.glob : []))
   for (const [index, reference] of policy.matchImageReferences.entries()) {
     const reason = 'glob' in reference ? explainGlobMistake(reference.glob, globs) : undefined
-    if (reason !== undefined)
-      addNote(notes, [...path, 'matchImageReferences', index, 'glob'], reason)
+    if (reason === undefined || !('glob' in reference)) continue
+    const at = ['matchImageReferences', index, 'glob']
+    const useless = explainUselessGlob(reference.glob, globs)
+    if (useless === undefined) addNote(found.notes, [...path, ...at], reason)
+    else refuse(at, useless)
   }
   if (policy.mode === 'JSON') return
   for (const list of ['resourceRules', 'excludeResourceRules'] as const) {
     for (const [index, rule] of policy.matchConstraints[list].entries()) {
       const at = [...path, 'matchConstraints', list, index]
-      addRuleNotes(rule, list === 'resourceRules' ? policy : undefined, at, notes)
+      checkRule(rule, policy, list === 'excludeResourceRules', at, found)
     }
   }
 }
 
-/** `policy` is absent for a rule that excludes. */
-function addRuleNotes(
+function checkRule(
   rule: ResourceRule,
-  policy: CompiledPolicy | undefined,
+  policy: CompiledPolicy,
+  isExclusion: boolean,
   path: Path,
-  notes: Diagnostics,
+  found: Found,
 ): void {
-  const note = (list: 'resources' | 'resourceNames', index: number, reason: string) =>
-    addNote(
-      notes,
-      [...path, list, index],
-      `${JSON.stringify(rule[list]?.[index])} matches no request: ${reason}`,
-    )
+  const describe = (text: string, reason: string) =>
+    `${JSON.stringify(text)} matches no request: ${reason}`
   for (const [index, entry] of rule.resources.entries()) {
-    const reason =
-      explainDeadEntry(rule, entry) ??
-      (policy && (explainKind(policy, rule, entry) ?? explainUnsentReviews(rule, entry)))
-    if (reason !== undefined) note('resources', index, reason)
+    const at = [...path, 'resources', index]
+    const dead = explainDeadEntry(rule, entry)
+    const reason = isExclusion
+      ? dead
+      : (dead ?? explainKind(policy, rule, entry) ?? explainUnsentReviews(rule, entry))
+    if (dead !== undefined && isMisspelt(rule, entry))
+      addRefusal(found, denies(policy), at, describe(entry, dead))
+    else if (reason !== undefined) addNote(found.notes, at, describe(entry, reason))
   }
   for (const [index, name] of (rule.resourceNames ?? []).entries()) {
+    const reason =
+      'names are compared exactly. For a pattern, test request.name in a match condition'
     if (name.includes('*'))
-      note(
-        'resourceNames',
-        index,
-        'names are compared exactly. For a pattern, test request.name in a match condition',
-      )
+      addNote(found.notes, [...path, 'resourceNames', index], describe(name, reason))
   }
 }
 

@@ -26,6 +26,7 @@ import {
   isValidatingKind,
   type PolicyKind,
 } from '../types.ts'
+import { checkAbsences } from './absent-signatures.ts'
 import { assemble } from './assemble.ts'
 import { addAttestorNotes, addExpiryNotes, addRevocationNotes } from './attestor-notes.ts'
 import { type AttestorContext, compileAttestors, policyHash } from './attestors.ts'
@@ -35,7 +36,7 @@ import { addCertificateNotes } from './certificate-notes.ts'
 import { requestEnvironment } from './environment.ts'
 import { compileExpressions } from './expressions.ts'
 import { addFieldNotes, listWritten } from './field-notes.ts'
-import { addMatchNotes } from './match-notes.ts'
+import { checkMatching, type Found } from './match-notes.ts'
 import { addMutatingNotes, allowUnverified, listMutatingVariants } from './mutating.ts'
 import {
   addAttestationNotes,
@@ -69,7 +70,7 @@ export async function compilePolicy(
   kind: PolicyKind,
   source: string,
   options: LoadOptions,
-  found: { errors: Diagnostics; notes: Diagnostics },
+  found: Found,
 ): Promise<CompiledPolicy[]> {
   const { errors, notes } = found
   const specPath = [...path, 'spec']
@@ -121,6 +122,7 @@ export async function compilePolicy(
   }
   const variants = isJsonMode(value) ? [] : variantsOf(own(value, 'spec'), kind)
   if (isImagePolicy(policy)) {
+    if (options.needsSeal && !isJsonMode(value)) checkAbsences(policy, specPath, found)
     addCredentialNotes(spec, specPath, notes)
     addVolumeNotes(policy, options, specPath, notes)
     addMigrationNotes(policy, specPath, notes)
@@ -135,7 +137,7 @@ export async function compilePolicy(
   const written = listWritten(own(value, 'spec'), specPath, compiled)
   if (!isMutatingKind(kind) && variants.some(({ config }) => config !== 'extract'))
     addWholeObjectNotes(written, notes)
-  addMatchNotes(policy, specPath, notes)
+  checkMatching(policy, specPath, found)
   if (!isJsonMode(value))
     addFieldNotes(written, policy.matchConstraints.resourceRules, policy, notes)
   addAttestorNotes(spec, specPath, compiled, notes)

@@ -65,6 +65,10 @@ export interface LoadOptions {
   isForImageReviews?: (key: string) => boolean
   /** The `policies` of each cluster that lists its own. Only warnings depend on them. */
   policyLists?: readonly (readonly string[])[]
+  /** The clusters that have no `api` login, so that the functions cannot read their namespaces' labels. */
+  clustersWithoutApi?: readonly { name: string; policies?: readonly string[] | undefined }[]
+  /** `outcomes.onMissing: deny`: validate knows only the signatures that the seal holds. */
+  needsSeal?: boolean
   /** Accepts policies with evaluation mode JSON. They apply to files and cannot be deployed. */
   jsonMode?: boolean
   /**

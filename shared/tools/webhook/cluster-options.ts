@@ -2,10 +2,11 @@ import type { ClusterConfig } from '../../deployment/config.ts'
 import { type Deployment, getClusterPolicies } from '../../deployment/deployment.ts'
 import { hashVerdictSettings } from '../../deployment/settings-hash.ts'
 import { getSignerSetting } from '../../policy/default-deny.ts'
+import { mergeSelectors } from '../../policy/selector.ts'
 import { type CompiledPolicy, policyKey } from '../../policy/types.ts'
 import type { HashPort } from '../../ports.ts'
 import { CLUSTER_LABEL, KYVERNO_BASE_NAME, KYVERNO_LABEL } from './names.ts'
-import { getSafeSelector, mergeSelectors } from './selectors.ts'
+import { getSafeSelector } from './selectors.ts'
 import type { WebhookOptions } from './types.ts'
 
 /** The policies that the config grants to a cluster. */

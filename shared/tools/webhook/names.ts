@@ -1,8 +1,8 @@
 import { DEFAULT_BASE_NAME } from '../../admission/dry-run/report.ts'
 import { sha256, toHex, utf8 } from '../../bytes.ts'
+import { mergeSelectors } from '../../policy/selector.ts'
 import { isMutatingScope, type LabelSelector } from '../../policy/types.ts'
 import { grouped } from '../grouped.ts'
-import { mergeSelectors } from './selectors.ts'
 import type { PolicySource } from './sources.ts'
 import type { WebhookOptions, WebhookPhase } from './types.ts'
 

@@ -1,9 +1,8 @@
 import { sha256, toHex, utf8 } from '../../bytes.ts'
-import { matchesLabels, selectsAll } from '../../policy/selector.ts'
+import { matchesLabels, mergeSelectors, selectsAll } from '../../policy/selector.ts'
 import { splitByLabels } from '../../policy/unlabelled.ts'
 import type { Entry } from './entries.ts'
 import { distinctRules, matchesResource, toWebhookRules } from './rules.ts'
-import { mergeSelectors } from './selectors.ts'
 import { describePolicy, getForms, type PolicySource } from './sources.ts'
 import type { WebhookNote, WebhookOptions, WebhookRule } from './types.ts'
 

@@ -1,7 +1,13 @@
 import { sha256, toHex, utf8 } from '../../bytes.ts'
 import { contradiction } from '../../policy/document/unmatchable.ts'
-import { type Labels, matchesLabels, NAMESPACE_NAME_LABEL } from '../../policy/selector.ts'
-import { type CompiledPolicy, compareTexts, type LabelSelector } from '../../policy/types.ts'
+import {
+  type Labels,
+  matchesLabels,
+  mergeSelectors,
+  NAMESPACE_NAME_LABEL,
+  withoutEmptyParts,
+} from '../../policy/selector.ts'
+import type { CompiledPolicy, LabelSelector } from '../../policy/types.ts'
 import { PLATFORMS, type PlatformName } from './platforms.ts'
 
 /**
@@ -59,49 +65,6 @@ export function resolveSelectors(
   return {
     namespaceSelector: mergeSelectors(own, configured.namespaceSelector),
     objectSelector: mergeSelectors(matchConstraints.objectSelector, configured.objectSelector),
-  }
-}
-
-/**
- * The conjunction of two selectors, without empty parts. Conflicting values for a label are both
- * kept, so nothing matches. Kyverno drops one, which widens the policy.
- */
-export function mergeSelectors(
-  a: LabelSelector | undefined,
-  b: LabelSelector | undefined,
-): LabelSelector | undefined {
-  if (a === undefined || b === undefined) return withoutEmptyParts(a ?? b)
-  const contradictory = Object.entries(a.matchLabels ?? {}).filter(
-    ([key, value]) =>
-      b.matchLabels !== undefined &&
-      Object.hasOwn(b.matchLabels, key) &&
-      b.matchLabels[key] !== value,
-  )
-  return withoutEmptyParts({
-    matchLabels: { ...a.matchLabels, ...b.matchLabels },
-    matchExpressions: [
-      ...(a.matchExpressions ?? []),
-      ...(b.matchExpressions ?? []),
-      ...contradictory.map(([key, value]) => ({ key, operator: 'In' as const, values: [value] })),
-    ],
-  })
-}
-
-function withoutEmptyParts(selector: LabelSelector | undefined): LabelSelector | undefined {
-  if (selector === undefined) return undefined
-  const { matchLabels = {}, matchExpressions = [] } = selector
-  const labels = Object.entries(matchLabels).sort(([left], [right]) => compareTexts(left, right))
-  return {
-    ...(labels.length === 0 ? {} : { matchLabels: Object.fromEntries(labels) }),
-    ...(matchExpressions.length === 0
-      ? {}
-      : {
-          matchExpressions: matchExpressions.map(({ key, operator, values = [] }) => ({
-            key,
-            operator,
-            ...(values.length === 0 ? {} : { values: [...values] }),
-          })),
-        }),
   }
 }
 

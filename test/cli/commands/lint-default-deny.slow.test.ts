@@ -154,6 +154,8 @@ testVariants<[string, Project]>([
   ['signers that skip updates without a new image, if it does not', { policies: [defaultDeny({ matchConditions: [] })] }],
   ['signers for all namespaces, if it has only some', { policies: [defaultDeny(OUTSIDE_LAB)] }],
   ['a signer that is limited to one namespace', { policies: [vendor(inNamespace('lab'))] }],
+  ['a signer that selects by label in another webhook', { policies: [vendor({ ...OUTSIDE_LAB, webhookConfiguration: { timeoutSeconds: 15 } }), defaultDeny(OUTSIDE_LAB)] }],
+  ['a signer that selects by a label that the functions can read', { policies: [vendor(OUTSIDE_LAB)], cluster: API }],
   ['a signer that selects by label in its webhook', { policies: [vendor(OUTSIDE_LAB), defaultDeny(OUTSIDE_LAB)] }],
   ['a signer on trial in other namespaces', { policies: [vendor({ ...AUDIT, ...inNamespace('lab') }), defaultDeny(inNamespace('shop'))] }],
   ['a signer on trial for other images', { policies: [vendor(AUDIT), defaultDeny({ matchImageReferences: [{ glob: 'example.com/*' }] })] }],
@@ -186,17 +188,6 @@ describeVariants<[string, Advice]>(
         before: { policies: [vendor(AUDIT)] },
         says: RegExp(`warning: spec.validationActions: ${DENIES}, .* of vendor to \\[Deny\\]`),
         after: SIGNED,
-        harm: 'denies',
-      },
-    ],
-    [
-      'a signer that selects namespaces by a label that the functions cannot read',
-      {
-        before: { policies: [vendor(OUTSIDE_LAB)] },
-        says: RegExp(
-          `warning: .*namespaceSelector: ${DENIES}, .*: give each cluster the login api`,
-        ),
-        after: { policies: [vendor(OUTSIDE_LAB)], cluster: API },
         harm: 'denies',
       },
     ],
@@ -334,13 +325,13 @@ describeVariants<[string, Advice]>(
 
 // biome-ignore format: one row per line
 test.each<[string, Project, string]>([
-  ['what a trial will deny', { policies: [vendor(OUTSIDE_LAB), defaultDeny(AUDIT)] }, 'would deny the images of policy vendor'],
+  ['what a trial will deny', { policies: [vendor(OUTSIDE_LAB), defaultDeny(AUDIT)] }, 'would deny the images of this policy'],
   ['a signer of whose images another covers only some', { policies: [vendor({ ...AUDIT, ...globs('shop/*', 'vendor/*') })] }, DENIES],
   ['a signer whose images another covers in only one namespace', { policies: [vendor(AUDIT), signer('lab', 'release', { ...globs('vendor/*'), ...inNamespace('lab') })] }, DENIES],
   ['a signer whose expression another may or may not cover', { policies: [vendor({ ...AUDIT, matchImageReferences: [{ expression: "ref.contains('/shop/')" }] })] }, DENIES],
 ])('warns of %s', async (_, project, text) => {
   const lines = await lint(project)
-  expect(lines).toEqual([expect.stringMatching(/^@\/policies\/\w+\.json:1:1: warning: /)])
+  expect(lines).toEqual([expect.stringMatching(/^@\/policies\/\w+\.json:1:\d+: warning: /)])
   expect(lines[0]).toContain(text)
 })
 

@@ -57,6 +57,9 @@ const OPTIONS: Record<
   tufRootHashes: 'decides only whether a policy loads',
   registries: 'decides only whether a policy loads',
   httpInNamespacedPolicies: 'decides only whether a policy loads',
+  // A stored bundle with such a policy still loads, and denies more than it should.
+  clustersWithoutApi: 'decides only whether a policy loads',
+  needsSeal: 'decides only whether a policy loads',
   ignoreOtherKinds: 'changes no policy',
   cloudsWithoutLogin: 'changes no policy',
   exceptionLists: 'changes no policy',

@@ -1,9 +1,7 @@
 import type { TextFile } from '#cli/files/read.ts'
-import type { Config } from '#shared/deployment/config.ts'
 import { type CompiledPolicy, type LoadedPolicies, policyId } from '#shared/policy/types.ts'
 import type { Finding } from '../finding.ts'
 import { findAbsentNames } from './absent-names.ts'
-import { findNeededAbsences } from './absent-signatures.ts'
 import { findIdentityMistakes, findLoneRoots, findOpenWorkflows } from './attestors.ts'
 import { createLocator } from './locate.ts'
 import { findLookupMistakes } from './lookups.ts'
@@ -14,9 +12,7 @@ import { findPayloadMistakes } from './payloads.ts'
 export async function findMistakes(
   { policies, background }: LoadedPolicies,
   files: readonly TextFile[],
-  config: Config | undefined,
 ): Promise<Finding[]> {
-  const sealsAll = config?.outcomes.onMissing === 'deny'
   const all = [...policies, ...background]
   const variants = new Map(
     all
@@ -31,7 +27,6 @@ export async function findMistakes(
         ...findAbsentNames(policy, variants.get(policyId(policy))),
         ...findPayloadMistakes(policy),
         ...findLookupMistakes(policy),
-        ...(sealsAll && policy.admission !== false ? findNeededAbsences(policy) : []),
         ...(await findIdentityMistakes(policy)),
         ...(await findOpenWorkflows(policy)),
         ...(await findLoneRoots(policy)),

@@ -1,3 +1,4 @@
+import { explainUselessGlob, lacksTag } from '#shared/policy/analysis/image-globs.ts'
 import { indented, not } from '../expression.ts'
 import type { Origin } from '../notes.ts'
 import { failClosed, type MigrationSettings, type PolicyPlan, requireAll } from '../plan.ts'
@@ -81,7 +82,19 @@ function getPatterns(verification: KyvernoVerification, at: Origin) {
     }
     return true
   })
-  return { included: hasVariables(listed) ? ['*'] : listed, skipped }
+  const included = hasVariables(listed) ? ['*'] : listed.map((each) => withTag(each, listed, at))
+  return { included: [...new Set(included)], skipped }
+}
+
+/** Kyverno compares a pattern with a name that has a tag or a digest. Its author means the repository. */
+function withTag(pattern: string, all: readonly string[], at: Origin): string {
+  const tagged = `${pattern}:*`
+  const globs = all.map(asGlob)
+  const isRefused = (each: string) => explainUselessGlob(asGlob(each), globs) !== undefined
+  if (!isRefused(pattern) || !lacksTag(asGlob(pattern)) || isRefused(tagged)) return pattern
+  const message = `${pattern} has no tag, so it matched no image in Kyverno: after the migration, ${tagged} verifies every image of that repository`
+  at.report('closed', message)
+  return tagged
 }
 
 /** True if the text after the last inner `*` can stand in `@sha256:…`, as that of `*db*` can. */

@@ -247,7 +247,7 @@ function toRegex(glob: string): string {
 
 /** A glob of `matchImageReferences` for at least these images, also before they are pinned. */
 function widened(glob: string): string {
-  return glob.replace(/(:[^/]*|@.*)$/, '*').replaceAll(/\*+/g, '*')
+  return glob.replace(/(:[^/]*|@.*)?$/, '*').replaceAll(/\*+/g, '*')
 }
 
 /** Globs are tried on the full name of the pinned image alone, and that has no tag. */

@@ -4,7 +4,7 @@ import { imagePolicy, signedProject } from '../simulate/signed-project.ts'
 
 const ADVICE = 'set outcomes.onMissing to verify'
 
-test('a block list under onMissing: deny gets a warning, whose advice admits only unlisted images', async () => {
+test('a block list under onMissing: deny is refused, and the advice admits only unlisted images', async () => {
   const { run, simulate, read, write } = await signedProject()
   const lint = () => run('lint --config @config')
   const admit = async (pod: string) => (await simulate(`-f @${pod} --config @config`)).code
@@ -12,8 +12,8 @@ test('a block list under onMissing: deny gets a warning, whose advice admits onl
 
   const unlisted = 'images.containers.all(i, verifyImageSignatures(i, [attestors.unused]) == 0)'
   write('policies/signed.yaml', [imagePolicy('signed-images', unlisted, { mutateDigest: true })])
-  expect((await lint()).out).toMatch(new RegExp(`warning: .*attestors\\[0\\].*${ADVICE}`, 'm'))
-  expect(await admit('unsigned')).toBe(1)
+  expect((await lint()).out).toMatch(new RegExp(`error: .*attestors\\[0\\].*${ADVICE}`, 'm'))
+  expect(await admit('unsigned')).toBe(2)
 
   write('config', read('config').replace('deny', 'verify'))
   expect((await lint()).said).not.toContain(ADVICE)
@@ -21,14 +21,10 @@ test('a block list under onMissing: deny gets a warning, whose advice admits onl
 })
 
 test.each([
-  [
-    'an exact count of two attestors gets a warning',
-    '[attestors.unused, attestors.next]) == 1',
-    true,
-  ],
-  ['the advised form gets none', '[attestors.unused, attestors.next]) > 0', false],
-  ['an exact count of one attestor gets none', '[attestors.unused]) == 1', false],
-])('under onMissing: deny, %s', async (_, count, warns) => {
+  ['an exact count of two attestors is refused', '[attestors.unused, attestors.next]) == 1', true],
+  ['the advised form loads', '[attestors.unused, attestors.next]) > 0', false],
+  ['an exact count of one attestor loads', '[attestors.unused]) == 1', false],
+])('under onMissing: deny, %s', async (_, count, isRefused) => {
   const { run, simulate, read, write } = await signedProject()
   const isAdmitted = async (pod: string) =>
     (await simulate(`-f @${pod} --config @config`)).code === 0
@@ -41,8 +37,8 @@ test.each([
     cosign: { key, ctlog: { insecureIgnoreTlog: true } },
   })
   write('policies/signed.yaml', [policy])
-  expect((await run('lint --config @config')).out.includes(ADVICE)).toBe(warns)
-  expect([await isAdmitted('signed'), await isAdmitted('unsigned')]).toEqual([!warns, false])
+  expect((await run('lint --config @config')).out.includes(ADVICE)).toBe(isRefused)
+  expect([await isAdmitted('signed'), await isAdmitted('unsigned')]).toEqual([!isRefused, false])
 
   write('config', read('config').replace('deny', 'verify'))
   expect((await run('lint --config @config')).said).not.toContain(ADVICE)

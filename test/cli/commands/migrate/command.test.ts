@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { parseAllDocuments } from 'yaml'
 import { countersign } from '#test/cli/harness.ts'
 import { piped, SIGNED } from './command-setup.ts'
-import { clusterPolicy, migrated, scratch, yamlOf } from './world.ts'
+import { clusterPolicy, imagePolicy, migrated, scratch, yamlOf } from './world.ts'
 
 test('an edited file is replaced only with --overwrite, and --dry-run writes nothing', async () => {
   const out = await scratch()
@@ -31,4 +31,19 @@ test('a note has its line, in the output and in the policy, and cannot leave its
   expect(notes).toMatchObject([{ level: 'closed', line, path: 'spec.rules[0].exclude.roles' }])
   expect(text).toContain(`source.yaml:${line}:9: closed:`)
   expect(parseAllDocuments(text)).toHaveLength(1)
+})
+
+test.each([
+  ['reg.example/web', 'reg.example/web:*'],
+  ['reg.example/*/web', 'reg.example/*/web:*'],
+])("Kyverno's pattern %s, which has no tag, becomes %s", async (pattern, glob) => {
+  const { code, text } = await migrated([clusterPolicy({ imageReferences: [pattern] })])
+  expect(code).toBe(1)
+  expect(text).toContain(`glob: ${glob}\n`)
+})
+
+test("policy-controller's glob without a tag becomes one that loads", async () => {
+  const authorities = [{ static: { action: 'fail' } }]
+  const { text } = await migrated([imagePolicy('reg.example/web', { authorities })])
+  expect(text).toContain('glob: reg.example/web*\n')
 })

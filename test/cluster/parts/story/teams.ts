@@ -9,7 +9,7 @@ import type { Story } from './story.ts'
 // Three teams bring policies in which two features meet. Each team has a namespace, a policy and a
 // repository of its name, and its cases differ in their tags.
 
-/** Its policy and its exceptions have conditions that read an image's tag. */
+/** Its policy has a condition that reads an image's repository, and its exceptions one that reads the tag. */
 export const TAGS = 'tags'
 /** Its policy wants two signatures, and fails open. */
 export const APPROVALS = 'approvals'
@@ -76,12 +76,12 @@ const hasImage = (test: string) =>
   `object.spec.?template.spec.or(object.spec.?jobTemplate.spec.template.spec).orValue(object.spec).containers.exists(c, ${test})`
 
 export function renderTagPolicies(story: Story): object[] {
-  const releases = { name: 'releases', expression: hasImage("c.image.matches(':[0-9.]+$')") }
+  const own = { name: 'own', expression: hasImage("c.image.contains('/teams/')") }
   const waive = (name: Case, policies: string[]) => {
     const tag = nameTag(story, name)
     return renderException(name, policies, hasImage(`c.image == '${tag}'`), [tag])
   }
-  const matchConditions = [...readStarter(story).spec.matchConditions, releases]
+  const matchConditions = [...readStarter(story).spec.matchConditions, own]
   return [
     copyStarter(story, TAGS, { matchConditions }),
     waive('waived', withDefaultDeny(story, TAGS)),

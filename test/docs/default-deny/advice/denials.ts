@@ -120,19 +120,6 @@ export const DENIALS: Advice[] = [
     workload: [toPod(attested.tagged)],
   },
   {
-    name: "names in place of the labels in a signer's selector",
-    arrange: (project) =>
-      project.set(SIGNER, 'spec.matchConstraints.namespaceSelector', {
-        matchExpressions: [{ key: 'legacy', operator: 'DoesNotExist' }],
-      }),
-    says: /let that policy select the same namespaces by (\S+);/,
-    follow: (project, label) =>
-      project.set(SIGNER, 'spec.matchConstraints.namespaceSelector', {
-        matchExpressions: [{ key: label, operator: 'In', values: ['shop', 'lab'] }],
-      }),
-    workload: SIGNED_POD,
-  },
-  {
     name: 'a glob for a rewritten image, and no annotation that would not admit it',
     arrange: (project) =>
       project.write('policies/rewrite.yaml', toRewriter('/shop/moved', '/cache/moved')),

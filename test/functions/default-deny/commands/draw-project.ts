@@ -112,6 +112,8 @@ function drawExceptions(random: Random, policies: readonly Policy[]): Exception[
     .filter(({ policies }) => policies.length > 0)
 }
 
+const isInZone = ({ scope }: Policy) => scope === 'zone'
+
 export function drawProject(random: Random, supply: Supply): Project {
   const scope = random.chance(0.3) ? random.pick(['zone', 'shop by name'] as const) : 'all'
   const policies = [
@@ -119,7 +121,8 @@ export function drawProject(random: Random, supply: Supply): Project {
     ...listOthers(random, supply).filter(() => random.chance(0.25)),
   ].map((each) => drawScope(random, each, scope))
   const project: Project = {
-    hasApiLogin: random.chance(0.4),
+    // Without the login, a signer that selects by a label loads only if default deny does the same.
+    hasApiLogin: random.chance(0.4) || (scope !== 'zone' && policies.some(isInZone)),
     hasConditions: random.chance(0.7),
     defaultDeny: { scope, pins: random.chance(0.25) },
     policies,

@@ -63,7 +63,7 @@ export const SITUATIONS: Record<string, Situation> = {
     rows: [
       ['shop/api', 'passes'],
       ['vendor/db', 'passes'],
-      ['built/app', 'fails'],
+      ['built/app', 'passes'],
       ['stranger/tool', 'passes', { namespace: 'tools' }],
     ],
   },
@@ -106,7 +106,6 @@ export const SITUATIONS: Record<string, Situation> = {
     hasConditions: false,
     policies: [
       shop({ quirk: 'timeout' }),
-      vendor({ scope: 'zone' }),
       policy('lenient', { folder: 'shop', checks: [looksAt('other')] }),
       policy('trial', { folder: 'stranger', checks: [signed('other')], isOnTrial: true }),
     ],

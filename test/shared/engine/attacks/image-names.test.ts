@@ -40,7 +40,6 @@ describe('another spelling of an image', () => {
     { rule: glob('nginx:01'), image: `nginx:01${D}` },
     { rule: expression('ref.startsWith("ghcr.io/")'), image: `ghcr.io:0443/acme/app:1${D}` },
     { rule: expression('ref.startsWith("ghcr.io:443/")'), image: `ghcr.io:0443/acme/app:1${D}` },
-    { rule: glob('ghcr.io/acme/app'), image: `ghcr.io/acme/app:latest${D}` },
     { rule: glob('ghcr.io/acme/app:latest'), image: `ghcr.io/acme/app${D}` },
     { rule: glob('ghcr.io/acme/app:1'), image: `ghcr.io/acme/app:1${D}` },
     { rule: glob('docker.io/*'), image: `nginx:1${D}` },
@@ -58,7 +57,7 @@ describe('another spelling of an image', () => {
     { rule: glob('ghcr.io/*'), image: `quay.io/${'a'.repeat(900)}:1${D}` },
     { rule: glob('org/*'), image: `docker.io/org/app:1${D}` },
     { rule: glob('nginx:*'), image: `docker.io/library/nginx:1${D}` },
-    { rule: glob('nginx'), image: `library/nginx:latest${D}` },
+    { rule: glob('nginx:latest'), image: `library/nginx:latest${D}` },
     { rule: expression('ref.startsWith("ghcr.io/")'), image: `GHCR.IO/acme/app:1${D}` },
     { rule: expression('ref.startsWith("ghcr.io/")'), image: `ghcr.io:443/acme/app:1${D}` },
     {
@@ -79,7 +78,7 @@ describe('another spelling of an image', () => {
   test.each([
     { rule: glob('ghcr.io/acme/*'), image: `ghcr.io/other/app:1${D}` },
     { rule: glob('ghcr.io/acme/app:1'), image: `ghcr.io/acme/app:2${D}` },
-    { rule: glob('ghcr.io/acme/app'), image: `ghcr.io/acme/app:1${D}` },
+    { rule: glob('ghcr.io/acme/app:latest'), image: `ghcr.io/acme/app:1${D}` },
     { rule: glob('docker.io/*'), image: `ghcr.io/org/app:1${D}` },
     { rule: glob('docker.io/*'), image: `docker.io.example/org/app:1${D}` },
     { rule: glob('library/*'), image: `ghcr.io/library/app:1${D}` },

@@ -49,16 +49,6 @@ describe("an extractor's image", () => {
       spec: () => ({ repository: signed.reference, tag: '1.0', note: signed.tagged }),
     },
     {
-      name: 'would lose its digest in the extractor',
-      extractor: "[object.spec.image.split('@')[0]]",
-      spec: () => ({ image: signed.tagged }),
-    },
-    {
-      name: 'would no longer be found with a digest',
-      extractor: "object.spec.images.filter(image, image.endsWith(':1.0'))",
-      spec: () => ({ images: [signed.tagged] }),
-    },
-    {
       name: 'is the value of a label',
       extractor: '[object.spec.labels.image]',
       spec: () => ({ labels: { image: signed.tagged } }),

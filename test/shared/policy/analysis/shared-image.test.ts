@@ -56,6 +56,9 @@ const GLOBS = [
   [':*', ':*', '*', ':1.*', ':2.*', ':1*', ':*-rc', '', ':latest', '@*', DIGEST, ':2.0@sha256:*'],
 ]
 
+/** A policy that denies does not load with a glob that names no tag. */
+const ON_TRIAL = { validationActions: ['Audit'] }
+
 describe('with random globs', FULL_ONLY, () => {
   test.each(listSeeds(1))(
     'no test for overlapping globs misses an image that admission matches with both (seed %i)',
@@ -65,7 +68,7 @@ describe('with random globs', FULL_ONLY, () => {
         GLOBS.map((each) => random.pick(each)).join(''),
       )
       const documents = globs.map((glob, at) =>
-        JSON.stringify(policyDocument({ matchImageReferences: [{ glob }] }, `p${at}`)),
+        JSON.stringify(policyDocument({ ...ON_TRIAL, matchImageReferences: [{ glob }] }, `p${at}`)),
       )
       const all = (await prepareImagePolicies(await policiesOf(documents))).map((prepared) => ({
         prepared,

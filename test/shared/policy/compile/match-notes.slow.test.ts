@@ -7,8 +7,10 @@ const DIGEST = `sha256:${'a'.repeat(64)}`
 
 async function notesOn(documents: object[], field: RegExp): Promise<string[]> {
   const { errors, warnings } = await load(documents, { exceptions: ANY_REACH })
-  expect(errors).toEqual([])
-  return warnings.filter(({ path }) => field.test(path)).map(({ message }) => message)
+  expect(errors.filter(({ path }) => !field.test(path))).toEqual([])
+  return [...errors, ...warnings]
+    .filter(({ path }) => field.test(path))
+    .map(({ message }) => message)
 }
 
 const inPolicy = (glob: string) =>
@@ -46,13 +48,13 @@ describe('an image glob', () => {
     ['ghcr.io/shop/web@1.0', 'a colon before a tag'],
     [DIGEST, `write '*@${DIGEST}'`],
     ['ghcr.io/shop/web:1:2', 'the repository must have'],
-  ])('%s gets a warning in a policy and in an exception', async (glob, says) => {
+  ])('%s is reported in a policy and in an exception', async (glob, says) => {
     expect(await inPolicy(glob)).toEqual([expect.stringContaining(says)])
     expect(await inException(glob)).toEqual([expect.stringContaining(says)])
   })
 
   test.each([['ghcr.io/shop/web'], ['nginx'], ['ghcr.io/*/web'], ['ghcr.io/shop/*-prod']])(
-    '%s misses tags, which only a policy is warned of',
+    '%s misses tags, which is reported only in a policy',
     async (glob) => {
       expect(await inPolicy(glob)).toEqual([expect.stringContaining(`'${glob}:*' for every tag`)])
       expect(await inException(glob)).toEqual([])
@@ -75,7 +77,7 @@ describe('an image glob', () => {
     ['ghcr.io/shop/*@sha256:*'],
     [`ghcr.io/shop/web:1@${DIGEST}`],
     [`${'{a,b}'.repeat(100)}/*`],
-  ])('%s gets none', async (glob) => {
+  ])('%s is not reported', async (glob) => {
     expect([await inPolicy(glob), await inException(glob)]).toEqual([[], []])
   })
 
@@ -151,7 +153,7 @@ describe.each([
       'unless the webhook is static',
     ],
     ['a wildcard in a name', { resourceNames: ['web-*'] }, 'compared exactly'],
-  ])('gets a warning for %s', async (_, each, says) => {
+  ])('is reported for %s', async (_, each, says) => {
     expect(await notesOn([toDocument(each)], ENTRY)).toEqual([expect.stringContaining(says)])
   })
 
@@ -178,7 +180,7 @@ describe.each([
       'a newer resource',
       rule('certificates.k8s.io', 'clustertrustbundles', { apiVersions: ['*'] }),
     ],
-  ])('gets none for %s', async (_, each) => {
+  ])('is not reported for %s', async (_, each) => {
     expect(await notesOn([toDocument(each)], ENTRY)).toEqual([])
   })
 })
@@ -209,7 +211,7 @@ test.each<[string, object, string[]]>([
     }),
     ['did you mean "pods"?'],
   ],
-])('a warning names %s', async (_, document, says) => {
+])('loading names %s', async (_, document, says) => {
   expect(await notesOn([document], ENTRY)).toEqual(
     says.map((each) => expect.stringContaining(each)),
   )

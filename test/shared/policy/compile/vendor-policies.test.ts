@@ -17,9 +17,11 @@ test.each([
   [[NAME], 1],
   [[NAME, `${NAME}@*`], 1],
   [[NAME, `${NAME}-next:*`], 1],
-])('the globs %j get %i warnings about missing tags', async (globs, count) => {
+])('the globs %j get %i warnings about missing tags on trial', async (globs, count) => {
   const matchImageReferences = globs.map((glob) => ({ glob }))
-  expect(await listWarnings({ matchImageReferences }, 'glob')).toHaveLength(count)
+  expect(
+    await listWarnings({ matchImageReferences, validationActions: ['Audit'] }, 'glob'),
+  ).toHaveLength(count)
 })
 
 test.each([

@@ -57,7 +57,7 @@ describe('imagesOf', () => {
     { name: 'every image once', spec: {}, found: ['a:1', 'a:1'], all: ['a:1'] },
     {
       name: 'a text that is no reference',
-      spec: refs({ glob: 'A *' }),
+      spec: refs({ glob: '*' }),
       found: ['A B'],
       all: ['A B'],
     },

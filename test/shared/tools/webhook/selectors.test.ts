@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
+import { mergeSelectors } from '#shared/policy/selector.ts'
 import type { LabelSelector } from '#shared/policy/types.ts'
-import { mergeSelectors, selectorHash } from '#shared/tools/webhook/selectors.ts'
+import { selectorHash } from '#shared/tools/webhook/selectors.ts'
 
 const inNamespace = (name: string): LabelSelector => ({
   matchExpressions: [{ key: 'kubernetes.io/metadata.name', operator: 'In', values: [name] }],

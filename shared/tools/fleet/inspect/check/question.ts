@@ -3,9 +3,13 @@ import { CHECK_ANNOTATION, DRY_RUN_POD } from '../../../../admission/dry-run/pod
 import type { ClusterConfig } from '../../../../deployment/config.ts'
 import { objectsAt, withMetadata } from '../../../../json/fields.ts'
 import { isJsonObject, type JsonObject, type JsonValue, stringifyJson } from '../../../../json.ts'
-import { labelsIn, matchesLabels, NAMESPACE_NAME_LABEL } from '../../../../policy/selector.ts'
+import {
+  labelsIn,
+  matchesLabels,
+  mergeSelectors,
+  NAMESPACE_NAME_LABEL,
+} from '../../../../policy/selector.ts'
 import type { CompiledPolicy } from '../../../../policy/types.ts'
-import { mergeSelectors } from '../../../webhook/selectors.ts'
 import { chooseLabels, type Namespace } from '../dry-run/namespaces.ts'
 import { createDryRunPod, DRY_RUN_IMAGE } from '../dry-run/pod.ts'
 import type { SampledPod } from './sampled-pod.ts'

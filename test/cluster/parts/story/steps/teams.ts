@@ -99,9 +99,7 @@ function writePolicies({ stage }: Story, documents: object[]): void {
 async function deployTagsAndApprovals(story: Story): Promise<void> {
   const { project } = story
   writePolicies(story, [...renderTagPolicies(story), renderApprovalPolicy(story)])
-  const [{ stdout, stderr }] = await Promise.all([project.run('lint'), project.upload()])
-  expect.soft(stdout + stderr).toMatch(/warning: .*whoever writes a digest gets past the policy/)
-  expect.soft(stdout + stderr).toMatch(/warning: .*a digest ends the exception/)
+  await project.upload()
   expect.soft(await tryPod(story, 'built'), 'before the sync').toEqual(LACKS_APPROVAL)
   await project.sync()
 }
@@ -113,7 +111,7 @@ async function deployUpkeep(story: Story): Promise<void> {
   await story.project.refresh()
 }
 
-/** No digest of Countersign's ends a match condition or an exception. One that is written by hand does, as `lint` has said. */
+/** No digest of Countersign's ends a match condition or an exception. One that is written by hand ends no policy. */
 async function expectConditionsHold(story: Story): Promise<void> {
   const { hasDefaultDeny } = story
   const byHand = namePinned(story, 'unsigned')
@@ -128,7 +126,7 @@ async function expectConditionsHold(story: Story): Promise<void> {
     .toEqual({
       signed: namePinned(story, 'signed'),
       unsigned: deniedWith(`[Pp]olicy ${TAGS} `),
-      byHand: hasDefaultDeny ? deniedWith('Policy default-deny failed') : byHand,
+      byHand: deniedWith(`[Pp]olicy ${TAGS} `),
       waived: nameTag(story, 'waived'),
       waivedBySigner: hasDefaultDeny
         ? deniedWith('exception \\S*waived-by-signer')

@@ -22,7 +22,7 @@ describe('every expression of a policy', () => {
       {
         ...CREATED,
         matchConditions: [
-          { name: 'a', expression: `object.spec.containers.exists(c, c.image != 'a')` },
+          { name: 'a', expression: `object.spec.containers.exists(c, !c.image.startsWith('a'))` },
         ],
       },
       [],

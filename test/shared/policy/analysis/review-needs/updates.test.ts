@@ -10,7 +10,10 @@ describe('the images that a Pod has already, when it is updated', () => {
   })
   const condition = (list: string) => ({
     matchConditions: [
-      { name: 'a', expression: `object.spec.?${list}.orValue([]).exists(c, c.image == 'a')` },
+      {
+        name: 'a',
+        expression: `object.spec.?${list}.orValue([]).exists(c, c.image.startsWith('a'))`,
+      },
     ],
   })
 

@@ -205,7 +205,7 @@ describe('a refresh maps', () => {
         () => [...web('web:1'), ...deployment('db', spec('db:1'))],
         ['db-a db:1@new'],
         () => ({
-          spec: `  matchConditions: [{name: not-web, expression: "object.spec.containers.all(c, !c.image.contains('/web:'))"}]`,
+          spec: `  matchConditions: [{name: not-web, expression: "object.spec.containers.all(c, !c.image.contains('/web'))"}]`,
         }),
       ],
       [

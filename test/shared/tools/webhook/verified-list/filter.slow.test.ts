@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { toPodCreation } from '#shared/admission/creation.ts'
 import { isReference } from '#shared/image/reference.ts'
 import { spellings } from '#shared/image/spelling.ts'
+import { explainUselessGlob } from '#shared/policy/analysis/image-globs.ts'
 import { compileGlob } from '#shared/policy/glob.ts'
 import { getImages } from '#shared/policy/images.ts'
 import { loadRuntime, preparePolicy } from '#shared/policy/prepare.ts'
@@ -323,7 +324,9 @@ test('the functions ask no signature of an image that an entry leaves out', FULL
       drawGlob(),
       ...(random.chance(0.3) ? [`{${drawGlob()},${drawGlob()}}`] : []),
     ]
-    const documents = random.chance(0.5) ? [covering(drawGlobs())] : [ALL, exempting(drawGlobs())]
+    const globs = drawGlobs()
+    const loads = globs.every((glob) => explainUselessGlob(glob, globs) === undefined)
+    const documents = loads && random.chance(0.7) ? [covering(globs)] : [ALL, exempting(globs)]
     const { list, getName, findSkipped } = await openFilter(documents)
     const prepared = preparePolicy(list.policies[0]!, await loadRuntime(list.policies[0]!))
     const images = HOSTS.flatMap((host) =>
