@@ -1,3 +1,4 @@
+import { readRewrittenImages } from '../admission/rewritten-images.ts'
 import { isReference, parseReference } from '../image/reference.ts'
 import { objectAt, objectsAt, stringAt } from '../json/fields.ts'
 import type { JsonObject } from '../json.ts'
@@ -83,12 +84,6 @@ export function mapLists(
   return { ...pod, spec }
 }
 
-/** The images of a Pod's containers, by their names. Image volumes are left out. */
-export function readContainerImages(pod: JsonObject): Map<string, string> {
-  const all = CONTAINERS.flatMap((list) => objectsAt(pod, 'spec', list))
-  return new Map(all.map((each) => [stringAt(each, 'name'), stringAt(each, 'image')]))
-}
-
 /** Returns the Pod with the image that `choose` gives for each container and init container. */
 export function withContainerImages(
   pod: JsonObject,
@@ -103,6 +98,21 @@ export function withContainerImages(
   for (const list of CONTAINERS.filter((each) => spec[each]))
     spec[list] = objectsAt(spec, list).map(replace)
   return { ...pod, spec }
+}
+
+/** Returns the Pod with the images that it had before the MutatingPolicies, in these containers or in all. */
+export function undoRewrites(
+  pod: JsonObject,
+  containers?: readonly string[],
+  shown = pod,
+): JsonObject {
+  const sent = [...readRewrittenImages(shown)].filter(
+    ([name]) => containers?.includes(name) ?? true,
+  )
+  const byName = new Map(sent)
+  return byName.size === 0
+    ? pod
+    : withContainerImages(pod, (image, name) => byName.get(name) ?? image)
 }
 
 /** Drops the containers of a template whose blank image is filled in later, as by OpenShift's triggers. */

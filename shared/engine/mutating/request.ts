@@ -1,7 +1,9 @@
 import { createPatch } from '../../admission/diff.ts'
 import { isOwnedReplicaSet } from '../../admission/owner.ts'
 import { isPatchableIfUnowned } from '../../admission/patchable.ts'
+import { recordRewrittenImages } from '../../admission/rewritten-images.ts'
 import type { AdmissionRequest } from '../../admission/types.ts'
+import { isPod } from '../../admission/workloads.ts'
 import { toAdmissionError } from '../../errors.ts'
 import { fieldAt } from '../../json/fields.ts'
 import { isJsonEqual, type JsonObject } from '../../json.ts'
@@ -73,8 +75,10 @@ export async function mutateObject(
   const object = run.call.forCommand?.evaluatesEveryUpdate ? mutated : keepStored(request, mutated)
   const found = [...findings, ...(await failUnverified(steps, object, view, run))]
   if (run.call.forCommand?.triesAgain) await markBrokenPins(found, mutated, { policies, view, run })
+  const isRecorded =
+    isPod(request) && request.operation === 'CREATE' && !run.call.forCommand?.evaluatesEveryUpdate
   return {
-    object,
+    object: isRecorded ? recordRewrittenImages(request.object ?? {}, object) : object,
     dropped: listDropped(object, mutated),
     findings: withEndedExceptions(await excuseErrors(found, object, view, run), view, run),
   }

@@ -5,6 +5,7 @@ import type { JsonObject } from '#shared/json.ts'
 import { IMAGE_VOLUMES } from '#shared/policy/analysis/image-volumes.ts'
 import { readRunningPods, sampleRunningPods } from '#shared/tools/fleet/inspect/check/sample.ts'
 import { labelling } from '#test/fakes/pod-mutations.ts'
+import { withRecord } from '#test/fakes/running.ts'
 import { podWith } from '#test/fakes/world.ts'
 import { STATUS_SAYS } from '#test/sentences/status.ts'
 import {
@@ -60,6 +61,19 @@ function mounting(): JsonObject {
 
 const ROWS: Row[] = [
   ['a signed image', () => ({ policies: [signed()] }), () => pods('signed'), []],
+  [
+    'a rule about tags beside the digests that mutate has added',
+    () => ({
+      policies: [
+        signed(
+          '',
+          '    - expression: images.containers.all(i, i.endsWith(":1.0") && verifyImageSignatures(i, [attestors.release]) > 0)',
+        ),
+      ],
+    }),
+    () => [withRecord(running('signed', images.signed), [images.signed.pinned])],
+    [],
+  ],
   [
     'old unsigned workloads beside a signed one',
     () => ({ policies: [signed()] }),

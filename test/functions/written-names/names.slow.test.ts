@@ -158,6 +158,18 @@ describe('an image policy', () => {
   })
 })
 
+test.each([
+  [`${unsigned.reference}@sha256:*`, DENIED],
+  [unsigned.pinned, /^(?!\d{3} )/],
+])(
+  'a template that keeps its tag has the verdict of its Pods under an exception for %s',
+  async (image, expected) => {
+    const send = await open([shop, exception(['shop'], { images: [image] })])
+    expect(await send(podWith([unsigned.tagged]))).toMatch(expected)
+    expect(await send(deployment(unsigned.tagged))).toMatch(expected)
+  },
+)
+
 describe('if no seal says who has added a digest', () => {
   const answer = async (test: string, send: (admit: Admit) => ReturnType<Admit>, route?: Route) => {
     const deployed = await deploy(world, [shop, rule([test])])

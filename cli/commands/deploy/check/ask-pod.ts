@@ -1,9 +1,9 @@
 import { type CheckResult, listCheckResults } from '#shared/admission/dry-run/checks.ts'
+import { readContainerImages } from '#shared/admission/rewritten-images.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { objectAt, withMetadata } from '#shared/json/fields.ts'
 import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '#shared/seal/annotation.ts'
 import { type AskedPod, createCheckPod } from '#shared/tools/fleet/inspect/check/question.ts'
-import { readContainerImages } from '#shared/tools/pod-images.ts'
 import { type Version, VersionDown } from '../rollout.ts'
 
 /** How many Pods a version checks at once. Checks use up concurrency that real reviews need. */

@@ -1,3 +1,4 @@
+import { readContainerImages } from '#shared/admission/rewritten-images.ts'
 import type { Changes } from '#shared/deployment/changes.ts'
 import { isJsonEqual, type JsonObject } from '#shared/json.ts'
 import { denies } from '#shared/policy/decide.ts'
@@ -12,7 +13,6 @@ import {
   getImage,
   getRepository,
   listImageItems,
-  readContainerImages,
   withContainerImages,
 } from '#shared/tools/pod-images.ts'
 import { selectPolicies } from '#shared/tools/webhook/cluster-options.ts'

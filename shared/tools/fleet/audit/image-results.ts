@@ -6,7 +6,7 @@ import { loadRuntime, type PreparedPolicy, preparePolicy } from '../../../policy
 import { createView, type RequestView } from '../../../policy/request-view.ts'
 import { requiresSignature } from '../../../policy/required-signatures.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
-import { type Container, getRunningReference, toCreateRequest } from './pod.ts'
+import { type Container, getRunningReference } from './pod.ts'
 import type { PlannedPolicy } from './policies.ts'
 import { isEvaluatedAs, listEvaluatedImages } from './replay.ts'
 import type { PodRun, RunningResult } from './same-content.ts'
@@ -146,7 +146,7 @@ const preparedPolicies = new WeakMap<CompiledPolicy, PreparedPolicy>()
 function createSignatureTest(
   policy: CompiledPolicy,
   { containers }: RunningResult,
-  { pod }: PodRun,
+  { replay }: PodRun,
 ): SignatureTest {
   const canCover = isAboutSigners(policy)
   let view: RequestView | undefined
@@ -154,7 +154,7 @@ function createSignatureTest(
     const prepared =
       preparedPolicies.get(policy) ?? preparePolicy(policy, await loadRuntime(policy))
     preparedPolicies.set(policy, prepared)
-    view ??= createView(toCreateRequest(pod, containers.map(getRunningReference)))
+    view ??= createView(replay.toRequest(containers.map(getRunningReference)))
     const image = getRunningReference(container)
     const matched = getImages(prepared, view)
     if (matched.status === 'error') return { needsSignature: false }

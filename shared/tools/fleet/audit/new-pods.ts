@@ -1,4 +1,5 @@
 import { findController, type Owner } from '../../../admission/owner.ts'
+import { readContainerImages } from '../../../admission/rewritten-images.ts'
 import { toImageReviewCluster } from '../../../deployment/image-review-policies.ts'
 import { getName, objectAt } from '../../../json/fields.ts'
 import { isJsonEqual, type JsonObject } from '../../../json.ts'
@@ -6,7 +7,7 @@ import type { Labels } from '../../../policy/selector.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
 import { getAnnotation } from '../../../seal/annotation.ts'
 import { grouped } from '../../grouped.ts'
-import { listPlacedImages, readContainerImages } from '../../pod-images.ts'
+import { listPlacedImages, undoRewrites } from '../../pod-images.ts'
 import { openNativePolicies } from '../native/open.ts'
 import { MUTATING_KIND } from '../native/read.ts'
 import { AttestorTally } from './attestors.ts'
@@ -25,7 +26,7 @@ import { formatResource, type ObjectSource, WORKLOAD_RESOURCES } from './resourc
 import { listRestartImages } from './restart.ts'
 import { type AuditRun, type ClusterOptions, startRun } from './run.ts'
 import { getTemplate } from './templates/list.ts'
-import { createPodMutator } from './templates/mutations.ts'
+import { createPodMutator, leaveUnmutated } from './templates/mutations.ts'
 import { evaluatePods, evaluateTemplates } from './verdicts.ts'
 import { ignoreBackground } from './what-if.ts'
 
@@ -207,8 +208,12 @@ async function listRunning(
     // MutatingPolicies are applied to a copy of the running Pod.
     const names = known.flatMap(({ object }) => [...readContainerImages(object).keys()])
     const isShown = [...readContainerImages(running).keys()].every((name) => names.includes(name))
-    if (!mutate || isShown || !findController(stored)) return pods
-    const { pod: object, verdict: mutated } = await mutate({ pod: restarted }, owner.kind)
+    const original = undoRewrites(restarted)
+    if ((!mutate && original === restarted) || isShown || !findController(stored)) return pods
+    const { pod: object, verdict: mutated } = await (mutate ?? leaveUnmutated)(
+      { pod: original },
+      owner.kind,
+    )
     const found = object === restarted ? mutated.findings : [...mutated.findings, NOT_EVALUATED]
     return [...pods, { ...common, object, alternatives, findings: found, verdict: mutated }]
   })

@@ -1,4 +1,5 @@
 import { findController, hasCustomController, type Owner } from '../../../admission/owner.ts'
+import { readRewrittenImages } from '../../../admission/rewritten-images.ts'
 import { fieldAt, objectAt, objectsAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { labelsIn, matchesLabels } from '../../../policy/selector.ts'
@@ -49,6 +50,8 @@ export interface ListedPod extends Owned {
   /** A controller would create another Pod in its place. */
   isReplaced: boolean
   added: AddedDigests
+  /** The containers whose images a MutatingPolicy has changed. */
+  rewritten: readonly string[]
   /** The stored Pod. It is kept only if a ValidatingPolicy matches Pods. */
   stored: StoredObject | undefined
   /**
@@ -57,7 +60,7 @@ export interface ListedPod extends Owned {
    */
   owned: JsonObject | undefined
   /**
-   * The Pod, if there are MutatingPolicies and a controller would replace it, or it is a manifest.
+   * The Pod, if there are or were MutatingPolicies and a controller would replace it, or it is a manifest.
    * Pods of one controller that no policy can tell apart share one object.
    */
   mutable: RunningPod | undefined
@@ -81,12 +84,15 @@ export async function listPods(
   const mutable = new Map<string, RunningPod>()
   const keepMutable = (pod: RunningPod, groupKey: string) => {
     const controller = findReplacer(pod.object)
-    if (!getMutationKey || !controller) return getMutationKey && pod.isTemplate ? pod : undefined
+    const rewritten = [...readRewrittenImages(pod.object)]
+    if (!(getMutationKey || rewritten.length > 0) || !controller)
+      return getMutationKey && pod.isTemplate ? pod : undefined
     const labels = labelsIn(pod.object)
     const key = JSON.stringify([
       getOwnerKey(pod.namespace, controller),
       groupKey,
-      getMutationKey(pod),
+      getMutationKey?.(pod),
+      rewritten,
       listMaybeAdded(pod.object),
       // The ValidatingPolicies are in neither key, and operators tell their Pods' roles by labels.
       isNeeded && hasCustomController(pod.object) && labels,
@@ -126,6 +132,7 @@ export async function listPods(
       isEdited: isEdited(stored),
       isReplaced: findReplacer(stored) !== undefined,
       added: readAddedDigests(pod.object),
+      rewritten: [...readRewrittenImages(stored).keys()],
       ...readOwned(stored, pod.namespace),
       stored: isNeeded ? readObject(stored, PODS) : undefined,
       owned: keepOwned?.(pod),

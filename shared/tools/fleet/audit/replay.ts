@@ -82,6 +82,11 @@ export class Replay {
     return result ?? (await this.runWithUnmatched(images)).get(policy)
   }
 
+  /** The request that would create the Pod with these images. */
+  toRequest(images: readonly string[]): AdmissionRequest {
+    return toReplayedRequest(this.#pod, images, this.#added)
+  }
+
   /** Like `run`, with a result also for the policies that match none of these images. */
   runWithUnmatched(images: readonly string[]): Promise<Results> {
     return this.#send(`all ${JSON.stringify(images)}`, this.#pod, images, true)

@@ -1,6 +1,7 @@
+import { readContainerImages } from '../../../admission/rewritten-images.ts'
 import { objectAt, stringAt } from '../../../json/fields.ts'
 import { isJsonEqual, type JsonObject } from '../../../json.ts'
-import { listImages, readContainerImages, withContainerImages } from '../../pod-images.ts'
+import { listImages, withContainerImages } from '../../pod-images.ts'
 import type { ExpectedPod } from '../verified-list/expected-pod.ts'
 import type { NativeAdmission } from './admission.ts'
 import type { Fault } from './faults.ts'

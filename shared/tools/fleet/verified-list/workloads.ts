@@ -1,5 +1,6 @@
 import pLimit from 'p-limit'
 import { findController, type Owner } from '../../../admission/owner.ts'
+import { readRewrittenImages } from '../../../admission/rewritten-images.ts'
 import { fieldAt, objectAt, stringAt } from '../../../json/fields.ts'
 import { isJsonEqual, type JsonObject } from '../../../json.ts'
 import { compareTexts } from '../../../policy/types.ts'
@@ -25,6 +26,7 @@ import type { NativeAdmission } from '../native/admission.ts'
 import { mutateNatively, toOrigin } from '../native/next-pod.ts'
 import { type ExpectedPod, expectPod, withNewestSidecars } from './expected-pod.ts'
 import { addInjected, type ExamplePod } from './injected.ts'
+import { withSentImages } from './rewritten.ts'
 
 /** A top owner whose Pods a controller replaces. */
 export interface ReplacedWorkload {
@@ -77,26 +79,31 @@ export async function listReplacedWorkloads(
       const running = [...new Set(pods.flatMap(({ owned }) => (owned ? [owned] : [])))]
       const exclusion = namespaces.findExclusion(namespace, cluster)
       const isMutated = !exclusion || exclusion.isBreakGlass
+      const mutator = isMutated ? mutate : undefined
       const made = await Promise.all(
         templates.map(async (each) => {
-          const mutator = isMutated ? mutate : undefined
           const found = await listTemplatePods(each, { templates, running }, mutator, native)
           if (!cluster.replacements?.tags) return found
           return { ...found, pods: found.pods.flatMap((pod) => withControllers(pod, each)) }
         }),
       )
-      const hasTemplate = templates.length > 0
+      const copy = (shown: JsonObject) => {
+        const pod = expectPod(shown, owner.kind, listPlacedImages(shown), running)
+        return withSentImages(
+          [{ ...pod, ownerKey: listOwnerKeys(shown)[0] }],
+          { shown, running },
+          mutator,
+        )
+      }
       return {
         namespace,
         owner,
         running,
         pods,
-        next: hasTemplate
-          ? made.flatMap(({ pods }) => pods)
-          : running.map((pod) => ({
-              ...expectPod(pod, owner.kind, listPlacedImages(pod), running),
-              ownerKey: listOwnerKeys(pod)[0],
-            })),
+        next:
+          templates.length > 0
+            ? made.flatMap(({ pods }) => pods)
+            : (await Promise.all(running.map(copy))).flat(),
         jobs: made.flatMap(({ job }) => (job ? [job] : [])),
         idle: made.flatMap(({ idle }) => idle),
         pinsOnlyPods: pinsOnlyPods(templates, cluster),
@@ -160,13 +167,16 @@ async function listTemplatePods(
     // only looks injected. So the Pod without the additions is expected too.
     return template.sample ? injected : [injected, plain]
   })
+  const sentForms = example
+    ? await withSentImages(all, { shown: example.pod, running: members.running }, mutate)
+    : all
   const getKey = (pod: ExpectedPod) =>
     `${pod.mutated === undefined} ${toEntryName(template.namespace, objectAt(pod.object, 'spec'))}`
   const isIdle = owned?.kind === 'ReplicaSet' && fieldAt(template.object, 'spec', 'replicas') === 0
   return {
     job: bare.job,
     idle: isIdle ? [owned] : [],
-    pods: groupsOf(all, getKey).map(([first]) => first),
+    pods: groupsOf(sentForms, getKey).map(([first]) => first),
   }
 }
 
@@ -199,6 +209,8 @@ function findExamplePod(
     pod,
     isInjected: (name) => !known.includes(name),
     mayBeReplaced: (name) =>
-      sample !== undefined && findImage(sent, name) === findImage(mutated, name),
+      sample !== undefined &&
+      !readRewrittenImages(pod).has(name) &&
+      findImage(sent, name) === findImage(mutated, name),
   }
 }

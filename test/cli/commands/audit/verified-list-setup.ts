@@ -69,5 +69,5 @@ export async function startForecasts() {
     return report.clusters[0]?.replacements
   }
 
-  return { world, host, signed, unsigned, policy, BARE, run, forecast }
+  return { world, host, signed, unsigned, policy, BARE, run, audit, forecast }
 }

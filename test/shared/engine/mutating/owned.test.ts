@@ -104,7 +104,9 @@ describe('a sidecar whose template is pinned', () => {
     }) => {
       const using = (proxy: string) =>
         running(kind, { containers: [APP, { ...PROXY, image: proxy }] }, metadata)
-      expect((await mutate([policy, ...others], about(using(PINNED)))).object).toEqual(using(image))
+      expect((await mutate([policy, ...others], about(using(PINNED)))).object.spec).toEqual(
+        using(image).spec,
+      )
     },
   )
 })

@@ -1,10 +1,11 @@
 import pLimit from 'p-limit'
 import type { Owner } from '../../../../admission/owner.ts'
+import { readContainerImages } from '../../../../admission/rewritten-images.ts'
 import { objectAt } from '../../../../json/fields.ts'
 import { isJsonEqual, type JsonObject } from '../../../../json.ts'
 import { labelsIn, matchesLabels } from '../../../../policy/selector.ts'
 import { grouped } from '../../../grouped.ts'
-import { listImages, listPlacedImages, readContainerImages } from '../../../pod-images.ts'
+import { listImages, listPlacedImages, undoRewrites } from '../../../pod-images.ts'
 import { needsPods } from '../../needs.ts'
 import type { Contents } from '../contents.ts'
 import { CONCURRENT_PODS, type PodVerdict } from '../evaluate-pod.ts'
@@ -18,7 +19,7 @@ import { evaluatePod, isEvaluatedAnyway } from '../verdicts.ts'
 import { listNames } from './finished.ts'
 import { getTemplate, type Template } from './list.ts'
 import { createLostRewriteFinder } from './lost-rewrites.ts'
-import { createPodMutator } from './mutations.ts'
+import { createPodMutator, leaveUnmutated } from './mutations.ts'
 import { createGrouper, type NextPod, readNewPod } from './pods.ts'
 import type { EvaluatedTemplate } from './workloads.ts'
 
@@ -28,8 +29,10 @@ import type { EvaluatedTemplate } from './workloads.ts'
 interface Copy {
   namespace: string
   owner: Owner
-  /** The Pod as its creator would send it again. */
+  /** The Pod as its creator would send it again, but with the images that were rewritten. */
   pod: JsonObject
+  /** The Pod that records those rewrites, if it is another. */
+  shown?: JsonObject
   /** The names of the containers that other webhooks add. Undefined if the owner has no template. */
   injected: readonly string[] | undefined
   /** The Pod does not exist yet, so no MutatingPolicy has changed it. */
@@ -49,8 +52,8 @@ export async function evaluateCopies(
 ): Promise<EvaluatedTemplate[]> {
   const { shared, ports, native } = run
   const mutate =
-    shared.getMutationKey && createPodMutator(shared.mutations, shared, { ...ports, native })
-  if (mutate === undefined) return []
+    (shared.getMutationKey && createPodMutator(shared.mutations, shared, { ...ports, native })) ??
+    leaveUnmutated
   const evaluate = createCopyEvaluator(run)
   const findLost = createLostRewriteFinder(shared.mutations)
   const copies = [...copyRunning(contents, templates), ...copyFinished(templates)].filter((each) =>
@@ -59,13 +62,16 @@ export async function evaluateCopies(
   const evaluated = await pLimit(CONCURRENT_PODS).map(copies, async (copy) => {
     const { namespace, owner, pod: sent, injected } = copy
     await ports.onProgress?.('evaluated', 0)
-    const { pod, current, verdict: mutated } = await mutate({ pod: sent }, owner.kind)
+    const original = undoRewrites(sent, injected, copy.shown)
+    const { pod, current, verdict: mutated } = await mutate({ pod: original }, owner.kind)
     const own = listOwnImages(sent, injected)
     // The templates answer for all other changes.
     const isChanged = (each: JsonObject) =>
       injected ? listOwnImages(each, injected).join() !== own.join() : !isJsonEqual(each, sent)
     const differs = isChanged(pod) || isChanged(current.pod)
-    const kept = copy.isManifest ? [] : own.filter((each) => listImages(current.pod).includes(each))
+    const isKept = (image: string) =>
+      listImages(original).includes(image) && listImages(current.pod).includes(image)
+    const kept = copy.isManifest ? [] : own.filter(isKept)
     const findings = [...mutated.findings, ...findLost(kept, namespace)]
     if (!differs && findings.length === 0) return []
     const { verdict = NOTHING, validated } = differs ? await evaluate(copy, pod, current.pod) : {}
@@ -111,7 +117,9 @@ function listWrittenNames({ template: { object, finished }, next }: NextOfTempla
 /** A template's Pod gets the sidecars of a finished Pod only after its own mutation. */
 function copyFinished(templates: readonly NextOfTemplate[]): Copy[] {
   return templates.flatMap(({ template: { namespace, owner, finished }, next }) =>
-    finished && next ? { namespace, owner, pod: next.pod, injected: finished.injected } : [],
+    finished && next
+      ? { namespace, owner, pod: next.pod, shown: finished.object, injected: finished.injected }
+      : [],
   )
 }
 

@@ -1,9 +1,14 @@
 import { findController } from '../../../../admission/owner.ts'
+import {
+  REWRITTEN_ANNOTATION,
+  readContainerImages,
+} from '../../../../admission/rewritten-images.ts'
 import { isForbidden, type KubeClient, type ListOptions } from '../../../../cluster/kube-client.ts'
 import { withoutDigest } from '../../../../image/pin.ts'
 import { objectAt, objectsAt, stringAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
-import { getRepository, readContainerImages } from '../../../pod-images.ts'
+import { getAnnotation } from '../../../../seal/annotation.ts'
+import { getRepository, undoRewrites } from '../../../pod-images.ts'
 import { hasTagAndDigest, readAddedDigests } from '../added-digests.ts'
 import { getOwnerKey } from '../owners.ts'
 import type { PodFinding, RunningImage } from '../report.ts'
@@ -61,7 +66,9 @@ export function recordFinishedPod(kept: FinishedPods, stored: JsonObject): void 
     return { name: stringAt(container, 'name'), image: tag }
   }
   const lists = LISTS.map((list) => [list, objectsAt(stored, 'spec', list).map(toSent)])
-  const object = { spec: Object.fromEntries(lists) }
+  const record = getAnnotation(stored, REWRITTEN_ANNOTATION)
+  const annotations = record && { metadata: { annotations: { [REWRITTEN_ANNOTATION]: record } } }
+  const object = { ...annotations, spec: Object.fromEntries(lists) }
   kept.set(key, { name: stringAt(metadata, 'name'), created, object })
 }
 
@@ -78,7 +85,7 @@ export async function listFinished(kept: FinishedPods, client: KubeClient): Prom
 
 export function findInjected(pod: FinishedPod, template: JsonObject): InjectedPod {
   const own = listNames(template)
-  const images = readContainerImages(pod.object)
+  const images = readContainerImages(undoRewrites(pod.object))
   const replaced = [...readContainerImages(template)].flatMap(([container, written]) => {
     const image = images.get(container) ?? written
     return getRepository(image) === getRepository(written) ? [] : { container, written, image }

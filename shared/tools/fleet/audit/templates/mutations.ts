@@ -96,6 +96,13 @@ export function createPodMutator(
     })
 }
 
+/** Stands in for the MutatingPolicies of a cluster that has none. */
+export const leaveUnmutated: PodMutator = async (made) => ({
+  ...made,
+  current: made,
+  verdict: { passed: [], findings: [], evidence: [] },
+})
+
 function createRunner(plan: VariantPlan, images: AuditPlan, ports: MutatorPorts) {
   const { native, signal: outer } = ports
   const verifying = [...images.policies.values()].map(({ policy }) => policy)

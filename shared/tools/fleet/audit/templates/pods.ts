@@ -1,3 +1,5 @@
+import { readContainerImages, readRewrittenImages } from '../../../../admission/rewritten-images.ts'
+import { withoutDigest } from '../../../../image/pin.ts'
 import { getName, objectAt, objectsAt, stringAt, withMetadata } from '../../../../json/fields.ts'
 import { isJsonEqual, type JsonObject } from '../../../../json.ts'
 import { labelsIn } from '../../../../policy/selector.ts'
@@ -5,7 +7,6 @@ import { policyKey } from '../../../../policy/types.ts'
 import {
   getImage,
   getRepository,
-  readContainerImages,
   withContainerImages,
   withoutBlankImages,
 } from '../../../pod-images.ts'
@@ -122,13 +123,18 @@ export function createGrouper(getKey: SharedPlan['getKey']) {
 
 type ShownImage = Pick<Container, 'name' | 'image'>
 
-/** The images that the template's containers have in a running Pod, or else had in a finished one. */
+/**
+ * The images that the template's containers have in a running Pod, or else had in a finished one.
+ * Those from a MutatingPolicy are left out, since it may be gone.
+ */
 function listShownImages({
   object,
   sample,
   replaced,
 }: Template): readonly ShownImage[] | undefined {
-  if (sample || !replaced?.length) return sample?.group.first.containers
+  const rewritten = sample?.rewritten ?? []
+  if (sample || !replaced?.length)
+    return sample?.group.first.containers.filter(({ name }) => !rewritten.includes(name))
   const own = readContainerImages(getTemplate(object))
   return replaced.flatMap(({ container: name, written, image }) =>
     own.get(name) === written ? { name, image } : [],
@@ -161,8 +167,19 @@ async function chooseValidated(
   if (other) return { ...readObject(pod, PODS), current: readObject(other, PODS) }
   const renewed = renew(sample, pod)
   const isOlder =
-    mutate && renewed !== pod && (await mutate({ pod: renewed }, self.kind)).pod !== renewed
+    renewed !== pod &&
+    (!isRewrittenAlike(renewed, pod) ||
+      (mutate && (await mutate({ pod: renewed }, self.kind)).pod !== renewed))
   return readObject(isOlder ? pod : renewed, PODS)
+}
+
+/** True if the next Pod's containers get the images that MutatingPolicies have given the running Pod. */
+function isRewrittenAlike(running: JsonObject, next: JsonObject): boolean {
+  const [had, gets] = [readContainerImages(running), readContainerImages(next)]
+  return [...readRewrittenImages(running).keys()].every(
+    (name) =>
+      !gets.has(name) || withoutDigest(gets.get(name) ?? '') === withoutDigest(had.get(name) ?? ''),
+  )
 }
 
 /**

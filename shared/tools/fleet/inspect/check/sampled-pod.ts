@@ -173,9 +173,9 @@ export async function createCoverage(
   const mayCover = createImageFilter(all.map(({ prepared }) => prepared))
   // A condition that needs a lookup ends in an error, and its policy counts as covering the Pod.
   const lookups = () => () => ({ kind: 'error' as const, message: 'not looked up' })
-  return ({ namespace: { name: namespace, labels }, object, sealedImages }) => {
+  return ({ namespace: { name: namespace, labels }, object, sealedImages, addedDigests }) => {
     const request = toPodCreation({ name: getName(object), namespace, object })
-    const view = createView(request)
+    const view = createView({ ...request, addedDigests })
     const matching = all.flatMap(({ prepared, namespaceSelector }) =>
       mayCover(prepared, view) &&
       (prepared.policy.namespace ?? namespace) === namespace &&

@@ -1,3 +1,4 @@
+import { readContainerImages, readRewrittenImages } from '../../../../admission/rewritten-images.ts'
 import type { KubeClient } from '../../../../cluster/kube-client.ts'
 import { withoutDigest } from '../../../../image/pin.ts'
 import { getName, objectAt, objectsAt, stringAt, withMetadata } from '../../../../json/fields.ts'
@@ -5,7 +6,7 @@ import { isJsonEqual, type JsonObject } from '../../../../json.ts'
 import { policyKeys } from '../../../../policy/types.ts'
 import { getAnnotation } from '../../../../seal/annotation.ts'
 import { groupsOf } from '../../../grouped.ts'
-import { getRepository, readContainerImages, withContainerImages } from '../../../pod-images.ts'
+import { getRepository, withContainerImages } from '../../../pod-images.ts'
 import { createNextPod } from '../../audit/templates/next-pod.ts'
 import type { ImageRewrite, SampledPod } from '../../inspect/check/sampled-pod.ts'
 import { fail, note, type Problem } from '../../inspect/problems.ts'
@@ -106,8 +107,11 @@ async function replacePod(
     if (to === undefined) return current ?? image
     // No current policy rewrites this image. If the running image differs from the template's, an
     // earlier policy or another webhook may have rewritten it.
+    const mayBeForeign = !isAlone && !readRewrittenImages(running.object).has(name)
     if (to === from)
-      return current && (!isAlone || getRepository(to) === getRepository(current)) ? current : to
+      return current && (mayBeForeign || getRepository(to) === getRepository(current))
+        ? current
+        : to
     if (current && from && !isNewName(current, from, to)) return current
     changes.push({ running: current, from, to })
     return to

@@ -247,8 +247,7 @@ async function adviseOnDigest(
 ): Promise<Block> {
   const { cluster, list, pod, workload } = each
   if (pod.foreign.some(({ image }) => withoutDigest(image) === tag)) {
-    const isMutated = listExemptTags(list, pod.object).length > 0
-    return toBlock('foreign-tag', cluster.name, { policy, detail: tag, isMutated })
+    return toBlock('foreign-tag', cluster.name, { policy, detail: tag })
   }
   const isPinning = list.policies.some((one) => policyKey(one) === policy && one.mutateDigest)
   // Mutate would choose the digest, which the exception has to name beforehand.

@@ -24,8 +24,6 @@ interface ReasonDetails extends BesideDefaultDeny {
    */
   mayExempt?: boolean
   maxItems?: number | undefined
-  /** True if mutate gets the Pod even once it is listed, so that any digest may be mutate's. */
-  isMutated?: boolean
 }
 
 type Texts = (
@@ -65,11 +63,9 @@ const TEXTS: Record<
     'another webhook may add an image to its Pods, and it has no Pod that shows which',
     "keep one Pod of the workload, or leave the workload out in that webhook. For a CronJob, keep a Job that has run since the last change to its Pod template's labels or annotations",
   ],
-  'foreign-tag': ({ policy, isMutated }) => [
+  'foreign-tag': ({ policy }) => [
     `another webhook or an operator sets an image that policy ${policy} covers, and may set it without a digest`,
-    isMutated
-      ? "configure that webhook or operator with the image's digest and no tag, as IMAGE@sha256:…, and restart the Pods. The audit can then see that the Pod arrives with the digest"
-      : "configure that webhook or operator with the image's digest, and restart the Pods. After the next refresh, restart one Pod again, so that the audit can see that the Pod arrives with the digest",
+    "configure that webhook or operator with the image's digest, and restart the Pods. The audit can then see that the Pod arrives with the digest",
   ],
   'too-large': ({ maxItems }) => [
     maxItems === undefined

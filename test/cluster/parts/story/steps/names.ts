@@ -23,7 +23,7 @@ import { OWN, renderManifest, VENDORS } from '../workloads.ts'
 
 // The cluster has rules about an image's name from before Countersign, and they meet its digests.
 
-/** The same kinds of rule as ValidatingPolicies of the project. Only the mailer breaks one by a digest. */
+/** The same kinds of rule as ValidatingPolicies of the project. They see no digest that admission adds. */
 const PROJECT_RULES = {
   'mailer-version': `object.metadata.?labels.app.orValue('') != 'mailer' || ${requireVersion(WHOLE_NAME)}`,
   'any-latest': forbidEnding(WHOLE_NAME),
@@ -93,18 +93,20 @@ async function expectWhatIfFails(story: Story): Promise<void> {
   const whatIf = await story.whatIf()
   expect.soft(whatIf.exitCode, 'the exit code of the what-if').toBe(1)
   expect.soft(listStoppedBy(VERSION_TAG, whatIf), 'the what-if').toEqual(listOwn(story))
-  expect.soft(listStoppedBy('mailer-version', whatIf), 'the what-if').toEqual(['mailer'])
+  const findings = whatIf.clusters[0]!.workloads.flatMap((each) => each.findings)
+  expect.soft(findings.map(({ policy }) => policy)).not.toContain('mailer-version')
 }
 
-/** The scan asks no registry, and still sees the digest. */
+/** The scan asks no registry, and still sees that a pinned template would hand a digest to its Pods. */
 async function expectScanFails(story: Story): Promise<void> {
   const items = story.pick('api', 'mailer').map(renderManifest)
   story.project.write('scanned.yaml', { apiVersion: 'v1', kind: 'List', items })
   const { code, stdout, stderr } = await story.project.run('scan scanned.yaml -o json')
-  expect.soft(code, stdout + stderr).toBe(1)
+  const isPinned = story.pin === 'workloads'
+  expect.soft(code, stdout + stderr).toBe(isPinned ? 1 : 2)
   const objects: { name: string; verdict: string }[] = JSON.parse(stdout).objects
   const failing = objects.filter(({ verdict }) => verdict === 'fail')
-  expect.soft(sortNames(failing), stdout).toEqual(['mailer'])
+  expect.soft(sortNames(failing), stdout).toEqual(isPinned ? ['mailer'] : [])
 }
 
 /** The rules that ignore a digest hold under `Deny`. In their old form, they do what was foretold. */
