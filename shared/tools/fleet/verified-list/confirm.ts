@@ -130,17 +130,23 @@ async function checkPinnedKeys(
 
 /**
  * The dry-run Pod is tried first, because outdated files may name an endpoint that is no longer
- * used.
+ * used. Only validate is asked, since an entry stands for its verdict, and a trial's mutate must not
+ * hold a refresh up.
  */
 async function askFunctions(options: ConfirmOptions): Promise<FunctionsComparison> {
   const { client, token, caBundle } = options
   const { wanted } = await generateObjects(options, UNKNOWN_TOKEN, caBundle)
-  const groups = groupStaticWebhooks(wanted, [], options)
+  const groups = groupStaticWebhooks(wanted, [], options).filter(
+    ({ phase }) => phase === 'validate',
+  )
   const dryRun = await askThroughCluster(options, groups, await listNamespaces(client))
   const has = (...results: DryRunOutcome['result'][]) =>
     dryRun.outcomes.some((each) => results.includes(each.result))
   if (has('call-failed', 'not-evaluated') || hasValidate(dryRun.reports)) return dryRun
-  const direct = token === undefined ? undefined : await askDirectly(options, { token, caBundle })
+  const direct =
+    token === undefined
+      ? undefined
+      : await askDirectly(options, { token, caBundle }, [], { onlyValidate: true })
   if (direct?.state !== undefined)
     return { ...direct, reports: [...dryRun.reports, ...direct.reports] }
   const message = `they cannot be called directly, and ${explainNoAnswer(dryRun.outcomes)}`

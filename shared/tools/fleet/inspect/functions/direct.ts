@@ -112,6 +112,7 @@ export async function askDirectly(
   caller: Caller,
   credentials: Credentials,
   shortUrls: readonly ShortUrl[] = [],
+  { onlyValidate = false } = {},
 ): Promise<FunctionsComparison> {
   const { bearer, mtls, cidrs, webhooks } = caller.cluster
   if (bearer !== undefined || mtls !== undefined)
@@ -126,6 +127,10 @@ export async function askDirectly(
       const report = await readReport(call, phase)
       if ('problems' in report) return report
       reports.push(report)
+      if (onlyValidate) {
+        const problems = listPolicyProblems(reports, describeFiles(call))
+        return { state: getFunctionsState(problems), reports, problems }
+      }
     }
     const groups = listNamedPolicies(names)
     for await (const { problem } of tryRoutes(groups, (...route) => reviewRoute(call, ...route)))

@@ -53,14 +53,15 @@ const SECOND = { policySet: 'x', config: 'x', settings: 'x', baseName: 'audit.co
 const failing = (baseName: string) => `failed calling webhook "a.validate.${baseName}": refused`
 
 // The number is that of the answers which may show that the policies of the list were replaced.
-test.each<[string, object[], string | undefined, string, number]>([
-  ['is confirmed beside a second project', [SECOND, {}], undefined, 'current', 2],
+test.each<[string, { only?: string; policySet?: string }[], string | undefined, string, number]>([
+  ['is confirmed beside a second project', [SECOND, {}], undefined, 'current', 1],
+  ["does not wait for a trial's mutate", [{ only: 'validate' }], undefined, 'current', 1],
   [
     'sees its own functions change beside one',
     [SECOND, { policySet: 'y' }],
     undefined,
     'other-policies',
-    2,
+    1,
   ],
   ['learns nothing from a second project alone', [SECOND], undefined, 'unknown', 0],
   ['nor while its functions are down', [SECOND], failing('countersign.dev'), 'down', 0],
@@ -72,13 +73,13 @@ test.each<[string, object[], string | undefined, string, number]>([
     0,
   ],
 ])('a refresh %s', async (_, answers, refusal, state, told) => {
-  const deployment = await deploymentOf([policyDocument()])
+  const deployment = await deploymentOf([policyDocument({ validationActions: ['Audit'] })])
   const cluster = deployment.config.clusters[0]!
   const subject = { deployment, cluster, hash: nodeHash, version: '1.0.0' }
   const own = { ...describeFiles(subject), source: 'build', version: '1.0.0' }
-  const warnings = answers.flatMap((change, at) => {
+  const warnings = answers.flatMap(({ only, ...change }, at) => {
     const path = `/v1/prod/token-${at}`
-    return ['mutate', 'validate'].flatMap((phase) => [
+    return (only ? [only] : ['mutate', 'validate']).flatMap((phase) => [
       formatDryRunAnswer(`${path}/ivpol/${phase}`, nodeHash),
       formatFunctionReport(path, nodeHash, {
         ...own,
