@@ -137,14 +137,12 @@ describeCluster('the forecast of an outage', () => {
 
     await shop.createUnchecked(withAge('late'), denied)
     if (drawn.movesTag) await pushOwn('api', true)
-    const { blocked, atRisk }: OutageForecast = (await run('audit')).replacements
+    const { blocked }: OutageForecast = (await run('audit')).replacements
     const refusals = await tryOutages(() => Promise.all(workloads.map(shop.tryPod)))
     for (const [at, each] of workloads.entries()) {
       const reasons = listReasons(blocked, each)
-      // The audit says of this risk that it strikes while the functions are up.
-      const isAtRisk = listReasons(atRisk, each).includes('exception-names-tag')
       const refused = Object.entries(refusals).flatMap(([outage, messages]) =>
-        messages[at] && (outage === 'functions' || !isAtRisk) ? `${outage}: ${messages[at]}` : [],
+        messages[at] ? `${outage}: ${messages[at]}` : [],
       )
       const about = `${JSON.stringify(each)}, for which the audit has [${reasons}]`
       // The audit takes any call of a denying policy for a refusal, although one that fails open

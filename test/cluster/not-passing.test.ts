@@ -1,15 +1,18 @@
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { findController } from '#shared/admission/owner.ts'
+import { IS_OWNED_WITH_TAG } from '#shared/tools/webhook/verified-list/conditions.ts'
 import { findMaxItems } from '#shared/tools/webhook/verified-list/passing/items.ts'
 import { Random } from '#test/generator/random.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
 import { SEED, scale } from '#test/runner/random.ts'
+import { DIGEST } from '#test/shared/tools/webhook/verified-list/filter-setup.ts'
 import {
   exception,
   named,
   rule,
 } from '#test/shared/tools/webhook/verified-list/passing/documents.ts'
+import { POLICY } from '#test/shared/tools/webhook/verified-list/twin-fixtures.ts'
 import { createContainer } from './parts/generated-pods.ts'
 import type { KubeObject } from './parts/objects.ts'
 import {
@@ -184,6 +187,19 @@ describe.skipIf(MISSING.length > 0)('the API server and the functions agree', ()
       ['skipped', true],
       ['skipped', true],
     ])
+  })
+
+  test('on pinned names, under a ban of latest and in the twin of a block', async () => {
+    const ban = rule("object.spec.containers.all(c, !c.image.endsWith(':latest'))", {}, 'ban')
+    const { hooks } = await planSample([POLICY, ban])
+    const condition = { name: 'for-twin', expression: IS_OWNED_WITH_TAG }
+    const send = await observe(server, [...hooks, ...hooks.map((hook) => ({ ...hook, condition }))])
+    const fates = []
+    for (const image of [`app:1${DIGEST}`, `app:latest${DIGEST}`, `app${DIGEST}`, 'app:1']) {
+      const pod = createPod({}, [{ ...createContainer('app'), image }])
+      fates.push((await send('POST', PODS, pod)).verdicts.map(({ fate }) => fate).join())
+    }
+    expect(fates).toEqual(['skipped,skipped', 'sent,skipped', 'skipped,skipped', 'skipped,sent'])
   })
 
   // CI counts a skipped test as a failure, and says by itself that it has no public cases.

@@ -189,20 +189,9 @@ describe('an example shows only what the product writes', () => {
 
 describe('webhooks.md names the webhooks that are generated', () => {
   const page = readPage('docs/reference/webhooks.md')
-  const { policy, host, config } = project
+  const { policy } = project
   const copy = (name: string) =>
     policy.replace('name: signed-images', `name: ${name}`).replaceAll('/shop/', `/${name}/`)
-  const exception = JSON.stringify({
-    apiVersion: 'policies.kyverno.io/v1',
-    kind: 'PolicyException',
-    metadata: { name: 'cache', namespace: 'shop' },
-    spec: {
-      policyRefs: [{ name: 'signed-images', kind: 'ImageValidatingPolicy' }],
-      images: [`${host}/shop/cache:7`],
-      matchConditions: [{ name: 'shop', expression: "request.namespace == 'shop'" }],
-    },
-  })
-  const withList = { clusters: [{ ...config.clusters[0], replacements: { validHours: 24 } }] }
 
   test.each([
     {
@@ -220,14 +209,8 @@ describe('webhooks.md names the webhooks that are generated', () => {
       policies: [policy, ...[...'abcde'].map(copy)],
       shown: '/validate/1e7ffb59781a3ec5.p000-006.short.countersign.dev/',
     },
-    {
-      of: 'an exempt tag',
-      policies: [policy, exception],
-      settings: withList,
-      shown: 'twin-3e00a7041040ee82.mutate.countersign.dev',
-    },
-  ])('for $of', async ({ policies, settings = {}, shown }) => {
-    reset({ policies, settings })
+  ])('for $of', async ({ policies, shown }) => {
+    reset({ policies, settings: {} })
     expect(page).toContain(shown)
     expect(JSON.stringify(await listWebhooks())).toContain(shown)
   })

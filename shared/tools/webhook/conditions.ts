@@ -6,6 +6,7 @@ import { OLDEST_MINOR } from '../../cel/compile/profiles.ts'
 import { walk } from '../../cel/tree.ts'
 import type { CheckedExpression, RegexEngine } from '../../cel/types.ts'
 import { MAX_MATCH_CONDITIONS } from '../../limits/webhook.ts'
+import { mayTestTagOrDigest } from '../../policy/analysis/name-tests.ts'
 import { mayConvert } from '../../policy/compile/versions.ts'
 import { denies, failsOpen } from '../../policy/decide.ts'
 import { hasNames } from '../../policy/match.ts'
@@ -17,6 +18,7 @@ import { DIFFERENCES, type Difference } from './differences/find.ts'
 import { findConditionDifferences } from './differences/match-conditions.ts'
 import { neverFails } from './never-fails.ts'
 import { findPlainOrValue } from './or-value.ts'
+import type { AddedDigests } from './pinning-policies.ts'
 import { checksImages, getForms, mutates, type PolicySource } from './sources.ts'
 import type { WebhookCondition } from './types.ts'
 
@@ -52,9 +54,13 @@ export interface Offloaded {
  * is copied if one fails to compile in the API server. One that reads `namespaceObject`, which
  * webhooks lack, is omitted on its own. `reserved` names the webhook's other conditions.
  */
-export const selectConditions = remember(findOffloaded, (source, environment, reserved) => [
+export const selectConditions = remember(findOffloaded, (source, environment, reserved, added) => [
   environment,
-  JSON.stringify([reserved, getForms(source).map(describeMatching)]),
+  JSON.stringify([
+    reserved,
+    getForms(source).map(describeMatching),
+    added?.extractors.map(({ expression }) => expression.source),
+  ]),
 ])
 
 /** All that the selection reads of a policy. The policies of many vendors agree in it. */
@@ -67,7 +73,8 @@ function describeMatching(policy: CompiledPolicy) {
 function findOffloaded(
   source: PolicySource,
   environment: Environment,
-  reserved: readonly string[] = [],
+  reserved: readonly string[],
+  added: AddedDigests | undefined,
 ): Offloaded {
   const { base } = source
   const notes: string[] = []
@@ -101,6 +108,8 @@ function findOffloaded(
       notes,
       reach: getReach(source),
       isLenient: !checksImages(source),
+      // A MutatingPolicy sees the same name as the API server.
+      added: mutates(source) ? undefined : added,
     },
   )
   return { isFineGrained: true, conditions, notes }
@@ -114,6 +123,7 @@ interface OffloadContext {
   reach: Reach
   /** The function lets `orValue` pass on a value that is not optional. */
   isLenient: boolean
+  added: AddedDigests | undefined
 }
 
 /** How the requests that a webhook receives differ from those that its policy matches. */
@@ -192,9 +202,12 @@ function whyNotOffloaded(
   { name, expression }: CompiledCondition,
   forms: readonly WebhookCondition[],
   taken: ReadonlySet<string>,
-  { environment, reach, isLenient }: OffloadContext,
+  { environment, reach, isLenient, added }: OffloadContext,
 ): string | undefined {
   if (readsNamespaceObject(expression.source, environment)) return NO_NAMESPACE
+  if (added && mayTestTagOrDigest(expression, [], added.extractors)) {
+    return "it may test an image's tag or digest, and the API server would see the digest that mutate adds"
+  }
   if (reach.converts && readsResource(expression)) {
     return 'it reads request.resource, which is the requested version in the API server, but the converted version in the function'
   }

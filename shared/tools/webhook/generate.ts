@@ -24,6 +24,7 @@ import {
   mutates,
   type PolicySource,
 } from './sources.ts'
+import { noteShortened } from './timeout.ts'
 import type {
   GeneratedWebhooks,
   Webhook,
@@ -81,6 +82,7 @@ export async function generateWebhooks(
     ...findLockoutRisks(policy, options),
     ...(mutates(policy.source) ? [] : findUnselected(policy.source, options)),
   ])
+  notes.push(...noteShortened(plan.shortened))
   risks.push(...listLosses(plan).map(noteAbout))
   // An API server reads only the folders that it was started with, so manifests keep both.
   const hasMutating =

@@ -1,6 +1,8 @@
 import { namesSigner } from '../../policy/analysis/signers.ts'
 import { denies } from '../../policy/decide.ts'
 import { mayPin } from '../../policy/may-pin.ts'
+import type { CompiledPolicy } from '../../policy/types.ts'
+import { groupsOf } from '../grouped.ts'
 import { acceptsMutating } from './rejected.ts'
 import { checksImages, type PolicySource } from './sources.ts'
 import type { WebhookOptions } from './types.ts'
@@ -15,4 +17,21 @@ export function needsPinningWebhook(source: PolicySource, options: WebhookOption
   if (!checksImages(source)) return false
   if (base.mutateDigest || options.onMissing === 'deny') return true
   return mayPin(base) && denies(base) && !namesSigner(base) && acceptsMutating(options)
+}
+
+/** What says where the API server may see digests that mutate has added. */
+export interface AddedDigests {
+  /** They name the images in other fields than those of containers and volumes. */
+  extractors: CompiledPolicy['images']
+}
+
+/** Undefined if no webhook pins. That of a trial counts, since it stays until the sync after Deny. */
+export function findAddedDigests(
+  sources: readonly PolicySource[],
+  options: WebhookOptions,
+): AddedDigests | undefined {
+  const pinning = sources.filter((source) => needsPinningWebhook(source, options))
+  if (pinning.length === 0) return undefined
+  const all = pinning.flatMap(({ base }) => base.images)
+  return { extractors: groupsOf(all, ({ expression }) => expression.source).map(([one]) => one) }
 }

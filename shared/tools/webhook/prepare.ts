@@ -16,6 +16,7 @@ import { groupIntoEntries, isExact, type Prepared } from './entries.ts'
 import { HAS_LISTED_NAME, needsNamedWebhook } from './named-rules.ts'
 import { describeOwnRequests, namesIpAddresses, ownRequestsCondition } from './own-requests.ts'
 import { ownedCondition } from './owned.ts'
+import { findAddedDigests } from './pinning-policies.ts'
 import { mutatingRules, toWebhookRules } from './rules.ts'
 import { resolveSelectors, selectorHash, selectsNothing } from './selectors.ts'
 import { getTraits, listCostingTwin } from './sharing.ts'
@@ -62,6 +63,7 @@ async function prepareEach(
   options: WebhookOptions,
   { notes, errors }: { notes: WebhookNote[]; errors: WebhookNote[] },
 ): Promise<Prepared[]> {
+  const added = findAddedDigests(sources, options)
   const prepared = await Promise.all(
     sources.map(async (source): Promise<Prepared> => {
       const { base } = source
@@ -97,7 +99,7 @@ async function prepareEach(
       if (options.replacements?.hasDigestMap && checksImages(source)) reserved.push(NOT_MARKED)
       const hasNamedWebhook = needsNamedWebhook(source)
       if (hasNamedWebhook) reserved.push(HAS_LISTED_NAME)
-      const offloaded = selectConditions(source, environment, reserved)
+      const offloaded = selectConditions(source, environment, reserved, added)
       const skipped = describeOwnRequests(rules, selectors.namespaceSelector)
       for (const message of [...offloaded.notes, ...skipped]) notes.push({ path, message })
       const isOpen = options.forceIgnore || base.failurePolicy === 'Ignore' || isOnTrial(base)

@@ -44,6 +44,7 @@ export type BlockReason =
   | 'native-refusal'
   | 'native-unknown'
   | 'unavailable'
+  | 'timeouts'
   | 'not-listed'
   | 'not-synced'
   | 'not-asked'

@@ -101,8 +101,8 @@ function pinPods({ namespace, workload, pods }: TagOwner, all: Digests, checks: 
   })
 }
 
-function allFailOpen(policies: readonly CompiledPolicy[], { denying }: ImageList): boolean {
-  return denying.every(({ policy, failsOpen }) => failsOpen || !policies.includes(policy))
+function allFailOpen(policies: readonly CompiledPolicy[], { closed }: ImageList): boolean {
+  return !closed.some((policy) => policies.includes(policy))
 }
 
 interface SearchPorts {

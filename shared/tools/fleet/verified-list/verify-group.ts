@@ -1,7 +1,12 @@
-import type { AppliedPolicy } from '../../../engine/types.ts'
+import type { CallNode } from '../../../cel/ast.ts'
+import type { AppliedPolicy, Engine } from '../../../engine/types.ts'
 import { AdmissionError } from '../../../errors.ts'
+import { isPinned } from '../../../image/pin.ts'
 import type { SignerSetting } from '../../../policy/default-deny.ts'
+import { IMAGE_CALLS } from '../../../policy/host-functions.ts'
 import { type CompiledPolicy, POLICY_SCOPES, policyKey } from '../../../policy/types.ts'
+import { remember } from '../../../remember.ts'
+import { listUses, mayTestBeside } from '../../webhook/verified-list/name-uses.ts'
 import type { ListingPorts } from '../audit/listing.ts'
 import type { AuditPlan } from '../audit/policies.ts'
 import { Replay } from '../audit/replay.ts'
@@ -102,18 +107,39 @@ export async function verifyGroup(
  */
 async function evaluate(
   pod: EntryPod,
-  { policies, plan, validate }: Group,
+  { policies, sharing, outside, plan, validate }: Group,
   signal: AbortSignal,
   changes: TimeChange[] = [],
 ): Promise<Record<'results' | 'all', AppliedPolicy[]>> {
   const watched = validate((change) => changes.push(change))
-  const found = await new Replay(pod, plan, watched, signal).runWithUnmatched(
-    listContainerImages(pod),
-  )
+  const run = (each: Engine['validate']) =>
+    new Replay(pod, plan, each, signal).runWithUnmatched(listContainerImages(pod))
+  const found = new Map(await run(watched))
+  // The API server cannot tell who wrote a digest, so the images also have to pass as tags.
+  if ([...policies, ...sharing, ...outside].some(mayReadTags)) {
+    const addedDigests = pod.images.filter(isPinned)
+    const asTags = await run((request, call) => watched({ ...request, addedDigests }, call))
+    for (const [key, result] of asTags)
+      if (found.get(key)?.status === 'pass') found.set(key, result)
+  }
   const results = policies.map(policyKey).map((key) => {
     const result = found.get(key)
     if (result) return result
     throw new AdmissionError('INTERNAL', `policy ${key} is not about namespace ${pod.namespace}`)
   })
   return { results, all: [...found.values()] }
+}
+
+/** False if the policy only gives names to the registry's functions, or tests their repositories. */
+const mayReadTags = remember(
+  ({ validations, variables }: CompiledPolicy) =>
+    validations.some(({ expression }) =>
+      mayTestBeside(listUses(expression, variables, toImageCall), expression, variables),
+    ),
+  ({ validations, variables }) => [validations, variables],
+)
+
+function toImageCall(node: CallNode) {
+  const [subject] = node.args
+  return subject && IMAGE_CALLS.has(node.fn) ? { node, subject } : undefined
 }

@@ -1,5 +1,4 @@
 import { mayShareImages } from '../../../policy/analysis/own-evidence.ts'
-import { namesSigner } from '../../../policy/analysis/signers.ts'
 import { denies } from '../../../policy/decide.ts'
 import { isDefaultDeny } from '../../../policy/default-deny.ts'
 import { type CompiledPolicy, policyId } from '../../../policy/types.ts'
@@ -34,14 +33,14 @@ export function listPinningExemptTags(
     .filter((each) => isDefaultDeny(each) || (each.verifyDigest && !each.mutateDigest))
     .map((policy) => ({
       policy,
-      terms: listExceptions(policy).flatMap((exception) => listExemptTerms(policy, exception)),
+      terms: listExceptions(policy).flatMap((exception) =>
+        listExemptTerms(policy, exception, list.pinning),
+      ),
     }))
   const isNeeded = (own: CompiledPolicy, term: FilterTerm) =>
     needing.some(
       ({ policy, terms }) =>
-        (policy.verifyDigest || namesSigner(own)) &&
-        mayShareImages(policy, own) &&
-        !terms.some((wide) => includesTerm(wide, term)),
+        mayShareImages(policy, own) && !terms.some((wide) => includesTerm(wide, term)),
     )
   const ofTags = list.filter.terms.filter(
     ({ kind, pattern }) => kind === 'exempt' || (kind === 'named' && !pattern.includes('@')),

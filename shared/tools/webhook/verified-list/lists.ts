@@ -6,6 +6,7 @@ import {
 import { namesSigner } from '../../../policy/analysis/signers.ts'
 import { denies } from '../../../policy/decide.ts'
 import { isDefaultDeny, type SignerSetting } from '../../../policy/default-deny.ts'
+import { mayPin } from '../../../policy/may-pin.ts'
 import { type CompiledPolicy, compareTexts } from '../../../policy/types.ts'
 import { distinct } from '../../grouped.ts'
 import { autogenForms } from '../condition-forms.ts'
@@ -62,19 +63,12 @@ export interface ImageList
   hasDefaultDeny: boolean
   /** The cluster's blocks, in this webhook or another. No entry may have one of their digests. */
   blocks: readonly CompiledPolicy[]
-  /** The cluster's image policies that can deny a new Pod, in this webhook or another. */
-  denying: readonly DenyingPolicy[]
+  /** The cluster's image policies that deny a new Pod and fail closed, in this webhook or another. */
+  closed: readonly CompiledPolicy[]
   /** The MutatingPolicies of new Pods, in the order in which they run. `rewriting` is among them. */
   mutating: readonly CompiledPolicy[]
   /** Present if the digest map may supply the digests of listed Pods. */
   digestMap?: MappedWebhook
-}
-
-export interface DenyingPolicy {
-  policy: CompiledPolicy
-  /** Its webhook's selectors, merged with the cluster's. */
-  selectors: Selectors
-  failsOpen: boolean
 }
 
 /** A webhook that pins, and leaves the Pods that the digest map has marked to its twin. */
@@ -160,13 +154,13 @@ async function createLists(
   const entries = await group(policies)
   const setting = { lacksApiLogin }
   const blocks = policies.map(({ source }) => source.base).filter(({ isBlock }) => isBlock)
-  const denying = ofPods
-    .filter(({ source }) => checksImages(source) && denies(source.base))
-    .map(({ source, selectors, failure }) => ({
-      policy: source.base,
-      selectors,
-      failsOpen: failure === 'ignore',
-    }))
+  const closed = ofPods
+    .filter(({ source, failure }) => checksImages(source) && failure === 'fail')
+    .map(({ source }) => source.base)
+    .filter(denies)
+  const adding = pinning
+    .map(({ source }) => source.base)
+    .filter((each) => mayPin(each) && denies(each))
   const lists: PlannedList[] = []
   for (const entry of [...entries, ...(await group(pinning))]) {
     const { sources, selectors } = entry
@@ -181,7 +175,7 @@ async function createLists(
     if (!entries.includes(entry) && !own.every(({ source }) => findList(lists, [source]))) continue
     const all = sources.map(({ base }) => base)
     const forPods = own.map(({ source }) => source.base)
-    const filter = planFilter(forPods, { rewriting, exceptions })
+    const filter = planFilter(forPods, { rewriting, pinning: adding, exceptions })
     const found = await findListSigners(forPods, filter, {
       policies: ofPods,
       entries,
@@ -203,11 +197,12 @@ async function createLists(
       isTrial: enforcesNothing(entry),
       hasDefaultDeny,
       blocks,
-      denying,
+      closed,
       parted,
       filter,
       mutating,
       rewriting,
+      pinning: adding,
       exceptions,
       selectors,
       sources,

@@ -53,7 +53,11 @@ function findLostExceptions(list: ImageList): Loss[] {
     policy.exceptions
       .filter(({ name }) => list.exceptions?.has(name) ?? true)
       .flatMap((each) =>
-        listExemptTerms(policy, each).map((term) => ({ name: each.name, policy, term })),
+        listExemptTerms(policy, each, list.pinning).map((term) => ({
+          name: each.name,
+          policy,
+          term,
+        })),
       ),
   )
   // A refresh lists no image that needs the exception of a further policy too.

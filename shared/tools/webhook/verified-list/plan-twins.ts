@@ -8,7 +8,7 @@ import { matchesWorkload, PODS } from '../workloads.ts'
 import { listPinningExemptTags } from './exempt-tags.ts'
 import { findList, type PlannedList } from './lists.ts'
 import { HAS_NO_TWIN, type Obstacle } from './obstacles.ts'
-import { failsOpen, fitTimeout, maySharePod, shortenTrials } from './twin-time.ts'
+import { failsOpen, fitTimeout, groupExclusive, maySharePod, shortenTrials } from './twin-time.ts'
 
 interface Plan {
   lists: PlannedList[]
@@ -26,7 +26,8 @@ interface Plan {
  * For the Pods that the digest map has marked, a webhook gets a twin only if validate denies each
  * tag that the twin leaves bare.
  *
- * Trials are shortened to leave time for the twins, and for the listed Pods that need none.
+ * Trials are shortened to leave time for the twins, and for the Pods that need none, also in a
+ * cluster without the verified list.
  *
  * @param inMutate those of `policies` that get a mutating webhook
  */
@@ -36,7 +37,7 @@ export async function planTwins(
   inMutate: readonly Prepared[],
   options: WebhookOptions,
 ): Promise<Plan> {
-  if (options.replacements === undefined) return plan
+  if (!options.replacements && policies.every(({ failure }) => failure === 'fail')) return plan
   const pinning = await groupIntoEntries(inMutate.filter(({ source }) => checksImages(source)))
   const candidates = pinning.flatMap((entry) => {
     const list = findList(plan.lists, entry.sources)
@@ -62,8 +63,9 @@ export async function planTwins(
   const mapped = candidates.filter(({ mayMap }) => mayMap).map(({ entry }) => entry)
   const ofPods = validating.filter((entry) => matchesWorkload(entry.rules, PODS, ['CREATE']))
   const twinned = listClosed(candidates)
-  const shortened = shortenTrials({ mapped, twinned, ofPods }, { open, options })
-  const waits = { open, options, shortened }
+  const inTurn = groupExclusive([...open.mutating, ...open.pinning])
+  const shortened = shortenTrials({ mapped, twinned, ofPods }, { open, inTurn, options })
+  const waits = { open, inTurn, options, shortened }
   // The twins of the digest map must not take the time that those of exempt tags need.
   const crowded = listClosed(candidates.filter(({ ofExempt }) => ofExempt.length > 0)).filter(
     (entry) => fitTimeout(entry, twinned, waits) === undefined,

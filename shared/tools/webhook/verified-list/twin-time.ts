@@ -1,10 +1,13 @@
 import { WRITE_TIMEOUT_MS } from '../../../limits/api-server.ts'
+import { MAX_TIMEOUT_SECONDS } from '../../../limits/review.ts'
 import type { Entry } from '../entries.ts'
 import { isReinvoked } from '../mutating.ts'
 import { maySelectBoth } from '../selectors.ts'
+import { mutates } from '../sources.ts'
 import {
   enforcesNothing,
   getTimeout,
+  type OpenLimit,
   type Shortened,
   TRIAL_MUTATE_SECONDS,
   type TrialLimits,
@@ -16,13 +19,13 @@ import { matchesWorkload, PODS } from '../workloads.ts'
 // comes back only if all of them together end before the API server gives up on the request.
 
 /** What the webhooks of one request may take, in seconds. The rest is for the API server's own work. */
-const REQUEST_SECONDS = WRITE_TIMEOUT_MS / 1000 - 2
+export const REQUEST_SECONDS = WRITE_TIMEOUT_MS / 1000 - 2
 
 /** A twin with fewer seconds would often fail open while the functions are up. */
 const MIN_TWIN_SECONDS = 3
 
 /** The API server calls a webhook that pins once more if the Pod has changed since. */
-const ROUNDS = 2
+export const ROUNDS = 2
 
 const SHORTEST: TrialLimits = { mutate: 1, validate: 1 }
 
@@ -44,8 +47,23 @@ const TRIAL_LIMITS: readonly TrialLimits[] = [
 export interface Waits {
   /** Those that fail open. */
   open: Record<'mutating' | 'pinning' | 'validating', readonly Entry[]>
+  /** Those of mutate, in sets of which one Pod meets at most one. */
+  inTurn: readonly (readonly Entry[])[]
   options: WebhookOptions
   shortened?: Shortened | undefined
+}
+
+/** Puts webhooks that no Pod meets together into one set, as those of different namespaces. */
+export function groupExclusive(entries: readonly Entry[]): Entry[][] {
+  const sets: Entry[][] = []
+  for (const entry of entries) {
+    const set = sets.find(
+      (each) => !each.some((other) => maySelectBoth(entry.selectors, other.selectors)),
+    )
+    if (set) set.push(entry)
+    else sets.push([entry])
+  }
+  return sets
 }
 
 export function failsOpen({ identity }: Entry): boolean {
@@ -77,25 +95,53 @@ export function shortenTrials({ mapped, twinned, ofPods }: Protected, waits: Wai
     )
   const besideTwins = selectBeside(twinned)
   const all = selectBeside([...mapped, ...twinned, ...ofPods])
-  const shortest = { limits: SHORTEST, sources: all, besideTwins }
+  const ofTrials = { limits: SHORTEST, sources: all, besideTwins }
+  const open = limitOpen(ofPods, { ...waits, shortened: ofTrials })
+  const shortest = { ...ofTrials, open }
   if (all.size === 0) return shortest
   const getSeconds = (entry: Entry, shortened: Shortened) =>
     fitTimeout(entry, twinned, { ...waits, shortened }) ?? 0
-  const isInTime = (entry: Entry, shortened: Shortened) =>
-    getSecondsLeft(entry, { ...waits, shortened }) >= 0
   const isEnough = (tried: Shortened) =>
     twinned.every((entry) => {
       const reserved = Math.max(MIN_TWIN_SECONDS, tried.limits.mutate)
       return getSeconds(entry, tried) >= Math.min(reserved, getSeconds(entry, shortest))
-    }) && ofPods.every((entry) => isInTime(entry, tried) || !isInTime(entry, shortest))
+    }) &&
+    ofPods.every((entry) => isInTime(entry, waits, tried) || !isInTime(entry, waits, shortest))
   // Where no trial is limited, a twin does not have to make do with less than the longest limit.
   const listTried = (sources: Shortened['sources']) =>
     TRIAL_LIMITS.filter((_, at) => at === 0 || sources.size > 0).map((limits) => ({
       limits,
       sources,
       besideTwins,
+      open,
     }))
   return [selectBeside(mapped), all].flatMap(listTried).find(isEnough) ?? shortest
+}
+
+/**
+ * Finds the longest timeout with which a Pod gets past the webhooks that deny or mutate, and fail open.
+ * They admit more with it, so only those are limited that would otherwise fail closed by their sum.
+ */
+function limitOpen(
+  ofPods: readonly Entry[],
+  waits: Waits & { shortened: Shortened },
+): OpenLimit | undefined {
+  const enforcing = Object.values(waits.open)
+    .flat()
+    .filter((each) => !enforcesNothing(each))
+  if (enforcing.length === 0) return undefined
+  const late = ofPods.filter((entry) => !isInTime(entry, waits, waits.shortened))
+  const limited = enforcing.filter((each) => late.some((entry) => maySharePod(entry, each)))
+  const sources = new Set(limited.flatMap((each) => each.sources))
+  for (let seconds = MAX_TIMEOUT_SECONDS; seconds > 0 && sources.size > 0; seconds--) {
+    const open = { seconds, sources }
+    if (late.every((entry) => isInTime(entry, waits, { ...waits.shortened, open }))) return open
+  }
+  return undefined
+}
+
+function isInTime(entry: Entry, waits: Waits, shortened: Shortened): boolean {
+  return getSecondsLeft(entry, { ...waits, shortened }) >= 0
 }
 
 /** Shares the time that the open webhooks leave among the twins that one Pod can meet. */
@@ -114,17 +160,18 @@ export function fitTimeout(
  * What the open webhooks leave of the request of a Pod that this webhook selects. A webhook that fails
  * closed takes none of it, because a Pod that comes back skips that webhook.
  */
-function getSecondsLeft(entry: Entry, { open, options, shortened }: Waits): number {
-  const meet = (others: readonly Entry[]) => others.filter((other) => maySharePod(entry, other))
-  const inMutate = (each: Entry) => getTimeout(each, 'mutate', options, shortened)
-  const inValidate = (each: Entry) => getTimeout(each, 'validate', options, shortened)
-  const inTurn = [
-    ...meet(open.mutating).map((each) => inMutate(each) * (isReinvoked(each) ? ROUNDS : 1)),
-    ...meet(open.pinning).map((each) => inMutate(each) * ROUNDS),
+function getSecondsLeft(entry: Entry, { open, inTurn, options, shortened }: Waits): number {
+  const getLongest = (others: readonly Entry[], getSeconds: (each: Entry) => number) =>
+    Math.max(0, ...others.filter((other) => maySharePod(entry, other)).map(getSeconds))
+  const inMutate = (each: Entry) =>
+    getTimeout(each, 'mutate', options, shortened) *
+    (each.sources.some(mutates) && !isReinvoked(each) ? 1 : ROUNDS)
+  const waits = [
+    ...inTurn.map((set) => getLongest(set, inMutate)),
     // Validating webhooks are called in parallel.
-    Math.max(0, ...meet(open.validating).map(inValidate)),
+    getLongest(open.validating, (each) => getTimeout(each, 'validate', options, shortened)),
   ]
-  return inTurn.reduce((rest, seconds) => rest - seconds, REQUEST_SECONDS)
+  return waits.reduce((rest, seconds) => rest - seconds, REQUEST_SECONDS)
 }
 
 /** False only if the other webhook gets no new Pod that this one gets. */

@@ -76,6 +76,8 @@ interface Row {
   /** The cluster's other admission policies. */
   native?: JsonObject[]
   refused?: string
+  /** Replaces the timeout of every applied webhook. */
+  timeoutSeconds?: number
   registry?: number
 }
 
@@ -120,12 +122,15 @@ async function serveCluster(row: Row): Promise<KubeTransport> {
   map.role.metadata.annotations = { [LEFT_OUT_ANNOTATION]: leftOut }
   Object.assign(map.binding.spec.matchResources, row.matchResources)
   delete map[row.lacks ?? '']
-  const objects = [
+  const { wanted } = await generateObjects(subject, TOKEN, undefined)
+  const withTimeout = (key: string, value: unknown) =>
+    (key === 'timeoutSeconds' && row.timeoutSeconds) || value
+  const objects: JsonObject[] = [
     storedNamespace('shop'),
     ...(row.objects ?? deployed(tag, [`${tag}@${digest}`], PINNED)),
     ...[list, map].flatMap((each) => Object.values<JsonObject>(each)),
     ...(row.native ?? []),
-    ...(await generateObjects(subject, TOKEN, undefined)).wanted,
+    ...JSON.parse(JSON.stringify(wanted, withTimeout)),
   ]
   const serve = serveObjects(objects)
   const status = { allowed: true, reason: GRANT_REASON }
@@ -238,6 +243,7 @@ testVariants<[string, Row, string]>([
   ['lacks the role', { lacks: 'role' }, '0 of 1, no-map'],
   ['lacks the binding', { lacks: 'binding' }, '0 of 1, no-map'],
   ['is left out by a changed binding', { matchResources: ELSEWHERE }, '0 of 1, map-skipped'],
+  ['meets a twin that takes longer than the API server waits', { timeoutSeconds: 17 }, '0 of 1, timeouts'],
   ['meets webhooks without a twin', { synced: NO_KEY }, '0 of 1, map-not-synced'],
   ['is in a map that may not be read', { owner: 'other', refused: 'countersign-digests' }, 'up to 1 of 1 unread'],
   ['has a policy that may not be read', { refused: 'admissionpolic' }, 'up to 1 of 1'],

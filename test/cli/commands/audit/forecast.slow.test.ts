@@ -101,19 +101,11 @@ describe('an exempt image', () => {
   )('%s', check)
 })
 
-describe('an exempt tag, which is bare during an outage,', () => {
+describe('an exempt tag', () => {
   const requiring = (test: string) =>
     validatingDocument({ validations: [{ expression: `object.spec.containers.all(c, ${test})` }] })
   const DIGESTS = [exception(VENDOR), requiring("c.image.contains('@')")]
-  const BARE = '0 of 1, exempt-tag rule'
-  const slow = policy(
-    {
-      ...IGNORE,
-      matchImageReferences: [{ glob: 'unused.test/*' }],
-      webhookConfiguration: { timeoutSeconds: 30 },
-    },
-    'slow',
-  )
+  const BARE = '0 of 1, violation rule'
 
   testVariants<Row>(
     [
@@ -137,30 +129,11 @@ describe('an exempt tag, which is bare during an outage,', () => {
         '1 of 1',
       ],
       [
-        'is not blamed for another violation',
-        [web(unsigned.tagged)],
-        [exception(VENDOR), requiring('has(c.ports)')],
-        '0 of 1, violation rule',
-      ],
-      [
-        'is at risk if its exception does not match its digest',
+        'comes back if its exception names that tag',
         [web(unsigned.tagged)],
         [exception({ images: [unsigned.tagged] })],
-        '1 of 1, risk exception-names-tag',
-      ],
-      [
-        'is not with the advised patterns',
-        [web(unsigned.tagged)],
-        [exception({ images: [':*', '@*'].map((end) => unsigned.reference + end) })],
         '1 of 1',
       ],
-      [
-        'is blocked if no twin fits the timeouts',
-        [web(unsigned.tagged)],
-        [exception(VENDOR), slow],
-        '0 of 1, blocking-policy signed',
-      ],
-      ['is not with a digest', [web(unsigned.pinned)], [exception(VENDOR), slow], '1 of 1'],
     ],
     oneIn(3),
   )('%s', check)

@@ -8,6 +8,7 @@ import { checkOrder } from '#cli/commands/doctor/order.ts'
 import { loadDeployment } from '#cli/common/deployment.ts'
 import type { Webhook } from '#shared/tools/webhook/types.ts'
 import { isTwin } from '#shared/tools/webhook/verified-list/twin.ts'
+import { printedBlock } from '#test/fakes/block.ts'
 import { SYNC_SAYS } from '#test/sentences/sync.ts'
 import { exempting } from '#test/shared/tools/webhook/verified-list/filter-setup.ts'
 import {
@@ -61,7 +62,7 @@ describe('under replacements', () => {
     ],
     [
       'is named if its condition differs',
-      (twin) => [JSON.parse(JSON.stringify(twin).replace('vendor', 'other'))],
+      (twin) => [JSON.parse(JSON.stringify(twin).replace("contains('@')", "contains(':')"))],
       OTHER_TWIN,
     ],
     [
@@ -73,6 +74,8 @@ describe('under replacements', () => {
     const policyRefs = [{ kind: 'ImageValidatingPolicy', name: 'names' }]
     const vendor = exempting(['vendor.test/*'], { policyRefs })
     await writeFile(path.join(folder, 'policies/vendor.yaml'), JSON.stringify(vendor))
+    const block = printedBlock([`sha256:${'b'.repeat(64)}`], ['blocked.test/web'])
+    await writeFile(path.join(folder, 'policies/block.yaml'), JSON.stringify(block))
     await Promise.all([edit(PINNING, NAMESPACED), turn(true)])
     const [pinning, ...others] = JSON.parse(await webhooks('-o', 'json')).items
     const changed = pinning.webhooks.flatMap((each: Webhook) =>

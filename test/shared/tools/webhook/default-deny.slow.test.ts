@@ -35,7 +35,12 @@ test.each<[string, object, object[], number]>([
     [signer('a', { ...timeout(25), ...inNamespace('b') })],
     10,
   ],
-  ['that of its slowest signer on trial too', AUDIT, [signer('a', timeout(25))], 25],
+  [
+    'that of its slowest signer on trial too',
+    { ...AUDIT, ...timeout(3) },
+    [signer('a', timeout(8))],
+    8,
+  ],
 ])('the timeout of a default-deny policy is %s', async (_, spec, others, seconds) => {
   const pinning = { validationConfigurations: { required: true } }
   const documents = [defaultDeny({ ...pinning, ...spec }), ...others]
@@ -44,10 +49,8 @@ test.each<[string, object, object[], number]>([
   expect(found).toEqual([seconds, seconds])
 })
 
-test.each([
-  ['exempt tags', {}],
-  ['the digest map', { replacements: { tags: true }, kubernetes: '1.36' }],
-])("a trial of default deny leaves a slow signer's twin for %s its time", async (_, cluster) => {
+test("a trial of default deny leaves a slow signer's twin its time", async () => {
+  const cluster = { replacements: { tags: true }, kubernetes: '1.36' }
   const documents = [defaultDeny(AUDIT), signer('p', timeout(30)), exempting(['r.io/*'])]
   const { pinning, validating } = await generate(documents, cluster)
   const twin = pinning?.webhooks.find(({ name }) => name.startsWith('twin-'))

@@ -13,6 +13,7 @@ import { isValidatingKind } from '../../../../policy/types.ts'
 import { creatorsOf } from '../../../../policy/workload-pod.ts'
 import { groupsOf } from '../../../grouped.ts'
 import { listImages, mapImages } from '../../../pod-images.ts'
+import { REQUEST_SECONDS, ROUNDS } from '../../../webhook/verified-list/twin-time.ts'
 import { isGone } from '../../digest-map/resolve.ts'
 import type { NativeAdmission } from '../../native/admission.ts'
 import type { Fault } from '../../native/faults.ts'
@@ -34,6 +35,8 @@ export interface Attempt {
   calls: readonly Call[]
   /** Those of `calls` that refuse the Pod. */
   stops: readonly Call[]
+  /** If the functions hang, the API server gives up before all webhooks have failed open. */
+  isTooSlow: boolean
   /** What went wrong in the policy of the digest map. */
   faults: readonly Fault[]
 }
@@ -99,7 +102,18 @@ function attempt(
   }
   const validating = validate(pod, server)
   const stops = [...(down ? [] : mutating), ...validating].filter(isStop)
-  return { outage, sent, pod, calls: validating, stops, faults }
+  const isTooSlow = !down && addTimeouts(mutating, validating) > REQUEST_SECONDS
+  return { outage, sent, pod, calls: validating, stops, isTooSlow, faults }
+}
+
+/** Counts as the budget of generated webhooks does. Applied ones may be older, or edited. */
+function addTimeouts(mutating: readonly Call[], validating: readonly Call[]): number {
+  const getSeconds = ({ outcome, hook }: Call) =>
+    outcome === 'called' && hook.failurePolicy === 'Ignore'
+      ? hook.timeoutSeconds * (hook.reinvocationPolicy === 'IfNeeded' ? ROUNDS : 1)
+      : 0
+  const longest = Math.max(0, ...validating.map(getSeconds))
+  return mutating.reduce((sum, call) => sum + getSeconds(call), longest)
 }
 
 /**

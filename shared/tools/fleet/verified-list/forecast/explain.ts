@@ -82,6 +82,7 @@ async function findBlocks(prediction: Prediction, run: WorkloadExplainRun): Prom
     ...run.obstacles.filter(({ reason }) => reason === 'image-review').map(fromObstacle),
     ...ofPods.flat(),
     ...(await explainSteps(steps.filter(({ name }) => name !== 'scaling'))),
+    ...(attempts.some(({ isTooSlow }) => isTooSlow) ? [toBlock('timeouts', cluster)] : []),
     ...faults.map(fromFault),
     ...injectors.map((detail) => toBlock('unknown-injector', cluster, { detail })),
   ])

@@ -103,6 +103,7 @@ export async function createPredictor(
       // ImagePolicyWebhook is a flag of the API server, and asks the functions about every Pod.
       cluster.imageReview !== undefined ||
       [...attempts, ...steps].some(({ stops }) => stops.length > 0) ||
+      attempts.some(({ isTooSlow }) => isTooSlow) ||
       faults.some(({ isRefusal }) => isRefusal)
     const injectors = isRefused ? [] : attempts.flatMap(({ pod }) => findInjectors(pod))
     const comesBack = !isRefused && faults.length + injectors.length === 0

@@ -101,6 +101,10 @@ const TEXTS: Record<
     'a registry or key service did not answer or needs a login, so the images could not be verified',
     'run the audit again when that service is available, with a login that it accepts',
   ],
+  timeouts: ({ cluster }) => [
+    "if the functions hang, the timeouts of the webhooks that fail open add up to the API server's own limit",
+    `run \`countersign sync --cluster ${cluster}\`, which shortens them. If that is not enough, let more policies share a webhook`,
+  ],
   'not-listed': ({ cluster }) => [
     "the workload passes, but it is not on the cluster's verified list",
     `wait for the next refresh, or run \`countersign sync --refresh-only --cluster ${cluster}\``,

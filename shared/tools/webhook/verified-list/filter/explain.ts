@@ -14,7 +14,7 @@ import type { ImageList } from '../lists.ts'
 import { type CreatedImage, excludesImage, isUsual } from './apply.ts'
 import { listNamespaces } from './namespaces.ts'
 import { mayCoverAny } from './overlap.ts'
-import { listExemptTerms, seesEveryImage } from './plan.ts'
+import { listExemptTerms, mayTakeAddedDigest, seesEveryImage } from './plan.ts'
 
 export const FIT_EXCEPTIONS =
   'delete the exceptions that have expired, replace a pattern that overlaps many policies by the images that run, or cover several repositories with one pattern, which also exempts whatever else it matches'
@@ -126,7 +126,7 @@ function mayLeave(policy: CompiledPolicy, { policies, signerSetting }: ImageList
 }
 
 function explainCause(
-  { rewriting, policies }: ImageList,
+  { rewriting, pinning, policies }: ImageList,
   policy: CompiledPolicy,
   exception: CompiledException,
   created: CreatedImage,
@@ -156,7 +156,7 @@ function explainCause(
       'write its registry in lower case, without :443 and without leading zeros in the port, or sign the image',
     ]
   }
-  const terms = listExemptTerms(policy, exception)
+  const terms = listExemptTerms(policy, exception, pinning)
   const matches = (image: string) =>
     terms.some((term) => excludesImage(term, { ...created, image }))
   if (matches(created.image)) {
@@ -175,6 +175,15 @@ function explainCause(
   }
   const patterns =
     "the patterns 'REPOSITORY:*' and 'REPOSITORY@*', which exempt every image of that repository"
+  if (
+    digest !== undefined &&
+    exception.images?.some((glob, _, all) => mayTakeAddedDigest(policy, glob, all, pinning))
+  ) {
+    return [
+      'its pattern for any digest does not cover a digest that admission adds, and the API server cannot tell who wrote one',
+      `add the image's exact text to the exception, or write ${patterns}`,
+    ]
+  }
   return matches(withoutDigest(created.image))
     ? [
         'it names only the tag, and the Pod has that tag with a digest, which admission may have added',

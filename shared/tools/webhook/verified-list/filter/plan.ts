@@ -1,4 +1,4 @@
-import { listGlobStarts } from '../../../../policy/analysis/glob-starts.ts'
+import { listGlobStarts, mayOverlap } from '../../../../policy/analysis/glob-starts.ts'
 import { listsImageVolumes } from '../../../../policy/analysis/image-volumes.ts'
 import { type CompiledException, type CompiledPolicy, policyId } from '../../../../policy/types.ts'
 import { readBy } from '../../../../policy/update/affected.ts'
@@ -6,12 +6,15 @@ import { distinct } from '../../../grouped.ts'
 import { hashAssumption, listAssumptions } from '../list-hash.ts'
 import { fitFilter, listDeciding } from './fit.ts'
 import { listNamespaces } from './namespaces.ts'
+import { listPolicyStarts } from './overlap.ts'
 import { isLiteral, toCoveringPattern, toExemptingPattern, toFullName } from './patterns.ts'
 import type { FilterTerm, ImageFilter } from './types.ts'
 
 export interface FilterOptions {
   /** The MutatingPolicies that fail open and may write a Pod's images. */
   rewriting: readonly CompiledPolicy[]
+  /** The cluster's image policies that may add a digest. */
+  pinning: readonly CompiledPolicy[]
   /** The names of the cluster's exceptions. Absent means all. */
   exceptions?: ReadonlySet<string> | undefined
 }
@@ -19,7 +22,7 @@ export interface FilterOptions {
 /** Finds what the condition of these policies' webhook may leave out of an entry's name. */
 export function planFilter(
   policies: readonly CompiledPolicy[],
-  { rewriting, exceptions }: FilterOptions,
+  { rewriting, pinning, exceptions }: FilterOptions,
 ): ImageFilter {
   const ids = policies.map(policyId).sort()
   // Nothing is filtered if a MutatingPolicy that fails open may rewrite images. During an outage
@@ -29,7 +32,7 @@ export function planFilter(
   const exempt = policies.flatMap((policy) =>
     policy.exceptions
       .filter(({ name }) => exceptions?.has(name) ?? true)
-      .flatMap((exception) => listExemptTerms(policy, exception)),
+      .flatMap((exception) => listExemptTerms(policy, exception, pinning)),
   )
   // The terms that expire soonest come last and are dropped first, so that a short exception for an
   // incident does not push a lasting one out of the condition.
@@ -75,6 +78,7 @@ function findUncovered(policy: CompiledPolicy): FilterTerm[] {
 export function listExemptTerms(
   policy: CompiledPolicy,
   exception: CompiledException,
+  pinning: FilterOptions['pinning'],
 ): FilterTerm[] {
   const { allowedValues, images = allowedValues ? [] : ['*'], expiresAt } = exception
   const namespaces = listNamespaces(exception) ?? []
@@ -83,11 +87,31 @@ export function listExemptTerms(
   return images.flatMap((glob) => {
     const kind = isLiteral(glob) ? 'named' : 'exempt'
     const pattern = kind === 'named' ? toFullName(glob) : toExemptingPattern(glob)
-    if (pattern === undefined) return []
+    if (pattern === undefined || mayTakeAddedDigest(policy, glob, images, pinning)) return []
     const starts = listGlobStarts(kind === 'named' ? pattern : glob)
     const term = { policy: policyId(policy), kind, pattern, starts, ...end } as const
     return places.map((place) => ({ ...term, ...place }))
   })
+}
+
+/**
+ * The functions apply `REPOSITORY@*` only to a digest that the sender wrote, and the API server cannot
+ * tell that from one that mutate has added. It makes no difference if every tag is exempt too.
+ */
+export function mayTakeAddedDigest(
+  exempting: CompiledPolicy,
+  glob: string,
+  all: readonly string[],
+  pinning: FilterOptions['pinning'],
+): boolean {
+  return (
+    glob.endsWith('@*') &&
+    !all.includes(glob.replace(/@\*$/, ':*')) &&
+    pinning
+      // Without `mutateDigest`, the policy itself adds only the digests that it exempts.
+      .filter((policy) => policy.mutateDigest || policy !== exempting)
+      .some((policy) => mayOverlap(listPolicyStarts(policy), listGlobStarts(glob)))
+  )
 }
 
 /** Serializes a term as one of the assumptions that `hashList` hashes. */

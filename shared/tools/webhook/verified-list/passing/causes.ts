@@ -64,6 +64,14 @@ export function dependsOnVersion({ kind }: Difference, place: string): NotCopied
   return new NotCopied(`${does} in ${place}, which ${effect}`, fix)
 }
 
+/** `place` is the path of an expression, or names an exception. */
+export function testsPinnedName(place: string): NotCopied {
+  return new NotCopied(
+    `may read an image's tag in ${place}, and the API server has only the name with the digest that mutate adds`,
+    "write image.split('@')[0] in place of image there, which also ignores a digest that was written by hand, or test the name only with ==, in, startsWith, endsWith, contains or matches and a literal text",
+  )
+}
+
 export function needsVersion(minor: number): NotCopied {
   return new NotCopied(
     `uses CEL that the API server accepts only from Kubernetes 1.${minor} on`,

@@ -5,6 +5,7 @@ import { type CompiledPolicy, compareTexts } from '../../../../policy/types.ts'
 import { escapeDollars } from '../../../substitution.ts'
 import { estimateCompileMs, MAX_COMPILE_MS } from '../../compile-time.ts'
 import { type Entry, groupIntoEntries, type Prepared } from '../../entries.ts'
+import { type AddedDigests, findAddedDigests } from '../../pinning-policies.ts'
 import { toWebhookRules } from '../../rules.ts'
 import { checksImages, getForms, mutates, type PolicySource } from '../../sources.ts'
 import type { WebhookOptions } from '../../types.ts'
@@ -65,10 +66,15 @@ const START_CHARS = 2000
 /** Finds the webhooks of ValidatingPolicies that may skip the owned objects which pass them. */
 export async function planPassing(
   policies: readonly Prepared[],
-  { replacements, minor = OLDEST_MINOR }: WebhookOptions,
+  options: WebhookOptions,
 ): Promise<PassingPlan> {
+  const { replacements, minor = OLDEST_MINOR } = options
   const plan = { passing: [] as PassingList[], causes: new Map<PolicySource, Cause>() }
   if (replacements === undefined) return plan
+  const added = findAddedDigests(
+    policies.map(({ source }) => source),
+    options,
+  )
   const validating = policies.filter(({ source }) => !checksImages(source) && !mutates(source))
   for (const { identity, sources, selectors } of await groupIntoEntries(validating)) {
     if (identity.failure !== 'fail') continue
@@ -79,7 +85,9 @@ export async function planPassing(
       const hash = await hashList(hashed, replacements.settings, assumptions)
       const fits = (copies: readonly CopiedPolicy[], limits: Limits) =>
         fitsLimits(copies, limits, CEL_MAX_EXPRESSION_CHARS - START_CHARS - hash.length)
-      const copied = group.map((each) => toMember(each, minor, (copy) => fits([copy], ALONE)))
+      const copied = group.map((each) =>
+        toMember(each, minor, added, (copy) => fits([copy], ALONE)),
+      )
       for (const { source, cause, copy } of copied) {
         if (cause) plan.causes.set(source, cause)
         else if (copy.readsDeletedPod) plan.causes.set(source, READS_DELETED_OBJECT)
@@ -124,6 +132,7 @@ function toCandidate(
 function toMember(
   candidate: Candidate,
   minor: number,
+  added: AddedDigests | undefined,
   fits: (copy: CopiedPolicy) => boolean,
 ): Member {
   const { forms, copies } = candidate
@@ -131,7 +140,7 @@ function toMember(
   if (copies === undefined) return left
   const copyFitting = (some: typeof copies) =>
     attempt(() => {
-      const copy = copyPolicy(some, minor)
+      const copy = copyPolicy(some, minor, added)
       if (!fits(copy)) throw isTooLarge()
       return copy
     })

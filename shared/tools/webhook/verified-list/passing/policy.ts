@@ -1,11 +1,14 @@
 import { type CompiledPolicy, policyKey } from '../../../../policy/types.ts'
+import type { AddedDigests } from '../../pinning-policies.ts'
+import { PODS } from '../../workloads.ts'
 import { compileFor } from './compile.ts'
 import { type CopiedException, copyExceptions, formatMatches } from './exceptions.ts'
 import { type CopiedForm, mergeForms } from './forms.ts'
 import type { Costly } from './items.ts'
 import { listReads } from './reads.ts'
 import { listActions, matchActions } from './requests.ts'
-import { and, FALSE, not, or } from './text.ts'
+import { compareExceptionSpellings, comparePolicySpellings } from './spellings.ts'
+import { and, FALSE, not, or, TRUE } from './text.ts'
 import { listExcuses } from './updates.ts'
 
 /** A policy translated into CEL terms for a match condition. */
@@ -34,23 +37,45 @@ export interface Verdict {
 }
 
 /** Joins the forms of one policy, for an API server of this version. Throws `NotCopied`. */
-export function copyPolicy(forms: readonly CopiedForm[], minor: number): CopiedPolicy {
+export function copyPolicy(
+  forms: readonly CopiedForm[],
+  minor: number,
+  added: AddedDigests | undefined,
+): CopiedPolicy {
+  const forPods = forms.find(({ evaluated }) => evaluated.some(({ workload }) => workload === PODS))
+  const ofPolicy = added && forPods ? comparePolicySpellings(forPods.form, added) : TRUE
+  const ofExceptions = added && forPods ? compareExceptionSpellings(forPods.form, added) : TRUE
+  const comparisons = [ofPolicy, ofExceptions]
+    .filter((each) => each !== TRUE)
+    .map((each) => compileFor(minor, each))
   const validations = forms.map(({ passes }) => compileFor(minor, passes))
   const verdicts = mergeVerdicts(forms, forms.map(toVerdict))
   const { matches } = formatMatches(verdicts.map(({ exceptions }) => exceptions))
   const exceptions = matches === undefined ? [] : [compileFor(minor, `size(${matches}) > 0`)]
   return {
     key: getKey(forms.map(({ form }) => form)),
-    demands: forms.flatMap(({ form, updates }) =>
-      updates.map((each) => ({
-        matches: matchActions(form, each.actions),
-        terms: listExcuses(each),
-        hasVerdict: each.isExact,
-      })),
-    ),
-    verdicts,
-    steps: [validations, exceptions],
-    reads: [...validations, ...exceptions].flatMap(listReads),
+    demands: [
+      ...forms.flatMap(({ form, updates }) =>
+        updates.map((each) => ({
+          matches: matchActions(form, each.actions),
+          terms: listExcuses(each),
+          hasVerdict: each.isExact,
+        })),
+      ),
+      ...(forPods && ofExceptions !== TRUE
+        ? [
+            {
+              matches: matchActions(forPods.form, forPods.evaluated),
+              terms: [ofExceptions],
+              hasVerdict: false,
+            },
+          ]
+        : []),
+    ],
+    // An exempt Pod comes back whatever the policy would make of its names.
+    verdicts: verdicts.map((each) => ({ ...each, passes: and(ofPolicy, each.passes) })),
+    steps: [validations, exceptions, ...comparisons.map((each) => [each])],
+    reads: [...validations, ...exceptions, ...comparisons].flatMap(listReads),
     readsDeletedPod: forms.some(({ readsDeletedPod }) => readsDeletedPod),
   }
 }

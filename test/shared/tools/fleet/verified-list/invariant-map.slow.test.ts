@@ -60,7 +60,10 @@ function describeEnd({ verdict, object }: ChainResult, mayStay?: string) {
 /** Checks that each twin for marked Pods has only policies with `verifyDigest`. */
 function checkTwins(webhooks: readonly JsonObject[], documents: readonly object[], about: string) {
   const lenient = (documents as JsonObject[])
-    .filter((each) => objectAt(each, 'spec', 'validationConfigurations').verifyDigest === false)
+    .filter((each) => {
+      const { mutateDigest, verifyDigest } = objectAt(each, 'spec', 'validationConfigurations')
+      return verifyDigest === false && mutateDigest !== false
+    })
     .map((each) => stringAt(each, 'metadata', 'name'))
   for (const webhook of webhooks.flatMap((each) => objectsAt(each, 'webhooks'))) {
     if (!JSON.stringify(webhook).includes(MARK_ANNOTATION)) continue

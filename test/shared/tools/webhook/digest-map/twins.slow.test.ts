@@ -13,6 +13,17 @@ import { type Settings, withCondition } from '../verified-list/setup.ts'
 import { findCalled, generate, getPolicies, isTwin, policy } from './twins-fixtures.ts'
 
 const LENIENT = { validationConfigurations: { verifyDigest: false } }
+
+/** It needs the digests of the tags that p exempts, so p gets a twin for them. */
+const WANTING = covering(
+  ['p.test/*'],
+  {
+    validationConfigurations: { mutateDigest: false },
+    webhookConfiguration: { timeoutSeconds: 5 },
+  },
+  'wanting',
+)
+
 describe('a marked Pod', () => {
   const when = withCondition("request.namespace == 'default'")
   const overlapping = covering(['p.test/*'], LENIENT, 'q')
@@ -38,7 +49,12 @@ describe('a marked Pod', () => {
 test('the twins of the map take no time that exempt tags need', FULL_ONLY, async () => {
   const timed = { webhookConfiguration: { timeoutSeconds: 10 } }
   const others = [...'abcde'].map((name) => policy(name, timed))
-  const { subject, wanted } = await generate([policy('p'), exempting(['p.test/*']), ...others])
+  const { subject, wanted } = await generate([
+    policy('p'),
+    exempting(['p.test/*']),
+    WANTING,
+    ...others,
+  ])
   expect(wanted.flatMap(getWebhooks).filter(isTwin).map(getPolicies)).toEqual(['p'])
   expect((await findVerifiedLists(subject)).obstacles).toEqual([])
 })
@@ -73,7 +89,7 @@ describe('beside the twins', () => {
   }
 
   const NO_MAP = { replacements: {} }
-  const EXEMPT = exempting(['p.test/legacy:*'])
+  const EXEMPT = [exempting(['p.test/legacy:*']), WANTING]
   const lasting = (timeoutSeconds: number) => ({ webhookConfiguration: { timeoutSeconds } })
 
   // The seconds are those of p's twin, and of t in mutate and in validate.
@@ -86,19 +102,19 @@ describe('beside the twins', () => {
     ['a trial leaves time for three twins', [apart('q'), apart('r'), trial('t')], [3, 3, 5]],
     ['a ValidatingPolicy on trial is shortened too', [rule({})], [10, undefined, 10]],
     ['one that gets no Pod keeps its timeout', [rule(SERVICES)], [10, undefined, 30]],
-    ['an image policy that denies and fails open is never shortened', [trial('t', { validationActions: ['Deny'] })], [undefined, 30, 30]],
-    ['nor is such a ValidatingPolicy', [rule({ validationActions: ['Deny'] })], [undefined, undefined, 30]],
+    ['an image policy that denies and fails open is shortened only to end in time', [trial('t', { validationActions: ['Deny'] })], [undefined, 10, 10]],
+    ['such a ValidatingPolicy ends in time as it is', [rule({ validationActions: ['Deny'] })], [undefined, undefined, 30]],
     ['a trial is shortened whatever its failurePolicy says', [trial('t', { failurePolicy: 'Fail' })], [6, 5, 10]],
-    ['without the map, a trial leaves time for the twin of exempt tags', [trial('t'), EXEMPT], [6, 5, 10], NO_MAP],
-    ['so does one with the usual timeout', [trial('t', lasting(10)), EXEMPT], [6, 5, 10], NO_MAP],
-    ['so does a ValidatingPolicy on trial', [rule({}), EXEMPT], [10, undefined, 10], NO_MAP],
-    ['so does a trial that would leave the twin only three seconds', [rule(lasting(26)), EXEMPT], [10, undefined, 10], NO_MAP],
-    ['one that leaves the twin enough keeps its timeout', [trial('t', lasting(7)), EXEMPT], [5, 7, 7], NO_MAP],
+    ['without the map, a trial leaves time for the twin of exempt tags', [trial('t'), ...EXEMPT], [6, 5, 10], NO_MAP],
+    ['so does one with the usual timeout', [trial('t', lasting(10)), ...EXEMPT], [6, 5, 10], NO_MAP],
+    ['so does a ValidatingPolicy on trial', [rule({}), ...EXEMPT], [10, undefined, 10], NO_MAP],
+    ['so does a trial that would leave the twin only three seconds', [rule(lasting(26)), ...EXEMPT], [10, undefined, 10], NO_MAP],
+    ['one that leaves the twin enough keeps its timeout', [trial('t', lasting(7)), ...EXEMPT], [5, 7, 7], NO_MAP],
     ['without any twin, a trial leaves a listed Pod the time to come back', [trial('t')], [undefined, 5, 10], NO_MAP],
     ['it does so in audit mode too', [trial('t')], [undefined, 5, 10], { ...NO_MAP, mode: 'audit' }],
     ['one that ends in time keeps its timeout', [trial('t', lasting(10))], [undefined, 10, 10], NO_MAP],
-    ['so does one whose shortening could not help', [trial('t'), trial('u', { validationActions: ['Deny'] })], [undefined, 30, 30], NO_MAP],
-    ['nothing is shortened without the verified list', [trial('t')], [undefined, 30, 30], { replacements: undefined }],
+    ['one beside a slow policy that denies and fails open gets the least', [trial('t'), trial('u', { validationActions: ['Deny'] })], [undefined, 1, 5], NO_MAP],
+    ['a trial is shortened without the verified list too', [trial('t')], [undefined, 5, 10], { replacements: undefined }],
   ], oneIn(7))('%s', async (_, others, seconds, cluster) => {
     const { subject } = await generate([policy('p'), ...others], { cluster: cluster ?? {} })
     const all = (await generateObjects(subject, 'token', undefined)).wanted.flatMap(getWebhooks)
@@ -115,7 +131,12 @@ test(
   async () => {
     const spec = { failurePolicy: 'Ignore', validationActions: ['Audit'] }
     const trial = policy('t', { ...spec, webhookConfiguration: { timeoutSeconds: 30 } })
-    const { wanted } = await generate([policy('p', LENIENT), exempting(['p.test/*']), trial])
+    const { wanted } = await generate([
+      policy('p', LENIENT),
+      exempting(['p.test/*']),
+      WANTING,
+      trial,
+    ])
     expect(wanted.flatMap(getWebhooks).filter(isTwin).map(getPolicies)).toEqual(['p'])
   },
 )
@@ -136,6 +157,6 @@ test('without the key, policies share their webhook as ever, and nothing mention
   const absent = await generate(documents, { cluster: { replacements: {} } })
   const off = await generate(documents, { cluster: { replacements: { tags: false } } })
   expect(off.wanted.flatMap(getWebhooks)).toEqual(absent.wanted.flatMap(getWebhooks))
-  expect(absent.wanted.flatMap(getWebhooks).map(getPolicies)).toEqual(['p+q', 'p+q'])
+  expect(absent.wanted.flatMap(getWebhooks).map(getPolicies)).toEqual(['p+q'])
   expect(JSON.stringify(absent.wanted)).not.toContain(MARK_ANNOTATION)
 })

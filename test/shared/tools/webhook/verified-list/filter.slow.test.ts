@@ -51,7 +51,11 @@ describe('an entry leaves out', () => {
     ['an exempt digest', [ALL, exempting(VENDOR)], `${PROXY}:1${DIGEST}`],
     ['the tag that an exception names', [ALL, exempting([`${PROXY}:1`])], `${PROXY}:1`],
     ['the digest that it names', [ALL, exempting([PROXY + DIGEST])], PROXY + DIGEST],
-    ['any digest of its repository', [ALL, exempting([`${PROXY}@*`])], `${PROXY}:1${DIGEST}`],
+    [
+      'any digest of a repository whose tags are exempt',
+      [ALL, exempting([`${PROXY}:*`, `${PROXY}@*`])],
+      `${PROXY}:1${DIGEST}`,
+    ],
     ['a short name of Docker Hub', [ALL, exempting(['docker.io/library/busybox:*'])], 'busybox:1'],
     ['a long one', [ALL, exempting(['istio/*'])], 'docker.io/istio/proxyv2:1'],
     ['a repository of one letter', [ALL, exempting(['r.io/*'])], 'r.io/a:1'],

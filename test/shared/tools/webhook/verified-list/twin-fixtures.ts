@@ -7,6 +7,7 @@ import { selectHook } from '#shared/tools/apiserver/webhooks/select.ts'
 import { getWebhooks } from '#shared/tools/fleet/inspect/cluster/objects.ts'
 import { generateObjects } from '#shared/tools/fleet/inspect/wanted.ts'
 import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.ts'
+import { printedBlock } from '#test/fakes/block.ts'
 import { covering, exempting, NOW, toSpec } from './filter-setup.ts'
 import { listingBinding, listingRole, ownedPod } from './requests.ts'
 import { subjectOf } from './setup.ts'
@@ -18,6 +19,15 @@ export const POLICY = covering(GLOBS)
 export const VENDOR = exempting(['own.test/vendor/*'])
 
 export const TAG = 'own.test/vendor/proxy:1'
+
+export const BLOCK = printedBlock([`sha256:${'b'.repeat(64)}`], ['blocked.test/web'])
+
+export const defaultDeny = (spec: object = {}, globs = ['*']) => {
+  const validationConfigurations = { required: true, mutateDigest: false, verifyDigest: false }
+  const own = { validations: [{ expression: 'true' }], validationConfigurations }
+  const apart = { webhookConfiguration: { timeoutSeconds: 5 } }
+  return covering(globs, { ...own, ...apart, ...spec }, 'default-deny')
+}
 
 export const isTwin = (webhook: JsonObject) => stringAt(webhook, 'name').startsWith('twin-')
 

@@ -11,37 +11,49 @@ import { POD_RULE } from '../policies.ts'
 import { covering, DIGEST, exempting, toSpec } from './filter-setup.ts'
 import { ownedPod } from './requests.ts'
 import { withCondition } from './setup.ts'
-import { findCalled, GLOBS, generate, isTwin, POLICY, podOf, TAG, VENDOR } from './twin-fixtures.ts'
+import {
+  BLOCK,
+  defaultDeny,
+  findCalled,
+  GLOBS,
+  generate,
+  isTwin,
+  POLICY,
+  podOf,
+  TAG,
+  VENDOR,
+} from './twin-fixtures.ts'
 
 const IGNORE = { failurePolicy: 'Ignore' }
 
 const lasting = (timeoutSeconds: number, spec: object = {}, name = 'slow') =>
   covering(['unused.io/*'], { webhookConfiguration: { timeoutSeconds }, ...spec }, name)
-const NO_TIME = lasting(15, IGNORE)
+const NO_TIME = lasting(10, IGNORE)
+const BLOCKING = [POLICY, VENDOR, BLOCK]
 
 describe('a listed Pod', () => {
   const TWIN = ['twin Ignore']
   const volume = { volumes: [{ name: 'data', image: { reference: TAG } }] }
-  const inNamespace = (name: string) => withCondition(`request.namespace == '${name}'`)
+  const wanting = covering(
+    GLOBS,
+    {
+      validationConfigurations: { mutateDigest: false },
+      webhookConfiguration: { timeoutSeconds: 5 },
+    },
+    'wanting',
+  )
 
   // biome-ignore format: one row per line
   testVariants<[string, object[], JsonObject, string[]]>([
-    ['with an exempt tag goes to the twin alone', [POLICY, VENDOR], podOf(TAG), TWIN],
-    ['does so if the exception names that tag', [POLICY, exempting([TAG])], podOf(TAG), TWIN],
-    ['does so for an init container', [POLICY, VENDOR], ownedPod({ containers: [], initContainers: [{ name: 'a', image: TAG }] }), TWIN],
-    ['does so for an image volume', [POLICY, VENDOR], ownedPod({ containers: [], ...volume }), TWIN],
-    ['does so for an exception that will expire', [POLICY, exempting([TAG], { expiresAt: '2027-01-01T00:00:00Z' })], podOf(TAG), TWIN],
-    ['does so once a wider exception has expired', [POLICY, VENDOR, exempting(undefined, { expiresAt: '2026-01-01T00:00:00Z' }, 'old')], podOf(TAG), TWIN],
-    ['with an exempt digest makes no call', [POLICY, VENDOR], podOf(TAG + DIGEST), []],
-    ['with an uncovered tag makes none', [POLICY, exempting(['*'])], podOf('other.test/proxy:1'), []],
-    ['makes none where an exception skips the policy', [POLICY, VENDOR, exempting(undefined, inNamespace('default'), 'all')], podOf(TAG), []],
-    ['makes none if the policy does not pin', [covering(GLOBS, { validationConfigurations: { mutateDigest: false } }), VENDOR], podOf(TAG), []],
-    ["makes none outside the policy's match condition", [covering(GLOBS, inNamespace('other')), VENDOR], podOf(TAG), []],
-    ['goes to the webhook itself if that fails open', [covering(GLOBS, IGNORE), VENDOR], podOf(TAG), ['mutate Ignore']],
-    ['skips that webhook with an exempt digest', [covering(GLOBS, IGNORE), VENDOR], podOf(TAG + DIGEST), []],
-    ['skips it with an uncovered tag', [covering(GLOBS, IGNORE), VENDOR], podOf('other.test/proxy:1'), []],
-    ['goes to the webhook itself if no twin fits', [POLICY, VENDOR, NO_TIME], podOf(TAG), ['mutate Fail']],
-    ['skips it then with an exempt digest', [POLICY, VENDOR, NO_TIME], podOf(TAG + DIGEST), []],
+    ['with an exempt tag makes no call', [POLICY, VENDOR], podOf(TAG), []],
+    ['makes none if its webhook fails open', [covering(GLOBS, IGNORE), VENDOR], podOf(TAG), []],
+    ['makes none beside a block if nothing is exempt', [POLICY, BLOCK], podOf('other.test/proxy:1'), []],
+    ["goes to a block's twin alone for an init container", BLOCKING, ownedPod({ containers: [], initContainers: [{ name: 'a', image: TAG }] }), TWIN],
+    ['does so for an image volume', BLOCKING, ownedPod({ containers: [], ...volume }), TWIN],
+    ['does so if only the functions can apply the exception', [POLICY, exempting([TAG], withCondition("request.name == 'a'")), BLOCK], podOf(TAG), ['validate Fail', 'mutate Fail', ...TWIN]],
+    ['goes to the twin if a policy that does not pin needs the digest', [POLICY, VENDOR, wanting], podOf(TAG), ['validate Fail', ...TWIN]],
+    ["goes to the block's own webhook if no twin fits", [...BLOCKING, NO_TIME], podOf(TAG), ['mutate Fail']],
+    ['skips it then with an exempt digest', [...BLOCKING, NO_TIME], podOf(TAG + DIGEST), []],
   ], firstOfEach((row) => String(row.at(-1))))('%s', async (_, documents, pod, expected) => {
     expect(await findCalled(documents, pod)).toEqual(expected)
   })
@@ -50,12 +62,6 @@ describe('a listed Pod', () => {
 describe('under an exception that skips its signer, a listed tag', () => {
   const inNamespace = (name: string) => withCondition(`request.namespace == '${name}'`)
   const SKIP = exempting(undefined, inNamespace('default'))
-  const defaultDeny = (spec: object = {}, globs = ['*']) => {
-    const validationConfigurations = { required: true, mutateDigest: false, verifyDigest: false }
-    const own = { validations: [{ expression: 'true' }], validationConfigurations }
-    const apart = { webhookConfiguration: { timeoutSeconds: 5 } }
-    return covering(globs, { ...own, ...apart, ...spec }, 'default-deny')
-  }
   const policyRefs = [{ kind: 'ImageValidatingPolicy', name: 'default-deny' }]
   const sparing = (spec: object = {}, images?: string[]) =>
     exempting(images, { policyRefs, ...spec }, 'spare')
@@ -83,9 +89,10 @@ describe('under an exception that skips its signer, a listed tag', () => {
 })
 
 test.each<[string, JsonObject, boolean]>([
+  ['whose entry has just left the list', podOf(TAG), true],
   ['without an owner', ownedPod(toSpec([TAG]), { ownerReferences: [] }), false],
 ])('the twin gets a Pod %s, or does not, whatever the list says', async (_, pod, expected) => {
-  const called = await findCalled([POLICY, VENDOR], pod, { isListed: false })
+  const called = await findCalled(BLOCKING, pod, { isListed: false })
   expect(called.includes('twin Ignore')).toBe(expected)
 })
 
@@ -112,7 +119,7 @@ describe('the timeouts of the twins', () => {
     ['do not fit beside a slow webhook that fails open', [POLICY, VENDOR, NO_TIME], {}, [], ['p exempt-tags']],
     ['fit once the timeouts are lowered, as advised', [POLICY, VENDOR, lasting(5, IGNORE)], {}, [8], []],
   ], oneIn(4))('%s', async (_, documents, cluster, seconds, blocking) => {
-    const { subject, twins } = await generate(documents, cluster)
+    const { subject, twins } = await generate([...documents, defaultDeny()], cluster)
     const { obstacles } = await findVerifiedLists(subject)
     expect(twins.map(({ timeoutSeconds }) => timeoutSeconds)).toEqual(seconds)
     expect(obstacles.map(({ policy, reason }) => `${policy.name} ${reason}`)).toEqual(blocking)
@@ -128,17 +135,17 @@ describe('a twin', () => {
 
   testVariants<[string, Parameters<typeof generate>]>([
     ['without an exception', [[POLICY]]],
-    ['for an exception that skips the policy', [[POLICY, exempting()]]],
-    ['for one that names a digest', [[POLICY, exempting([TAG + DIGEST])]]],
-    ['in audit mode', [[POLICY, VENDOR], { mode: 'audit' }]],
-    ['without the verified list', [[POLICY, VENDOR], { replacements: undefined }]],
-    ['while a later webhook keeps the list from being used', [[POLICY, VENDOR], {}, [later]]],
+    ['for an exception alone', [[POLICY, VENDOR]]],
+    ['for one that names a digest', [[POLICY, exempting([TAG + DIGEST]), defaultDeny()]]],
+    ['in audit mode', [BLOCKING, { mode: 'audit' }]],
+    ['without the verified list', [BLOCKING, { replacements: undefined }]],
+    ['while a later webhook keeps the list from being used', [BLOCKING, {}, [later]]],
   ])('is not made %s', async (_, inputs) => {
     expect((await generate(...inputs)).twins).toEqual([])
   })
 
   test('comes last, and calls the same URL as its webhook', async () => {
-    const { wanted, twins } = await generate([POLICY, VENDOR])
+    const { wanted, twins } = await generate([POLICY, VENDOR, defaultDeny()])
     const [webhook, ...others] = getWebhooks(wanted[0])
     expect(others).toEqual(twins)
     expect(twins).toMatchObject([
@@ -147,12 +154,12 @@ describe('a twin', () => {
   })
 
   test('gets no companion policy', async () => {
-    const { wanted } = await generate([POLICY, VENDOR], { webhooks: { companion: true } })
+    const { wanted } = await generate(BLOCKING, { webhooks: { companion: true } })
     expect(wanted.map(getName).filter((name) => name.includes('twin'))).toEqual([])
   })
 
   test('need not answer a dry run, and its removal weakens no policy', async () => {
-    const { subject, wanted } = await generate([POLICY, VENDOR])
+    const { subject, wanted } = await generate(BLOCKING)
     const without = wanted.map((each) => ({
       ...each,
       webhooks: getWebhooks(each).filter((webhook) => !isTwin(webhook)),

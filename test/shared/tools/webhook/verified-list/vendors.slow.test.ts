@@ -80,7 +80,7 @@ describe('a sync names the budget and what is lost', () => {
     ['not for an exception that fits', [DEFAULT_DENY, ...VENDORS, exempting([`${TOOLS}:*`], inShop)], []],
     ['for a wide exception whose images a refresh lists', [DEFAULT_DENY, ...VENDORS, exempting(undefined, inShop)], [NARROWED]],
     ["for a wide exception that a vendor's policy has too", [DEFAULT_DENY, ...VENDORS, ofBoth(['*'])], [LOST]],
-    ['for a wide exception of a policy that verifies every image', [covering(['*']), ...plain, exempting(['*'])], [LOST]],
+    ['for a wide exception of a default-deny policy that pins', [covering(['*']), ...plain, exempting(['*'])], [NARROWED]],
     ['for the images that no policy covers', [covering([`${TOOLS}:*`]), ...plain, exempting([`${TOOLS}:1`])], [UNCOVERED]],
   ])('%s', async (_, documents, expected) => {
     const { warnings } = await generateObjects(await subjectOf(documents), 'token', undefined)
