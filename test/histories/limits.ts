@@ -6,6 +6,7 @@ import { CACHE } from './names.ts'
 import {
   type Broken,
   covers,
+  getSent,
   isAllowed,
   isAllowedByAll,
   isImagePolicy,
@@ -44,13 +45,19 @@ const differInRewrites = (one: Files | undefined, other: Files | undefined) =>
 const isNotRewritten = ({ image, question }: Objection, { admitted }: Attempt) =>
   image.name.startsWith(CACHE) && !admitted![question.images.indexOf(image)]!.startsWith(CACHE)
 
-/** The question in which the digest of a debug container counts as written, and those of a copied seal do not. */
+/** The question in which a debug container's digest counts as written, and no name does that a seal has. */
 function asSealed(question: Question): Question {
+  const added = question.images
+    .filter(({ getsDigest, isSentAsTag, stored }) => getsDigest || (isSentAsTag && stored))
+    .map(({ name, build }) => `${name}@${build}`)
   const images = question.images.map((image) => {
-    const [name = '', stored] = image.name.split('@') as [string, Build | undefined]
-    if (image.place === 'debug' && image.getsDigest) return { ...image, stored: image.build }
-    return question.request.isForged && stored
-      ? { ...image, name, stored, isSentAsTag: true }
+    if (question.request.kind === 'debug')
+      return image.getsDigest ? { ...image, stored: image.build } : image
+    const sent = getSent(image)
+    // Another container has got the same name, or the Pod has another's seal.
+    const isSealed = added.includes(sent) || (question.request.isForged && sent.includes('@'))
+    return isSealed
+      ? { ...image, name: sent.split('@')[0]!, stored: image.build, isSentAsTag: true }
       : image
   })
   return { ...question, images }
