@@ -1,25 +1,9 @@
 // The cases in which a promise of `rules.ts` does not hold. A row that is too wide hides a fault, and a
 // new fault gets no row: it is fixed, or its files are refused.
 import type { Attempt } from './attempt.ts'
-import type { Build, Files } from './history.ts'
+import type { Document, Files } from './history.ts'
 import { CACHE } from './names.ts'
-import {
-  type Broken,
-  covers,
-  getSent,
-  isAllowed,
-  isAllowedByAll,
-  isImagePolicy,
-  isInStep,
-  isLockedOut,
-  listEvidence,
-  listObjections,
-  listPolicies,
-  type Objection,
-  PROMISES,
-  type Question,
-  type Running,
-} from './rules.ts'
+import { type Broken, type Objection, PROMISES, type Question, type Running, covers, getSent, isAllowed, isAllowedByAll, isImagePolicy, isInStep, isLockedOut, listEvidence, listObjections, listPolicies } from './rules.ts'
 
 export interface Limit {
   /** The sentence of `docs/reference/security.md` that tells users of a limit which admits. */
@@ -150,11 +134,19 @@ export const LIMITS: Record<string, Limit> = {
         (isNotRewritten(objection, attempt) || isLeftOut)
       )
     },
-    // One version has rewritten the image or read its attestations, and the other decides.
-    refuses: ({ mutate, validate, message }) =>
-      differInRewrites(mutate, validate) ||
-      (mutate?.config.hasCopies !== validate?.config.hasCopies &&
-        message.includes('failed to get payload')),
+    // The rewrites or the copies of one version meet the policies of another.
+    refuses: (attempt, { files }) => {
+      const { mutate, validate, synced, message } = attempt
+      const others = files.documents.filter(({ kind }) => kind !== 'rewrite')
+      const failsWith = (rewrites: readonly Document[]) =>
+        !isAllowed({ ...files, documents: [...others, ...rewrites] }, attempt)
+      return (
+        ([mutate, synced].some((each) => differInRewrites(each, validate)) &&
+          [[], listRewrites(mutate)].some(failsWith)) ||
+        (mutate?.config.hasCopies !== validate?.config.hasCopies &&
+          message.includes('failed to get payload'))
+      )
+    },
     differs: ({ promise, attempt }) => {
       const { admitted, code, synced, outage, refreshes } = attempt
       // A further policy can make the dry run of a refresh reach a function that has the new files.
