@@ -1,7 +1,8 @@
+import { selectAdded } from '#shared/tools/fleet/audit/added-digests.ts'
 import type { CheckResult } from '#shared/admission/dry-run/checks.ts'
 import { type Changes, findCluster, listPolicies } from '#shared/deployment/changes.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
-import { isPinned, withoutDigest } from '#shared/image/pin.ts'
+import { withoutDigest } from '#shared/image/pin.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { STAND_IN_DIGEST, withoutStandIns } from '#shared/policy/digest-reads.ts'
 import { policyId } from '#shared/policy/types.ts'
@@ -118,8 +119,6 @@ function listPinnedForms({ object, inForce }: NewPod, { policy }: Denial): reado
 
 /** A digest on a tag that the Pod's creator sends is one that the serving version would have added. */
 function withForm(pod: NewPod, object: JsonObject): NewPod {
-  const { addedDigests = [] } = pod
-  const tags = [...listImages(pod.object), ...addedDigests.map(withoutDigest)]
-  const isAdded = (image: string) => isPinned(image) && tags.includes(withoutDigest(image))
-  return { ...pod, object, addedDigests: listImages(object).filter(isAdded) }
+  const added = selectAdded(listImages(object), listImages(pod.object), pod.addedDigests ?? [])
+  return { ...pod, object, addedDigests: added }
 }

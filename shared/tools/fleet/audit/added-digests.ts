@@ -45,6 +45,23 @@ export function listMaybeAdded(stored: JsonObject): string[] {
   return [...recorded, ...unknown]
 }
 
+/**
+ * Selects the images that are a Pod's tags with a digest, and so have that from admission.
+ * `added` are those of the `stored` images to which admission has added their digests.
+ */
+export function selectAdded(
+  images: readonly string[],
+  stored: readonly string[],
+  added: readonly string[],
+): string[] {
+  const sent = stored.map((image) => (added.includes(image) ? withoutDigest(image) : image))
+  const tags = [...sent, ...added.map(withoutDigest)]
+  // Another container may have the same tag with a digest that its creator wrote.
+  return images.filter(
+    (image) => isPinned(image) && tags.includes(withoutDigest(image)) && !sent.includes(image),
+  )
+}
+
 /** An image without a tag nearly always has its digest from its creator, as in an operator's bundle. */
 export function hasTagAndDigest(image: string): boolean {
   return isPinned(image) && /:[^/]*@/.test(image)

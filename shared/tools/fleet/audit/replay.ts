@@ -1,10 +1,11 @@
 import type { AdmissionRequest } from '../../../admission/types.ts'
 import type { AppliedPolicy, Engine, EngineCall } from '../../../engine/types.ts'
 import { AdmissionError } from '../../../errors.ts'
-import { pinnedDigest, withoutDigest } from '../../../image/pin.ts'
+import { pinnedDigest } from '../../../image/pin.ts'
 import { objectAt, objectsAt } from '../../../json/fields.ts'
 import { policyKey } from '../../../policy/types.ts'
 import { listPinnedTexts } from '../../../seal/added-digests.ts'
+import { selectAdded } from './added-digests.ts'
 import {
   type Container,
   getRunningReference,
@@ -145,9 +146,10 @@ export function toReplayedRequest(
   added: readonly string[] = [],
 ): AdmissionRequest {
   const request = toCreateRequest(pod, images)
-  const tags = [...pod.containers.map(({ image }) => image), ...added.map(withoutDigest)]
-  const addedDigests = listPinnedTexts(request.object).filter((image) =>
-    tags.includes(withoutDigest(image)),
+  const addedDigests = selectAdded(
+    listPinnedTexts(request.object),
+    pod.containers.map(({ image }) => image),
+    added,
   )
   return { ...request, addedDigests }
 }
