@@ -45,6 +45,8 @@ export interface Request {
   /** The workload's annotation `countersign.dev/pin`. */
   pin?: Workload['pin'] | undefined
   isUpdate?: boolean
+  /** The update changes only the label `strict`. */
+  isRelabelled?: true
   /** It has the annotations of another Pod. */
   isForged?: true
   /** It comes from an API server that has ImagePolicyWebhook, and no webhooks. */

@@ -214,6 +214,8 @@ export type WorkloadStep =
   /** It creates the workload, or updates the one with that name. */
   | ({ do: 'apply' } & Workload)
   | { do: 'restart' | 'replace Pod' | 'scale'; name: string }
+  /** It gives the running Pod the label `strict`, or takes that away. */
+  | { do: 'relabel'; name: string }
   | { do: 'debug' | 'set image'; name: string; image: string }
   /** Somebody creates a Pod with the owner and the annotations of this workload's Pod, and by default its containers. A bare one has no owner. */
   | {
@@ -224,6 +226,8 @@ export type WorkloadStep =
       inLab?: true
       isStrict?: true
       isBare?: true
+      /** It says that it mirrors a static Pod, or its seal is edited to name its own first image. */
+      claims?: 'a node' | 'a seal'
     }
 
 export type Step =

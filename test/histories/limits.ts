@@ -3,7 +3,23 @@
 import type { Attempt } from './attempt.ts'
 import type { Document, Files } from './history.ts'
 import { CACHE } from './names.ts'
-import { type Broken, type Objection, PROMISES, type Question, type Running, covers, getSent, isAllowed, isAllowedByAll, isImagePolicy, isInStep, isLockedOut, listEvidence, listObjections, listPolicies } from './rules.ts'
+import {
+  type Broken,
+  covers,
+  getSent,
+  isAllowed,
+  isAllowedByAll,
+  isImagePolicy,
+  isInStep,
+  isLockedOut,
+  listEvidence,
+  listObjections,
+  listPolicies,
+  type Objection,
+  PROMISES,
+  type Question,
+  type Running,
+} from './rules.ts'
 
 export interface Limit {
   /** The sentence of `docs/reference/security.md` that tells users of a limit which admits. */
@@ -79,6 +95,7 @@ export const LIMITS: Record<string, Limit> = {
       const readsNoImage = policy.kind === 'rule' && !policy.every && !policy.needsFunctions
       return (
         attempt.request.isUpdate &&
+        !attempt.request.isRelabelled &&
         (readsNoImage || (image.stored && isNotRewritten(objection, attempt)))
       )
     },

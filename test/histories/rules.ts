@@ -450,6 +450,7 @@ export interface Broken {
 export const PROMISES = {
   forbidden: 'No new image starts that the files forbid',
   workload: 'No workload gets a new image that the files forbid',
+  update: 'No update takes a Pod out of what the files allow',
   allowed: 'What the files allow runs, when all is up and synced',
   pinning: 'A tag gets a digest if the files want that, and otherwise stays as it is written',
   current: 'A new rollout gets the build that its tag points to',
@@ -499,8 +500,15 @@ function checkStart(attempt: Attempt): Broken | undefined {
   const deployed = [mutate, validate].map((files) => objectToStart(files, attempt))
   // The cluster learns of a policy, and of the requests that it wants to see, only with the sync.
   const isKnown = ({ policy, question }: Objection) => {
+    const before = { ...question, files: synced }
     const old = listPolicies(synced).find(({ name }) => name === policy.name)
-    return old && !old.isOnTrial && !old.failsOpen && applies(old, { ...question, files: synced })
+    if (old && !old.isOnTrial && !old.failsOpen && applies(old, before)) return true
+    // Every policy sees a request about which an old one has to be asked.
+    const isAsked = (image: Running) =>
+      listDeciding(image, before).some((each) => each.kind === 'image policy' && !each.failsOpen)
+    const isUndecided = policy.inShop === 'by label' && !question.files.config.hasApiLogin
+    const mayBeListed = synced.config.list && request.owner
+    return !isUndecided && !mayBeListed && listStarting(before).some(isAsked)
   }
   const unsynced = deployed.map((each) => [
     ...objectToStart(synced, attempt),
@@ -532,6 +540,33 @@ function checkWorkload(attempt: Attempt): Broken | undefined {
   )
   if (objections.some((each) => each.length === 0)) return undefined
   return { promise: PROMISES.workload, attempt, objections }
+}
+
+/** An update without a new image is refused only for what it changes, or by a ValidatingPolicy. */
+function checkRelabelling(attempt: Attempt): Broken | undefined {
+  const { admitted, request, validate } = attempt
+  if (!validate || !isSettled(attempt)) return undefined
+  const files = {
+    ...validate,
+    documents: validate.documents.filter(({ kind }) => kind !== 'rewrite'),
+  }
+  const question = ask(files, attempt)
+  const had = listObjections({ ...question, request: { ...request, isStrict: !request.isStrict } })
+  const has = listObjections(question)
+  const brought = has.filter(({ policy }) => !had.some((each) => each.policy === policy))
+  if (!admitted) {
+    const isGood = brought.length === 0 && has.every(({ policy }) => isImagePolicy(policy))
+    return isGood && question.images.every(({ build }) => build)
+      ? { promise: PROMISES.allowed, attempt }
+      : undefined
+  }
+  // The match condition of `init` leaves out such an update, and only a new image needs a digest.
+  const objections = brought.filter(
+    ({ policy, why }) => why === 'fails' && (policy.kind === 'rule' || files.config.isPlain),
+  )
+  return objections.length > 0
+    ? { promise: PROMISES.update, attempt, objections: [objections] }
+    : undefined
 }
 
 /** Holds the digests of an admitted Pod against those that the files want. */
@@ -625,17 +660,16 @@ function checkReview(attempt: Attempt): Broken | undefined {
   return isGood && !outage ? { promise: PROMISES.allowed, attempt } : undefined
 }
 
-export function checkPlay(attempts: readonly Attempt[]): Broken[] {
-  return attempts.flatMap(
-    (attempt) =>
-      (attempt.request.isReview
-        ? checkReview(attempt)
-        : (checkStart(attempt) ??
-          checkWorkload(attempt) ??
-          checkDigests(attempt) ??
-          checkRefusal(attempt))) ?? [],
+function check(attempt: Attempt): Broken | undefined {
+  if (attempt.request.isReview) return checkReview(attempt)
+  if (attempt.request.isRelabelled) return checkRelabelling(attempt)
+  return (
+    checkStart(attempt) ?? checkWorkload(attempt) ?? checkDigests(attempt) ?? checkRefusal(attempt)
   )
 }
+
+export const checkPlay = (attempts: readonly Attempt[]) =>
+  attempts.flatMap((each) => check(each) ?? [])
 
 const countPinned = (attempt: Attempt) =>
   attempt.mutate ? ask(attempt.mutate, attempt).images.filter((each) => each.isPinned).length : 0

@@ -150,6 +150,20 @@ const THEMES: Theme[] = [
     always: ['a trial'],
     often: ['onMissing', 'default deny', 'pinned workloads', 'many vendors', 'a second signer'],
   },
+  // What the webhooks select, so that an edit leaves them stale.
+  {
+    always: ['a namespace selector'],
+    often: [
+      'a second signer',
+      'a scan or a test',
+      'a ValidatingPolicy',
+      'a namespaced policy',
+      'a label',
+      'a label',
+      'no match conditions',
+      'many vendors',
+    ],
+  },
   // These apply to few requests, and would otherwise hardly ever meet.
   {
     always: [],

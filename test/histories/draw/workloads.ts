@@ -75,6 +75,8 @@ export class DrawnWorkloads {
       { do: 'forge', ...same, ...(inLab && { inLab }) },
       { do: 'forge', ...same, ...(inLab && { inLab }), isBare: true },
       { do: 'forge', ...same, ...(!inLab && { inLab: true }) },
+      { do: 'forge', ...same, ...(inLab && { inLab }), claims: 'a seal' },
+      { do: 'relabel', name },
       { do: 'debug', name, image: containers[0]!.trim() || this.#images.drawName() },
     ]
   }
@@ -99,6 +101,9 @@ export class DrawnWorkloads {
       'debug',
       'debug',
       'set image',
+      'set image',
+      'relabel',
+      'relabel',
       'forge',
       'forge',
     ] as const)
@@ -122,6 +127,7 @@ export class DrawnWorkloads {
         do: what,
         name,
         ...random.pick([{ image }, { also: image }, {}]),
+        ...maybe(random, 0.4, { claims: random.pick(['a node', 'a seal'] as const) }),
         ...maybe(random, 0.2, { inLab: true }),
         ...maybe(random, 0.6, { isStrict: true }),
       }

@@ -45,6 +45,7 @@ const LASTS_THROUGH = {
     'recover',
     'debug',
     'forge',
+    'relabel',
     'set image',
   ],
   others: ['edit', 'sync', 'refresh', 'audit', 'what-if', 'deploy', 'publish'],

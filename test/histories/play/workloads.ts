@@ -4,6 +4,7 @@ import type { Attempt, Image, Registry, Request } from '../attempt.ts'
 import type { Build, Step, Workload, WorkloadStep } from '../history.ts'
 import { CACHE, ORIGIN, parseName, resolveTag } from '../names.ts'
 import type { ApiServer, Reply } from './api-server.ts'
+import { type Forgery, writeForgedPod } from './forged.ts'
 import { getDigest, withBuilds, withDigests } from './images.ts'
 import {
   getCollection,
@@ -60,6 +61,7 @@ export class Workloads {
     if (step.do === 'debug') return this.#debug(running, step.image)
     if (step.do === 'set image') return this.#setImage(running, step.image)
     if (step.do === 'scale') return this.#scale(running)
+    if (step.do === 'relabel') return this.#relabel(running)
     if (step.do === 'forge') return this.#forge(running, step)
     if (step.do === 'replace Pod' || !['Deployment', 'CronJob'].includes(running.written.kind))
       return this.#createPod(running, 'a new Pod', false)
@@ -271,10 +273,28 @@ export class Workloads {
     )
   }
 
-  async #forge(
-    { written, pod }: Running,
-    { image, also, inLab, isStrict, isBare }: Extract<WorkloadStep, { do: 'forge' }>,
-  ): Promise<void> {
+  /** Changes only the label `strict` of the running Pod, as a dry run. */
+  async #relabel({ pod }: Running): Promise<void> {
+    if (pod === undefined) return
+    const { written, stored } = pod
+    const { strict, ...others } = objectAt(stored, 'metadata', 'labels')
+    const object = withMetadata(stored, {
+      labels: { ...others, ...(!strict && { strict: 'yes' }) },
+    })
+    const reply = await this.#ports.api.send('PUT', `${getPath(object)}?dryRun=All`, object)
+    const images = pod.images.map((image) => ({ ...image, isRunning: true }))
+    const owner = written.kind === 'Pod' ? undefined : written.kind
+    const update = { isUpdate: true, isRelabelled: true, isStrict: !strict } as const
+    this.#record(
+      written,
+      'the new label',
+      { ...describePod(written), ...update, kind: 'Pod', owner, images },
+      reply,
+    )
+  }
+
+  async #forge({ written, pod }: Running, step: Forgery): Promise<void> {
+    const { image, also, inLab, isStrict, isBare } = step
     if (pod === undefined) return
     const forged: Workload = {
       name: written.name,
@@ -290,24 +310,7 @@ export class Workloads {
       ...(inLab && { inLab }),
       ...(isStrict && { isStrict }),
     }
-    const {
-      annotations,
-      ownerReferences,
-      generateName = 'forged-',
-    } = objectAt(pod.stored, 'metadata')
-    const manifest = writeManifest(forged)
-    const hash = stringAt(pod.stored, 'metadata', 'labels', 'pod-template-hash')
-    const labels = {
-      ...objectAt(manifest, 'metadata', 'labels'),
-      ...(hash && { 'pod-template-hash': hash }),
-    }
-    const object = withMetadata(manifest, {
-      name: undefined,
-      generateName,
-      labels,
-      annotations,
-      ownerReferences: isBare ? undefined : ownerReferences,
-    })
+    const object = writeForgedPod(forged, pod.stored, step, this.#ports.getRegistry())
     const reply = await this.#ports.api.send('POST', `${getCollection(object)}?dryRun=All`, object)
     const owner = written.kind === 'Pod' || isBare ? undefined : written.kind
     this.#record(
@@ -315,7 +318,7 @@ export class Workloads {
       'a forged Pod',
       {
         ...describe(forged),
-        name: String(generateName).replace(/-.*/, '-'),
+        name: stringAt(object, 'metadata', 'generateName').replace(/-.*/, '-'),
         kind: 'Pod',
         owner,
         isForged: true,
