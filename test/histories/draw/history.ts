@@ -1,5 +1,6 @@
 import { Random } from '#test/generator/random.ts'
-import type { Config, Document, History, Outage, Step } from '../history.ts'
+import type { Config, Document, Files, History, Outage, Step } from '../history.ts'
+import { isImagePolicy, listPolicies } from '../rules.ts'
 import { drawEnding } from './endings.ts'
 import { DrawnImages } from './images.ts'
 import { maybe } from './policies.ts'
@@ -47,7 +48,7 @@ export function drawHistory(seed: number): History {
   const added = change && 'add' in change && random.chance(0.5) && change.add
   const further = added ? [{ config: {}, documents: [added] }] : []
   const images = new DrawnImages(random, project.focus, [...project.versions, ...further])
-  const workloads = new DrawnWorkloads(random, images)
+  const workloads = new DrawnWorkloads(random, images, !project.versions.some(selectsByContainers))
   const steps: Step[] = [
     ...images.drawFirstPushes(),
     ...Array.from({ length: 3 + random.below(2) }, () => workloads.drawNew()),
@@ -91,6 +92,13 @@ export function drawHistory(seed: number): History {
   return { files, steps, ...(change && { change }) }
 }
 
+/**
+ * The API server calls mutate again only if it has called it before. So nothing pins a Pod whose
+ * policy begins to apply with a sidecar that is injected late, and the product does not get round that.
+ */
+const selectsByContainers = (files: Files) =>
+  listPolicies(files).some((each) => isImagePolicy(each) && each.ifAny)
+
 /** This has random numbers of its own, so that it changes nothing else of what a seed draws. */
 function drawListings(documents: readonly Document[], random: Random): void {
   for (const each of documents) {
@@ -117,7 +125,10 @@ function drawEvent(
 ): [now: Step[], later: Step[]] {
   if (event === 'release') {
     const [now, later] = drawRelease(edits.shift()!, config, random)
-    return [later.length > 0 ? [...now, workloads.drawStep()] : now, later]
+    // The seal of a Pod that has just started outlives the policies that it was made for.
+    const [start = [], copy = []] = random.chance(0.4) ? workloads.drawReplay() : []
+    const during = later.length > 0 ? [workloads.drawStep()] : []
+    return [[start, now, copy, during].flat(), later]
   }
   if (event === 'push' && random.chance(0.3))
     return [images.drawBreakAndRepair().flatMap((step) => [step, { do: 'wait', hours: 0 }]), []]

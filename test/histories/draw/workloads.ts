@@ -7,9 +7,11 @@ import { maybe } from './policies.ts'
 export class DrawnWorkloads {
   readonly #random: Random
   readonly #images: DrawnImages
+  readonly #injectsLate: boolean
   readonly #all: Workload[] = []
 
-  constructor(random: Random, images: DrawnImages) {
+  constructor(random: Random, images: DrawnImages, injectsLate: boolean) {
+    this.#injectsLate = injectsLate
     this.#random = random
     this.#images = images
   }
@@ -38,7 +40,10 @@ export class DrawnWorkloads {
           : [name()],
       ...maybe(random, 0.12, { init: name() }),
       ...maybe(random, 0.07, { volume: name() }),
-      ...maybe(random, 0.12, { sidecar: name(), ...maybe(random, 0.5, { isInjectedLate: true }) }),
+      ...maybe(random, 0.12, {
+        sidecar: name(),
+        ...maybe(random, this.#injectsLate ? 0.5 : 0, { isInjectedLate: true }),
+      }),
       ...maybe(random, 0.2, { inLab: true }),
       ...maybe(random, 0.7, { isStrict: true }),
       ...maybe(random, 0.05, { pin: random.pick(['pods', 'workloads'] as const) }),
@@ -65,6 +70,15 @@ export class DrawnWorkloads {
     }
     this.#all.push(workload)
     return { do: 'apply', ...workload }
+  }
+
+  /** A Pod starts, and somebody sends it again. */
+  drawReplay(): [Step, Step] {
+    const { name, inLab, isStrict } = this.#random.pick(this.#all)
+    return [
+      { do: 'replace Pod', name },
+      { do: 'forge', name, ...(inLab && { inLab }), ...(isStrict && { isStrict }) },
+    ]
   }
 
   /** Somebody tries the images of running Pods in places where nothing has verified them. */
