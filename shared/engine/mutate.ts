@@ -200,11 +200,13 @@ async function openEarlierSeal(
   const isForeign = seal.use.status === 'refused'
   const sealed = listSealedAdded(request, seal)
   const present = sealed.length > 0 ? listPinnedTexts(request.object) : []
-  return {
-    added: sealed.filter((image) => present.includes(image)),
-    unsealed: isForeign ? [] : listUnsealedAdded(request, seal),
-    ...dropIfAging(seal, options.now(), options.outcomes.lifetimeMs),
-  }
+  const added = sealed.filter((image) => present.includes(image))
+  const unsealed = isForeign ? [] : listUnsealedAdded(request, seal)
+  const usable = dropIfAging(seal, options.now(), options.outcomes.lifetimeMs)
+  // Nothing can prove again who has added a digest, so a new seal must not say it in place of an old one.
+  return usable.opened
+    ? { added, unsealed, ...usable }
+    : { added: [], unsealed: [...unsealed, ...added], ...usable }
 }
 
 /** Asks for the sealing key beside the registry's calls. An open seal may be reused, and needs none. */

@@ -190,12 +190,12 @@ interface Proven {
  */
 function provenBy(
   findings: readonly Finding[],
-  { callCache, tags, unreported, outcomes }: SealingOptions,
+  { callCache, tags, unreported, outcomes, incoming }: SealingOptions,
   others: Outcomes,
 ): Proven {
   const facts = FactSet.of(others)
   for (const fact of tags) facts.add(fact)
-  let isBorrowed = !isEmpty(others)
+  let isBorrowed = !isEmpty(others) || incoming.added.length > 0
   for (const { prepared, status, images, exempted = NONE } of [...findings, ...unreported]) {
     const { policy } = prepared
     if (status !== 'error') facts.addPolicy(policyKey(policy), policy.hash)
