@@ -54,5 +54,5 @@ export function describePinnedTemplate(images: readonly string[]): string {
 }
 
 function describeUnsealed(images: readonly string[]): string {
-  return `no seal says who has added the digest of ${images.join(', ')}, and the verdict depends on that, because the mutate function or its key service is down: try again, and if this lasts, an operator has to run \`countersign status\``
+  return `no seal says who has added the digest of ${images.join(', ')}, and the verdict depends on that, because the mutate function or its key service is down: try again. If this lasts, remove any annotations of Countersign from the manifest, or else an operator has to run \`countersign status\``
 }
