@@ -191,3 +191,20 @@ export function walk(
 export function isVariables(node: Node, scope?: { has(name: string): boolean }): boolean {
   return node.k === 'ident' && /^\.?variables$/.test(node.name) && !scope?.has(node.name)
 }
+
+/** The text of a string literal. */
+export function getText(node: Node | undefined): string | undefined {
+  return node?.k === 'const' && 'string' in node.value ? node.value.string : undefined
+}
+
+/** The `text` of `text.split(separator)[0]`, also with a limit of two parts. */
+export function getFirstPart(node: Node | undefined, separator: string): Node | undefined {
+  const [split, index] = node?.k === 'call' && node.fn === '_[_]' ? node.args : []
+  if (split?.k !== 'call' || split.fn !== 'split' || !isInt(index, '0')) return undefined
+  const [by, limit] = split.args
+  return getText(by) === separator && (!limit || isInt(limit, '2')) ? split.target : undefined
+}
+
+function isInt(node: Node | undefined, digits: string): boolean {
+  return node?.k === 'const' && 'int' in node.value && node.value.int === digits
+}

@@ -174,14 +174,17 @@ export function listImagesNamed(
   return containers.some(({ image }) => image === name) ? [...images, name] : images
 }
 
+/** A list may have a digest in the short form that Docker shows, so only that many digits are compared. */
+const SHORT_DIGEST = /(?<![0-9a-f])[0-9a-f]{12}/g
+
 /** A policy is evaluated several times for one request, and a list can be long. */
 const digestsByList = new WeakMap<object, ReadonlySet<string>>()
 
 function isListed(image: string, lists: readonly JsonValue[]): boolean {
-  const digest = image.slice(image.lastIndexOf(':') + 1)
+  const [digest = ''] = image.slice(image.lastIndexOf(':')).match(SHORT_DIGEST) ?? []
   return lists.some((list) => {
     if (list === null || typeof list !== 'object') return String(list).includes(digest)
-    const digests = digestsByList.get(list) ?? new Set(stringifyJson(list).match(/[0-9a-f]{64}/g))
+    const digests = digestsByList.get(list) ?? new Set(stringifyJson(list).match(SHORT_DIGEST))
     digestsByList.set(list, digests)
     return digests.has(digest)
   })

@@ -1,5 +1,5 @@
 import type { CallNode, FoldNode, Node } from '../../cel/ast.ts'
-import { getChildren, isVariables } from '../../cel/tree.ts'
+import { getChildren, getText, isVariables } from '../../cel/tree.ts'
 import type { CompiledPolicy } from '../types.ts'
 
 /** A step of a path that stands for any item of a list, or any key of a map. */
@@ -212,8 +212,4 @@ export function descend(origins: readonly Origin[], key: string): Origin[] {
   return origins.map(({ path, lists }) =>
     lists > 0 ? { path, lists: lists - 1 } : { path: [...path, key], lists },
   )
-}
-
-export function getText(node: Node | undefined): string | undefined {
-  return node?.k === 'const' && 'string' in node.value ? node.value.string : undefined
 }

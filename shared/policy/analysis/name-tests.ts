@@ -1,13 +1,12 @@
 import { CONTAINER_LISTS } from '../../admission/workloads.ts'
 import type { CallNode, Node } from '../../cel/ast.ts'
-import { getChildren } from '../../cel/tree.ts'
+import { getChildren, getFirstPart, getText } from '../../cel/tree.ts'
 import type { CheckedExpression } from '../../cel/types.ts'
 import type { CompiledPolicy } from '../types.ts'
 import {
   ANY,
   descend,
   type FieldRead,
-  getText,
   type Origin,
   Reader,
   type Scope,
@@ -115,7 +114,7 @@ class NameReader extends Reader {
     const untagged = getFirstPart(getFirstPart(node, ':'), '@')
     if (untagged || isCall(node, 'registry', 'repository', 'isImage'))
       return this.record(visit(untagged ?? first), 'presence')
-    if (isCall(node, 'image', 'parseImageReference')) return visit(first)
+    if (isCall(node, 'image', 'parseImageReference', 'lowerAscii', 'string')) return visit(first)
     if (isCall(node, 'first', 'last')) return descend(visit(first), ANY)
     if (isCall(node, '_==_', '_!=_') || (node.fn === '@in' && getText(first) === undefined))
       return this.#compare(node, visit)
@@ -182,14 +181,6 @@ function isLiteral({ path }: Origin): boolean {
 /** Also true without any origin, which is the case for null, a number and an empty list. */
 function areLiterals(origins: readonly Origin[], test: (text: string) => boolean): boolean {
   return origins.every((each) => isLiteral(each) && test(each.path[0]?.slice(1) ?? ''))
-}
-
-/** The `text` of `text.split(separator)[0]`. */
-function getFirstPart(node: Node | undefined, separator: string): Node | undefined {
-  const [split, index] = isCall(node, '_[_]') ? node.args : []
-  const isFirst = index?.k === 'const' && 'int' in index.value && index.value.int === '0'
-  if (!isFirst || !isCall(split, 'split') || split.args.length !== 1) return undefined
-  return getText(split.args[0]) === separator ? split.target : undefined
 }
 
 function isCall<Name extends string>(

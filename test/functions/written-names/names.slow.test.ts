@@ -41,6 +41,8 @@ describe('a ValidatingPolicy', () => {
     "!c.image.matches('^[^@]+:1.0$')",
     `request.userInfo.username.contains('@admins') || ${BANS_TAG}`,
     `object.metadata.name.contains('@') || ${BANS_TAG}`,
+    `request.userInfo.groups.exists(g, g.matches('^ops@.*')) || ${BANS_TAG}`,
+    `c.image.contains(':sha256-') || ${BANS_TAG}`,
     `c.image.endsWith('@${unsigned.digest}') || ${BANS_TAG}`,
     "request.object.spec.containers.all(o, !o.image.endsWith(':1.0'))",
   ])('sees the tag in %s', async (test) => {
@@ -50,6 +52,10 @@ describe('a ValidatingPolicy', () => {
   test.each([
     WANTS_DIGEST,
     "c.image.contains('@')",
+    "c.image.contains('sha256')",
+    "c.image.matches('[a-f0-9]{64}$')",
+    "c.image.matches('sha(256|512):')",
+    "['@' + 'sha256:'].exists(mark, c.image.lowerAscii().contains(mark))",
     "c.image.split('@').size() == 2",
     "c.image.matches('@sha256:[a-f0-9]{64}$')",
     'image(c.image).containsDigest()',
@@ -67,6 +73,24 @@ describe('a ValidatingPolicy', () => {
     ]
     const versions = "variables.images.all(i, i.endsWith(':1.0'))"
     expect(await send(['variables.pinned', versions], { variables })).toBe(signed.pinned)
+  })
+
+  test.each(["variables.owner.contains('@')", 'variables.owner.matches(variables.address)'])(
+    'sees the tag beside %s, which tests an email address',
+    async (test) => {
+      const variables = [
+        { name: 'owner', expression: "object.metadata.?annotations.owner.orValue('')" },
+        { name: 'address', expression: "'^[a-z]+@[a-z.]+$'" },
+      ]
+      expect(await send([`${test} || ${BANS_TAG}`], { variables })).toMatch(DENIED)
+    },
+  )
+
+  test('sees our digest if a list has its short form', async () => {
+    const policyRefs = [{ kind: 'ValidatingPolicy', name: 'rule' }]
+    const list = exception([], { policyRefs, allowedValues: [signed.digest.slice(0, 19)] })
+    const listed = rule(['exceptions.allowedValues.exists(start, c.image.contains(start))'])
+    expect(await (await open([shop, listed, list]))(podWith([signed.tagged]))).toBe(signed.pinned)
   })
 
   test('sees a digest that it spells out only on the image that has it', async () => {
@@ -139,6 +163,20 @@ describe('an image policy', () => {
     const origin = `verifyImageSignatures(i.replace('/unsigned', '/signed'), [attestors.release]) > 0`
     const send = await open([shopWith([origin], { validationConfigurations: { required: false } })])
     expect(await send(podWith([unsigned.tagged]))).toMatch(DENIED)
+  })
+
+  test("sees the tag beside a test of the layers' digests", async () => {
+    const hasLayer = "image.GetMetadata(i).manifest.layers.exists(l, l.digest == 'sha256:' + '0')"
+    const send = await open([
+      shopWith([`${by('release')} > 0`, `!i.endsWith(':1.0') || ${hasLayer}`]),
+    ])
+    expect(await send(podWith([signed.tagged]))).toMatch(/^403 .*index 1/)
+  })
+
+  test('sees our digest where it compares the image with what the registry says', async () => {
+    const isResolved = 'i.endsWith(image.GetMetadata(i).digest)'
+    const send = await open([shopWith([`${by('release')} > 0`, isResolved])])
+    expect(await send(podWith([signed.tagged]))).toBe(signed.pinned)
   })
 
   test('matches a glob about tags without the digest', async () => {

@@ -1,10 +1,11 @@
 import { afterAll, expect, test } from 'vitest'
-import { withMetadata } from '#shared/json/fields.ts'
+import { objectAt, withMetadata } from '#shared/json/fields.ts'
+import { SEAL_TTL_MS } from '#shared/limits/seal.ts'
 import { UNSEALED_ANNOTATION } from '#shared/seal/annotation.ts'
 import { printedBlock } from '#test/fakes/block.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
 import { podWith } from '#test/fakes/world.ts'
-import { by, exception } from '../default-deny/setup.ts'
+import { by, exception, start } from '../default-deny/setup.ts'
 import { createShop, ifAny } from '../shop.ts'
 import { BANS_TAG, deployment, PIN_WORKLOADS, rule, WANTS_DIGEST, WANTS_VERSION } from './setup.ts'
 
@@ -18,6 +19,11 @@ test.each<[string, object[], string]>([
   [
     'a ban of its tag, also beside a rule that wants a digest',
     [shop, rule([WANTS_DIGEST, BANS_TAG])],
+    signed.tagged,
+  ],
+  [
+    'a ban of the start of its digest',
+    [shop, rule([`!c.image.contains('${signed.digest.slice(7, 19)}')`])],
     signed.tagged,
   ],
   [
@@ -54,4 +60,13 @@ test('an annotation cannot make a digest that was written by hand pass as a tag'
   const image = unsigned.pinned
   const pod = withMetadata(podWith([image]), { annotations: { [UNSEALED_ANNOTATION]: image } })
   expect(await (await open([shop, exempt]))(pod)).toMatch(/^503 .*no seal says/)
+})
+
+test('sending a Pod again does not renew what its seal says about an added digest', async () => {
+  const { admit } = await start(world, [shop, rule([WANTS_VERSION])])
+  const first = await admit(podWith([signed.tagged]))
+  world.clock.now += SEAL_TTL_MS * 0.75
+  const annotations = objectAt(first.object, 'metadata', 'annotations')
+  const copy = await admit(withMetadata(podWith([signed.pinned]), { annotations }))
+  expect([first.isAdmitted, copy.status?.code]).toEqual([true, 503])
 })

@@ -1,7 +1,6 @@
 import type { CallNode } from '../../../../cel/ast.ts'
-import { getChildren } from '../../../../cel/tree.ts'
+import { getChildren, getText } from '../../../../cel/tree.ts'
 import type { CheckedExpression } from '../../../../cel/types.ts'
-import { getText } from '../../../../policy/analysis/field-reads.ts'
 import { mayTestTagOrDigest } from '../../../../policy/analysis/name-tests.ts'
 import { findDigestUse } from '../../../../policy/digest-use.ts'
 import type { CompiledPolicy } from '../../../../policy/types.ts'
