@@ -13,9 +13,12 @@ export function isRepositoryPrefix(text: string): boolean {
   return isHost(text) || !/[:@][^/]*$/.test(text)
 }
 
-/** True if `name.contains(text)` depends on no tag or digest. Without a slash, a tag could hold the text. */
+/**
+ * True if `name.contains(text)` depends on no tag or digest. Without a slash, a tag could hold the
+ * text, unless that has a character which no name has, as the `$(` of a parameter does.
+ */
 export function isRepositoryPart(text: string): boolean {
-  return text.includes('/') && isRepositoryPrefix(text)
+  return /[^\w.:@/[\]-]/.test(text) || (text.includes('/') && isRepositoryPrefix(text))
 }
 
 /** A match ends with the name's start or a slash, and then only with characters of a repository. */
