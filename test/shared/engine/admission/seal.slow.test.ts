@@ -57,6 +57,7 @@ describe('the seal', () => {
     const again = await engine.mutate(requestFor(once), callFor())
     expect(again.patch.map(({ path }) => path)).toEqual([
       '/metadata/annotations/countersign.dev~1seal',
+      '/metadata/annotations/countersign.dev~1unsealed-digests',
     ])
     world.clock.now += 60_000
     const fresh = await world.engine([policyText(world.keys)])
