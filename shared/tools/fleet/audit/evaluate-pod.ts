@@ -230,7 +230,9 @@ async function evaluatePod(
       retried && (await exemptRebuiltTags(retried, planned.policy, run, { plan, replacement }))
     let own = running ? toFindings(running, pod) : []
     if (running && result?.status === 'pass') own = noteNewPodPasses(own, running, replacement)
-    if (own.length === 0 && result && result.status !== 'pass' && result.status !== 'skip') {
+    // A Pod without a controller is not sent again with the earlier build of its exempt tag.
+    const isSettled = own.length > 0 || (running?.rebuilt && replacement.followedTags.length === 0)
+    if (!isSettled && result && result.status !== 'pass' && result.status !== 'skip') {
       const finding = await explainRestart({ result, images }, running, planned.policy, run)
       own = [noteOperatorAssumption(finding, replacement)]
     }

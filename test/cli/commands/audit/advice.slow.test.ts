@@ -63,20 +63,16 @@ test.each([
   await expectOnly(image.tagged, after)
 })
 
-test.each<[string, string, object[], string[][]]>([
-  ['one exception names both policies', 'shop/one', [], [['shop', 'default-deny']]],
-  ['each policy has its own exception', 'shop/two', [], [['shop'], ['default-deny']]],
-  [
-    'a block list pins what default deny exempts',
-    'tools/db',
-    [blockList('other')],
-    [['default-deny']],
-  ],
-])("an operator's Pod outlives a moved tag if %s", async (_, name, more, exempting) => {
+// An exempt tag is pinned only for a policy that does not exempt it, here a block list.
+test.each<[string, string, string[][]]>([
+  ['one exception names both policies', 'shop/one', [['shop', 'default-deny']]],
+  ['each policy has its own exception', 'shop/two', [['shop'], ['default-deny']]],
+  ['only default deny covers it', 'tools/db', [['default-deny']]],
+])("an operator's Pod outlives a moved tag if %s", async (_, name, exempting) => {
   const image = await world.push(name, [])
   const toDocuments = (extended: readonly string[] = []) => [
     ...POLICIES,
-    ...more,
+    blockList('other'),
     ...exempting.map((policies, at) => {
       const added = extended.includes(`shop/let-in-${at}`) ? [image.pinned] : []
       return exception(policies, { images: [image.tagged, ...added] }, `let-in-${at}`)

@@ -1,5 +1,6 @@
 // No template has the images of an operator or injector, so the audit goes by what a Pod records.
 import { expect, test } from 'vitest'
+import { pushImage } from '#cli/emulators/publish/image.ts'
 import { REWRITTEN_ANNOTATION } from '#shared/admission/rewritten-images.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { printedBlock } from '#test/fakes/block.ts'
@@ -8,7 +9,7 @@ import { runningPod, withRecord } from '#test/fakes/running.ts'
 import { ownedPod } from '#test/fakes/workloads.ts'
 import { validatingDocument } from '#test/shared/policy/documents.ts'
 import { runs } from './setup.ts'
-import { deployed, startForecasts, summarize } from './verified-list-setup.ts'
+import { deployed, exception, startForecasts, summarize } from './verified-list-setup.ts'
 
 const { audit, forecast, policy, signed, unsigned, world } = await startForecasts()
 
@@ -31,6 +32,22 @@ test("an operator's tag counts although the policy that pinned it is gone", asyn
   const find = async (added: string[]) =>
     (await audit(operated(signed.pinned, added), { policies })).found
   expect([await find([signed.pinned]), await find([])]).toEqual([['db cannot-restart', 1], [0]])
+})
+
+test('an earlier build of an exempt tag fails only if its creator has written the digest', async () => {
+  const image = await world.push('rebuilt', [])
+  await pushImage(image.target, { text: 'next', tag: '1.0' })
+  const block = printedBlock([unsigned.digest], [image.reference])
+  const policies = [policy(), exception({ images: [image.tagged] }), block]
+  const getExitCodes = async (added: string[]) => {
+    const bare = withRecord(runningPod('bare', [[image.pinned, image.pinned]]), added)
+    const codes: unknown[] = []
+    for (const objects of [[bare], operated(image.pinned, added)])
+      codes.push((await audit(objects, { policies })).found.at(-1))
+    return codes
+  }
+  expect(await getExitCodes([image.pinned])).toEqual([0, 0])
+  expect(await getExitCodes([])).toEqual([1, 1])
 })
 
 const rewrite = (spec: object = {}) => {

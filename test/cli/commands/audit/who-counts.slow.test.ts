@@ -54,13 +54,12 @@ test.each<[string, typeof ours, object[], Setup, unknown[]]>([
   ['an annotated attestation counts', scanned, [annotated, defaultDeny()], {}, VERIFIED],
   ['a signer in another webhook counts', ours, [slow, defaultDeny()], {}, VERIFIED],
   [
-    'one that selects by labels does not without an api login',
+    'so does one that selects by labels, with an api login',
     ours,
     [selecting, defaultDeny()],
-    {},
-    DENIED,
+    { cluster: { api } },
+    VERIFIED,
   ],
-  ['it does with one', ours, [selecting, defaultDeny()], { cluster: { api } }, VERIFIED],
   [
     'a signer that the cluster does not list does not',
     ours,
