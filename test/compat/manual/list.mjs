@@ -44,6 +44,9 @@ const listHashes = (objects, role) => [
   ...new Set(listEntries(objects, role).map((entry) => entry.replace(/ \S*\d\S*$/, ''))),
 ]
 
+const toWebhooksByName = (objects) =>
+  Object.fromEntries(listWebhooks(objects).map((webhook) => [webhook.name, webhook]))
+
 const readList = (cluster) => (answer) => ({
   status: readCluster(answer).status,
   list: listHashes(cluster.objects),
@@ -79,7 +82,11 @@ export async function checkList() {
   ]
   await checkOutputs('list', rows, findChanged, afterHours(6))
   await check("list: a sync keeps the release's webhooks and hashes", () => [
-    ...findChanged(listWebhooks(readSynced()), listWebhooks(upgraded.objects), '$.webhooks'),
+    ...findChanged(
+      toWebhooksByName(readSynced()),
+      toWebhooksByName(upgraded.objects),
+      '$.webhooks',
+    ),
     ...findChanged(listHashes(readSynced()), listHashes(upgraded.objects), '$.hashes'),
   ])
 

@@ -43,14 +43,14 @@ export async function planTwins(
     const list = findList(plan.lists, entry.sources)
     // In audit mode, mutate pins nothing.
     if (list === undefined || options.replacements?.isAuditMode) return []
-    const ofExempt = listPinningExemptTags(list, entry, policies)
+    const resolving = listPinningExemptTags(list, entry, policies)
     // A policy that pins only for an exception denies the tag without that digest.
     const mayMap =
       options.replacements?.hasDigestMap === true &&
       entry.sources.every(
         ({ base }) => deniesBareTags(base) || (!base.mutateDigest && options.onMissing !== 'deny'),
       )
-    return ofExempt.length > 0 || mayMap ? [{ entry, list, ofExempt, mayMap }] : []
+    return resolving.length > 0 || mayMap ? [{ entry, list, resolving, mayMap }] : []
   })
   const validating = await groupIntoEntries(policies.filter(({ source }) => !mutates(source)))
   const open = {
@@ -63,31 +63,30 @@ export async function planTwins(
   const mapped = candidates.filter(({ mayMap }) => mayMap).map(({ entry }) => entry)
   const ofPods = validating.filter((entry) => matchesWorkload(entry.rules, PODS, ['CREATE']))
   const twinned = listClosed(candidates)
+  const ofExempt = listClosed(candidates.filter(({ resolving }) => resolving.length > 0))
   const inTurn = groupExclusive([...open.mutating, ...open.pinning])
-  const shortened = shortenTrials({ mapped, twinned, ofPods }, { open, inTurn, options })
+  const shortened = shortenTrials({ mapped, ofExempt, twinned, ofPods }, { open, inTurn, options })
   const waits = { open, inTurn, options, shortened }
   // The twins of the digest map must not take the time that those of exempt tags need.
-  const crowded = listClosed(candidates.filter(({ ofExempt }) => ofExempt.length > 0)).filter(
-    (entry) => fitTimeout(entry, twinned, waits) === undefined,
-  )
+  const crowded = ofExempt.filter((entry) => fitTimeout(entry, twinned, waits) === undefined)
   const wanted = candidates.filter(
-    ({ entry, ofExempt }) =>
-      ofExempt.length > 0 || !crowded.some((other) => maySharePod(other, entry)),
+    ({ entry, resolving }) =>
+      resolving.length > 0 || !crowded.some((other) => maySharePod(other, entry)),
   )
   const closed = listClosed(wanted)
-  const planned = wanted.map(({ entry, list, ofExempt, mayMap }) => {
+  const planned = wanted.map(({ entry, list, resolving, mayMap }) => {
     const isOpen = failsOpen(entry)
     const twinSeconds = isOpen
       ? getTimeout(entry, 'mutate', options)
       : fitTimeout(entry, closed, waits)
     const exemptTags = {
-      policies: ofExempt,
+      policies: resolving,
       twinSeconds: isOpen ? undefined : twinSeconds,
       failsOpen: twinSeconds !== undefined,
     }
     const policies = entry.sources.map(({ base }) => base)
     const changes = {
-      ...(ofExempt.length > 0 && { exemptTags }),
+      ...(resolving.length > 0 && { exemptTags }),
       ...(mayMap && twinSeconds !== undefined && { digestMap: { policies, twinSeconds } }),
     }
     return { entry, list, exemptTags, changes }

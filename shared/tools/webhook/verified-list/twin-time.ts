@@ -74,6 +74,8 @@ export function failsOpen({ identity }: Entry): boolean {
 interface Protected {
   /** Those that need a twin for the digest map. */
   mapped: readonly Entry[]
+  /** Those that fail closed and need a twin for exempt tags. */
+  ofExempt: readonly Entry[]
   /** All that fail closed and need a twin. */
   twinned: readonly Entry[]
   /** The validating webhooks of new Pods. */
@@ -85,7 +87,8 @@ interface Protected {
  * has in mutate, unless even the shortest trials leave less. The trials that a Pod of the digest map
  * can meet are always limited, and the others only if a twin or a listed Pod would run out of time.
  */
-export function shortenTrials({ mapped, twinned, ofPods }: Protected, waits: Waits): Shortened {
+export function shortenTrials(needs: Protected, waits: Waits): Shortened {
+  const { mapped, twinned, ofPods } = needs
   const trials = [...waits.open.pinning, ...waits.open.validating].filter(enforcesNothing)
   const selectBeside = (entries: readonly Entry[]) =>
     new Set(
@@ -96,7 +99,7 @@ export function shortenTrials({ mapped, twinned, ofPods }: Protected, waits: Wai
   const besideTwins = selectBeside(twinned)
   const all = selectBeside([...mapped, ...twinned, ...ofPods])
   const ofTrials = { limits: SHORTEST, sources: all, besideTwins }
-  const open = limitOpen(ofPods, { ...waits, shortened: ofTrials })
+  const open = limitOpen(needs, { ...waits, shortened: ofTrials })
   const shortest = { ...ofTrials, open }
   if (all.size === 0) return shortest
   const getSeconds = (entry: Entry, shortened: Shortened) =>
@@ -119,25 +122,33 @@ export function shortenTrials({ mapped, twinned, ofPods }: Protected, waits: Wai
 }
 
 /**
- * Finds the longest timeout with which a Pod gets past the webhooks that deny or mutate, and fail open.
- * They admit more with it, so only those are limited that would otherwise fail closed by their sum.
+ * Finds the longest timeout for the webhooks that deny or mutate, and fail open. They admit more with
+ * it, so they are limited only if their sum would stop a Pod, or leave no twin for its exempt tags.
  */
 function limitOpen(
-  ofPods: readonly Entry[],
+  { ofPods, ofExempt }: Pick<Protected, 'ofPods' | 'ofExempt'>,
   waits: Waits & { shortened: Shortened },
 ): OpenLimit | undefined {
   const enforcing = Object.values(waits.open)
     .flat()
     .filter((each) => !enforcesNothing(each))
   if (enforcing.length === 0) return undefined
-  const late = ofPods.filter((entry) => !isInTime(entry, waits, waits.shortened))
-  const limited = enforcing.filter((each) => late.some((entry) => maySharePod(entry, each)))
-  const sources = new Set(limited.flatMap((each) => each.sources))
-  for (let seconds = MAX_TIMEOUT_SECONDS; seconds > 0 && sources.size > 0; seconds--) {
-    const open = { seconds, sources }
-    if (late.every((entry) => isInTime(entry, waits, { ...waits.shortened, open }))) return open
+  const listLate = (open?: OpenLimit, among = [...ofPods, ...ofExempt]) => {
+    const shortened = { ...waits.shortened, open }
+    return among.filter((entry) =>
+      ofExempt.includes(entry)
+        ? fitTimeout(entry, ofExempt, { ...waits, shortened }) === undefined
+        : !isInTime(entry, waits, shortened),
+    )
   }
-  return undefined
+  const toSources = (some: readonly Entry[]) => new Set(some.flatMap((each) => each.sources))
+  const hopeless = listLate({ seconds: 1, sources: toSources(enforcing) })
+  const late = listLate().filter((entry) => !hopeless.includes(entry))
+  if (late.length === 0) return undefined
+  const sources = toSources(enforcing.filter((each) => late.some((one) => maySharePod(one, each))))
+  let seconds = MAX_TIMEOUT_SECONDS
+  while (seconds > 1 && listLate({ seconds, sources }, late).length > 0) seconds--
+  return { seconds, sources }
 }
 
 function isInTime(entry: Entry, waits: Waits, shortened: Shortened): boolean {

@@ -28,7 +28,9 @@ const IGNORE = { failurePolicy: 'Ignore' }
 
 const lasting = (timeoutSeconds: number, spec: object = {}, name = 'slow') =>
   covering(['unused.io/*'], { webhookConfiguration: { timeoutSeconds }, ...spec }, name)
-const NO_TIME = lasting(10, IGNORE)
+const NO_TIME = [...'abcdefghijklmn'].map((name) =>
+  lasting(1, { validationActions: ['Audit'] }, name),
+)
 const BLOCKING = [POLICY, VENDOR, BLOCK]
 
 describe('a listed Pod', () => {
@@ -52,8 +54,8 @@ describe('a listed Pod', () => {
     ['does so for an image volume', BLOCKING, ownedPod({ containers: [], ...volume }), TWIN],
     ['does so if only the functions can apply the exception', [POLICY, exempting([TAG], withCondition("request.name == 'a'")), BLOCK], podOf(TAG), ['validate Fail', 'mutate Fail', ...TWIN]],
     ['goes to the twin if a policy that does not pin needs the digest', [POLICY, VENDOR, wanting], podOf(TAG), ['validate Fail', ...TWIN]],
-    ["goes to the block's own webhook if no twin fits", [...BLOCKING, NO_TIME], podOf(TAG), ['mutate Fail']],
-    ['skips it then with an exempt digest', [...BLOCKING, NO_TIME], podOf(TAG + DIGEST), []],
+    ["goes to the block's own webhook if no twin fits", [...BLOCKING, ...NO_TIME], podOf(TAG), ['mutate Fail']],
+    ['skips it then with an exempt digest', [...BLOCKING, ...NO_TIME], podOf(TAG + DIGEST), []],
   ], firstOfEach((row) => String(row.at(-1))))('%s', async (_, documents, pod, expected) => {
     expect(await findCalled(documents, pod)).toEqual(expected)
   })
@@ -116,7 +118,8 @@ describe('the timeouts of the twins', () => {
     ['leave time for a validating webhook that fails open', [POLICY, VENDOR, lasting(20, unpinning)], {}, [6], []],
     ['leave time for a MutatingPolicy that fails open', [POLICY, VENDOR, labelling('m', 'a', "'b'", IGNORE)], { timeouts: { mutateSeconds: 20 } }, [6], []],
     ['leave none for a webhook that fails closed', [POLICY, VENDOR, lasting(30)], {}, [10], []],
-    ['do not fit beside a slow webhook that fails open', [POLICY, VENDOR, NO_TIME], {}, [], ['p exempt-tags']],
+    ['get time from a slow policy that denies and fails open', [POLICY, VENDOR, lasting(10, IGNORE)], {}, [4], []],
+    ['do not fit beside very many webhooks that fail open', [POLICY, VENDOR, ...NO_TIME], {}, [], ['p exempt-tags']],
     ['fit once the timeouts are lowered, as advised', [POLICY, VENDOR, lasting(5, IGNORE)], {}, [8], []],
   ], oneIn(4))('%s', async (_, documents, cluster, seconds, blocking) => {
     const { subject, twins } = await generate([...documents, defaultDeny()], cluster)
