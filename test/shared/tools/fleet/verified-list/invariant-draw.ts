@@ -245,6 +245,7 @@ export function listRareDocuments(supply: Supply): Document[][] {
     toException(policy('a', ''), { images: ends.map((end) => `${world.registry.host}/${end}`) })
   const volumes = { images: [{ name: 'volumes', expression: IMAGE_VOLUMES }] }
   const slow = { webhookConfiguration: { timeoutSeconds: 30 }, failurePolicy: 'Ignore' }
+  const wanting = { validationConfigurations: { mutateDigest: false, required: false } }
   return [
     [policy('a', SIGNED), policy('b', `${ALL}.all(i, ${by('other')} > 0)`, NO_BACKGROUND)],
     [policy('a', SIGNED, matching(EXCLUDED)), relying],
@@ -256,12 +257,12 @@ export function listRareDocuments(supply: Supply): Document[][] {
     [policy('a', SIGNED), exempting('*'), blocking],
     [policy('a', SIGNED), exempting('*:*'), blocking],
     [policy('a', SIGNED, { failurePolicy: 'Ignore' }), exempting('*'), blocking],
-    // The slow webhook leaves no time for a twin.
+    // The slow policy needs the digests of exempt tags, and is shortened to leave time for a twin.
     [
       policy('a', SIGNED),
       exempting('*'),
       blocking,
-      policy('b', 'true', { ...slow, matchImageReferences: [{ glob: 'unused.test/*' }] }),
+      policy('b', 'true', { ...slow, ...wanting }),
     ],
   ]
 }
