@@ -7,7 +7,6 @@ import { evaluateAnnotations } from './audit-annotations.ts'
 import type { PartialExemption } from './exemption.ts'
 import { COUNTS } from './host-functions.ts'
 import { getImages, hasDigest, matchesImage } from './images.ts'
-import { evaluateEachPlatform } from './platforms.ts'
 import type { ImageLists, PreparedPolicy } from './prepare.ts'
 import { type RequestView, runsImages } from './request-view.ts'
 import { type EvaluationError, isImagePolicy, type PlannedExpression } from './types.ts'
@@ -73,7 +72,9 @@ export function evaluate(
     const run = new ValidationPass(prepared, evaluator, matchedOnly(prepared, view, own), options)
     return decide(run, about)
   }
-  if (!prepared.policy.isPerPlatform) return runWith(host)
+  const { evaluateEachPlatform, policy } = prepared
+  if (!policy.isPerPlatform) return runWith(host)
+  if (!evaluateEachPlatform) return failure({ message: 'the runtime for platforms is not loaded' })
   return evaluateEachPlatform<EvaluationResult>(runWith, host, (message) => ({
     status: 'fail',
     message,

@@ -13,6 +13,7 @@ import type { CheckedExpression, RegexEngine } from '../cel/types.ts'
 import { AdmissionError } from '../errors.ts'
 import type { Attestation } from '../signature/types.ts'
 import { attestorValues } from './attestor-values.ts'
+import type { evaluateEachPlatform } from './each-platform.ts'
 import { describeError } from './error-wording.ts'
 import type { PreparedCondition } from './exception-conditions.ts'
 import type { Exceptions, prepareExceptions } from './exemption.ts'
@@ -59,6 +60,8 @@ export interface PreparedPolicy {
   readonly readsNamespace?: 'match' | 'evaluation'
   /** Absent where no exception refers to the policy. */
   readonly exceptions?: Exceptions
+  /** Present if the policy is evaluated for each platform. */
+  readonly evaluateEachPlatform?: Runtime['evaluateEachPlatform']
   /** Set in a copy that is evaluated as if it had no `verifyDigest`. */
   readonly acceptsTags?: boolean
   /**
@@ -92,6 +95,7 @@ export interface Runtime {
   library?: Library
   prepareExceptions?: typeof prepareExceptions
   withholdSecrets?: WithholdSecrets
+  evaluateEachPlatform?: typeof evaluateEachPlatform
 }
 
 /** Loads the optional parts of the runtime that a policy needs. */
@@ -101,6 +105,8 @@ export async function loadRuntime(policy: CompiledPolicy): Promise<Runtime> {
     const { prepareExceptions } = await import('./exemption.ts')
     runtime.prepareExceptions = prepareExceptions
   }
+  if (policy.isPerPlatform)
+    runtime.evaluateEachPlatform = (await import('./each-platform.ts')).evaluateEachPlatform
   if (maySeeSecrets(policy)) {
     runtime.withholdSecrets = (await import('./secrets.ts')).createSecretFilter(policy)
   }
@@ -193,6 +199,7 @@ export function preparePolicy(policy: CompiledPolicy, runtime: Runtime = {}): Pr
       program: program(expression),
     })),
     withholdSecrets,
+    evaluateEachPlatform: runtime.evaluateEachPlatform,
     auditAnnotations: policy.auditAnnotations.map(({ key, valueExpression }) => ({
       key,
       program: withholdSecrets(program(valueExpression), null),
