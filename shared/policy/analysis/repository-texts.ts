@@ -29,8 +29,11 @@ const ENDS_IN_REPOSITORY = /[/^][\w-]*$/
  * reduced to `x` for what a repository can hold, to `/x` for what ends in one, or else to `#`.
  */
 export function isRepositoryPattern(pattern: string): boolean {
+  // People seldom escape the dots of a host.
+  if (pattern.startsWith('^') && isHost(pattern.slice(1))) return true
   let rest = pattern
     .replace(/\\./g, (escaped) => ({ '\\/': '/', '\\.': 'x', '\\-': 'x' })[escaped] ?? '#')
+    .replace(/\[(?:a-z|0-9|[a-z\d_.])+-?\][+*]?/g, 'x')
     .replace(/\[[^\]]*\]/g, '#')
     .replace(/^\(\?i\)/, '')
     .replaceAll('(?:', '(')

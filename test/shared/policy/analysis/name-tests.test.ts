@@ -91,6 +91,8 @@ describe('an expression that may depend on a tag or a digest', () => {
       "string(c.image).lowerAscii().startsWith('ghcr.io/')",
       "!c.image.contains('$(') && !c.image.contains('{{')",
       "c.image.matches('^ghcr.io/shop/.*$')",
+      "c.image.matches('^ghcr.io')",
+      "c.image.matches('^ghcr.io/shop/[a-z0-9-]+')",
       "c.image.matches(r'^(ghcr\\.io/|[0-9]+\\.dkr\\.ecr\\..*/)(api|web)')",
       "c.image.split('/')[0] in ['ghcr.io', 'localhost:5000']",
       "c.image.split('@')[0].split(':')[0] == 'nginx'",

@@ -1,5 +1,5 @@
 import type { CallNode } from '../../../../cel/ast.ts'
-import { getChildren, getText } from '../../../../cel/tree.ts'
+import { getChildren, getFirstPart, getText } from '../../../../cel/tree.ts'
 import type { CheckedExpression } from '../../../../cel/types.ts'
 import { mayTestTagOrDigest } from '../../../../policy/analysis/name-tests.ts'
 import { findDigestUse } from '../../../../policy/digest-use.ts'
@@ -87,12 +87,8 @@ function toUse(node: CallNode): Use | undefined {
   const text = getText(other)
   if (['startsWith', 'endsWith', 'contains', 'matches'].includes(node.fn) && text !== undefined)
     return { node, subject, test: (name) => `${name}.${node.fn}(${quote(text)})` }
-  if (node.fn === '_[_]') {
-    const isFirst = other.k === 'const' && 'int' in other.value && other.value.int === '0'
-    const split = isFirst && subject.k === 'call' && subject.fn === 'split' ? subject : undefined
-    const [name, separator, limit] = split ? getChildren(split) : []
-    return name && !limit && getText(separator) === '@' ? { node, subject: name } : undefined
-  }
+  const name = getFirstPart(node, '@')
+  if (name) return { node, subject: name }
   const isEquality = node.fn === '_==_' || node.fn === '_!=_'
   const [compared, literal] = isEquality && text === undefined ? [other, subject] : [subject, other]
   const literals = node.fn === '@in' && other.k === 'list' ? other.elements : [literal]
