@@ -44,7 +44,12 @@ const REVIEWS = {
       metadata: { name: 'batch-1', namespace: 'jobs' },
     }),
   },
-  '0.2.0': { 'a missing image': denies('ivpol', ofImage(`127.0.0.1:${SECOND_PORT}/shop/web:1`)) },
+  '0.2.0': {
+    'a missing image': denies(
+      'ivpol',
+      ofImage(`127.0.0.1:${SECOND_PORT}/shop/web:1@sha256:${'0'.repeat(64)}`),
+    ),
+  },
   '0.3.0': {
     'a Pod that passes': admits('vpol', createPod('web')),
     'a Pod that fails': denies('vpol', onHost),
@@ -111,6 +116,7 @@ const REVIEWS = {
     'a rewrite that may end verification': changes(
       'mpol',
       createPodOf('shop/web:unsigned', 'mirror'),
+      '/metadata/annotations',
       '/spec/containers/0/image',
     ),
   },

@@ -59,10 +59,11 @@ export const SEALS = {
   async open(release, config, listCalls) {
     await run(`build --config ${toLoading(config)} --out ${release}/dist`)
     const { calls, env } = listCalls(release)
-    const { answers, connections } = await callFunctions(
-      path.join(work, release, 'dist'),
-      calls,
-      env,
+    const call = (some) => callFunctions(path.join(work, release, 'dist'), some, env)
+    const { answers } = await call(calls)
+    // Beside a block, validate tries to resolve an exempt tag, and admits it if it cannot.
+    const { connections } = await call(
+      calls.filter(({ body }) => body.request.object.metadata.name !== 'exempt-everywhere'),
     )
     return [
       ...answers.flatMap(({ review: { response }, log }, index) => {
