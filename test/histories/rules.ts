@@ -403,7 +403,7 @@ function findRewrite(image: Running, question: Question) {
 
 /**
  * A rewrite may take an image out of a denying policy only to a signer's policy that did not cover it
- * before. No exception changes that, and a template counts as its Pods do.
+ * before. No exception changes that, and the policies of its Pods count for a workload too.
  */
 function listEscapes({ request, ...meant }: Question): Objection[] {
   const asSent = (image: Running) => ({
@@ -414,27 +414,29 @@ function listEscapes({ request, ...meant }: Question): Objection[] {
   const renamed = meant.images.map(asSent)
   const images = renamed.map((image, at) => ({ ...image, name: request.images[at]!.name }))
   const sent = { ...meant, request, images }
-  const before = request.kind === 'workload' ? { ...sent, request: toPod(request) } : sent
-  const after = { ...before, images: renamed }
+  const after = { ...sent, images: renamed }
+  const ofPods: Request = { ...request, kind: 'Pod', name: `${request.name}-` }
+  const listAll = (image: Running, question: Question) => [
+    ...listCovering(image, question),
+    ...(request.kind === 'workload' ? listCovering(image, { ...question, request: ofPods }) : []),
+  ]
   return images.flatMap((image, at) => {
     const rewrite = findRewrite(image, sent)
     if (rewrite === undefined || rewrite.allowsUnverified) return []
-    const [had, has] = [listCovering(image, before), listCovering(renamed[at]!, after)]
+    const [had, has] = [listAll(image, sent), listAll(renamed[at]!, after)]
     const takesOver = (policy: Policy) =>
       policy.kind === 'image policy' && isSigners(policy) && isChecked(policy, renamed[at]!, after)
     if (has.some((policy) => !had.includes(policy) && takesOver(policy))) return []
     return had
       .filter((policy) => isImagePolicy(policy) && !has.includes(policy))
       .map((policy) => ({
-        question: before,
+        question: sent,
         policy,
         image,
         why: 'is rewritten out of it' as const,
       }))
   })
 }
-
-const toPod = (request: Request): Request => ({ ...request, kind: 'Pod' })
 
 // The promises
 

@@ -1,3 +1,4 @@
+import { withStandInName } from '../../policy/generated-name.ts'
 import { getImages, matchesImage } from '../../policy/images.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
 import { createView, type RequestView } from '../../policy/request-view.ts'
@@ -24,7 +25,9 @@ export async function listCoverage(view: RequestView, run: EngineRun): Promise<C
   const pod = podOf(view.request, creatorsOf(view.request.kind.kind)[0])
   const withoutExceptions = { ...run, call: { ...run.call, exceptions: new Set<string>() } }
   const found: Coverage[] = []
-  for (const each of pod ? [view, createView(pod, view)] : [view]) {
+  for (const request of pod ? [view.request, pod] : [view.request]) {
+    // A policy may select the object by a name that is generated only after the mutation.
+    const each = createView(withStandInName(request), view)
     for (const prepared of await ofAllWebhooks(each.request, run))
       found.push(...(await matchPolicy(prepared, each, withoutExceptions)))
   }

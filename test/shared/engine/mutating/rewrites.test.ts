@@ -61,6 +61,13 @@ describe('a rewrite that takes an image out of its denying policy', () => {
     expect([status?.message, patch]).toEqual([DENIED, []])
   })
 
+  test('is denied where the old policy selects a name that is yet to be generated', async () => {
+    const byName = verifying(['origin'], when("request.name.startsWith('web-')"))
+    const pod = running('Pod', SPEC, { name: '', generateName: 'web-' })
+    const { status } = await mutate([REWRITE, byName], { ...about(pod), name: '' })
+    expect(status?.message).toBe(DENIED)
+  })
+
   const labelled = (kind: string, spec: JsonObject) => running(kind, spec, { labels: { a: 'b' } })
   const older = { containers: [{ name: 'app', image: 'cache.test/shop/app:0' }] }
 
