@@ -142,6 +142,7 @@ export function createValidationEvaluator(
 ): Evaluator {
   const evaluate = createEvaluator(view, {
     isValidation: true,
+    images,
     variables: prepared.policy.variables,
     exceptions: exemption?.variable,
     activate: (seen, toSeen) => {

@@ -2,7 +2,7 @@ import { Program } from '../cel/run/program.ts'
 import type { Budget } from '../cel/types.ts'
 import { AdmissionError } from '../errors.ts'
 import { getPodTemplate } from '../image/extract.ts'
-import { isPinned, withoutDigest } from '../image/pin.ts'
+import { withoutDigest } from '../image/pin.ts'
 import { parseReference } from '../image/reference.ts'
 import { plainSpellings, spellings } from '../image/spelling.ts'
 import { CEL_POLICY_COST } from '../limits/cel.ts'
@@ -11,7 +11,7 @@ import { type Glob, isAboutDigests } from './glob.ts'
 import type { ImageLists, PreparedPolicy } from './prepare.ts'
 import { type RequestView, remember } from './request-view.ts'
 import type { ImagesResult, PlannedExpression } from './types.ts'
-import { hideDigests, listImagesNamed } from './written-names.ts'
+import { hideDigests } from './written-names.ts'
 
 /** Whether an image matches a policy's `matchImageReferences`. */
 export type ImageMatch = { status: 'ok'; matched: boolean } | { status: 'error'; message: string }
@@ -92,18 +92,16 @@ function extract(program: PlannedExpression, view: RequestView, budget: Budget) 
   const added = view.request.addedDigests ?? []
   const written = program.evaluate(hideDigests(view, added).activation, { budget })
   if (added.length === 0 || written.kind === 'error' || !isStrings(written.value)) return written
-  // A name that the extractor makes from another has a digest only if it is made from the pinned one.
-  const findMade = (name: string) => {
-    const pinned = remember(program, view, '', () => program.evaluate(view.activation, { budget }))
-    const all = pinned.kind === 'value' && isStrings(pinned.value) ? pinned.value : []
-    return all.find((image) => withoutDigest(image) === name) ?? name
-  }
-  const images = written.value.flatMap((name) => {
-    const named = listImagesNamed(name, added, view)
-    if (named.length > 0) return named
-    return isPinned(name) ? name : findMade(name)
-  })
-  return { ...written, value: images }
+  const result = program.evaluate(view.activation, { budget })
+  const pinned = result.kind === 'value' && isStrings(result.value) ? result.value : []
+  const names = written.value
+  const isNamed = (image: string, name: string) => name === image || name === withoutDigest(image)
+  // One name can stand for a pinned image in one field, and for a tag in another.
+  const kept = pinned.filter((image) => names.some((name) => isNamed(image, name)))
+  const lost = names
+    .filter((name) => !kept.some((image) => isNamed(image, name)))
+    .map((name) => added.find((image) => isNamed(image, name)) ?? name)
+  return { ...written, value: [...kept, ...lost] }
 }
 
 function filter(prepared: PreparedPolicy, view: RequestView, found: ImageLists): ImagesResult {

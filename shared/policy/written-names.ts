@@ -19,6 +19,8 @@ export interface Scope {
   /** Makes the variables of the expressions from the request, and the names, that they may see. */
   activate(seen: RequestView, toSeen: (image: string) => string): Activation
   variables?: CompiledPolicy['variables']
+  /** The lists of the variable `images`, with their digests. */
+  images?: Readonly<Record<string, readonly string[]>>
   /** The values of the variable `exceptions`. */
   exceptions?: Readonly<Record<string, readonly string[]>> | undefined
   /**
@@ -155,23 +157,22 @@ class HidingEvaluator {
         if (answer.kind === 'value') calls.lists.push(answer.value)
         return answer
       }
-      const images = listImagesNamed(name, hidden, this.#view)
+      const images = this.#listImagesNamed(name, hidden)
       calls.choices = Math.max(calls.choices, images.length)
       calls.hasOtherTag ||= images.length === 0 && !isPinned(name)
       return host({ ...call, args: [images[choice] ?? images[0] ?? name, ...rest] })
     }
   }
-}
 
-/** The request's images that an expression sees under this name. */
-export function listImagesNamed(
-  name: string,
-  hidden: readonly string[],
-  { extraction }: RequestView,
-): string[] {
-  const images = hidden.filter((image) => withoutDigest(image) === name)
-  const containers = extraction.status === 'ok' ? extraction.found.images : []
-  return containers.some(({ image }) => image === name) ? [...images, name] : images
+  /** The request's images that an expression sees under this name. */
+  #listImagesNamed(name: string, hidden: readonly string[]): string[] {
+    const { extraction } = this.#view
+    const images = hidden.filter((image) => withoutDigest(image) === name)
+    const isTagToo =
+      (extraction.status === 'ok' && extraction.found.images.some(({ image }) => image === name)) ||
+      Object.values(this.#scope.images ?? {}).some((list) => list.includes(name))
+    return isTagToo ? [...images, name] : images
+  }
 }
 
 /** A list may have a digest in the short form that Docker shows, so only that many digits are compared. */

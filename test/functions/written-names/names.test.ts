@@ -1,4 +1,5 @@
 import { afterAll, expect, test } from 'vitest'
+import { pushImage } from '#cli/emulators/publish/image.ts'
 import { objectAt, withMetadata } from '#shared/json/fields.ts'
 import { SEAL_TTL_MS } from '#shared/limits/seal.ts'
 import { UNSEALED_ANNOTATION } from '#shared/seal/annotation.ts'
@@ -69,4 +70,14 @@ test('sending a Pod again does not renew what its seal says about an added diges
   const annotations = objectAt(first.object, 'metadata', 'annotations')
   const copy = await admit(withMetadata(podWith([signed.pinned]), { annotations }))
   expect([first.isAdmitted, copy.status?.code]).toEqual([true, 503])
+})
+
+test("a volume's tag is verified by itself, beside a container that gets an earlier digest back", async () => {
+  const image = await world.push('shop/moved', ['release'])
+  const send = await open([shop], PIN_WORKLOADS)
+  const oldObject = deployment(image.pinned)
+  await pushImage(image.target, { text: 'unsigned', tag: '1.0' })
+  const update = JSON.parse(JSON.stringify(deployment(image.tagged)))
+  update.spec.template.spec.volumes = [{ name: 'data', image: { reference: image.tagged } }]
+  expect(await send(update, { operation: 'UPDATE', oldObject })).toMatch(/^403 .*no signature/)
 })

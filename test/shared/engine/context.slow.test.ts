@@ -187,7 +187,7 @@ describe('namespaceSelector', () => {
   test("reads no namespace for a request that the policy's rules do not match", async () => {
     const text = denyWhere('{matchLabels: {env: prod}}').replace(
       'resources: [pods, namespaces]',
-      'resources: [jobs]',
+      'resources: [services]',
     )
     expect((await (await engine([text])).validate(requestFor(POD), callFor())).allowed).toBe(true)
     expect(api.requests).toEqual([])

@@ -53,7 +53,7 @@ describe('a new signer, beside another policy for the image', () => {
     [
       'selects some namespaces',
       () => {
-        const namespaceSelector = { matchLabels: { stage: 'prod' } }
+        const namespaceSelector = { matchLabels: { 'kubernetes.io/metadata.name': 'prod' } }
         const { matchConstraints } = parse(printed).spec
         return copy({ matchConstraints: { ...matchConstraints, namespaceSelector } })
       },
