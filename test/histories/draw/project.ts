@@ -197,6 +197,8 @@ const EXTRAS: [share: number, ...names: FeatureName[]][] = [
   [0.04, 'a policy bundle', 'an exception for some images'],
   [0.08, 'a policy bundle', 'an exception for a whole policy'],
   [0.1, 'ImageReview'],
+  [0.1, 'a glob with a tag'],
+  [0.12, 'an exception for any digest'],
 ]
 
 /** An edit of these changes what the config makes of an earlier bundle, and the last may refuse it. */
