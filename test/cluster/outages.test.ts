@@ -102,7 +102,7 @@ describeCluster('outages', () => {
       policies: [stage.policy('signed', ownWebhooks('signed')), ...others],
     }))
 
-    test('a signed tag gets 503 and an unsigned one 403, and a signed digest gets in', async () => {
+    test('a tag gets 503 and an unsigned digest 403, and a signed digest gets in', async () => {
       const { deployment } = await readDeployment(`${stage.workspace.folder}/countersign.yaml`)
       const mutate = createBusyMutate(deployment, 'has no memory for the body')
       const create = (image: string) =>
@@ -112,7 +112,7 @@ describeCluster('outages', () => {
           code: 503,
           text: expect.stringContaining('the mutate function is busy'),
         })
-        expect(await create(images.unsigned.tag)).toMatchObject({ code: 403 })
+        expect(await create(images.unsigned.pinned)).toMatchObject({ code: 403 })
         expect(await create(images.signed.pinned)).toMatchObject({ code: 201 })
       })
       expect(await create(images.signed.tag)).toMatchObject({ code: 201 })

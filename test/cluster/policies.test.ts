@@ -188,7 +188,7 @@ describeCluster('policies', () => {
     test('a Deployment of an excused image rolls out, and the audit log names the exception', async () => {
       await ns.create(workload('Deployment', images.unsigned.tag))
       await ns.rollOut()
-      expect(await ns.images('Pod')).toEqual([images.unsigned.pinned])
+      expect(await ns.images('Pod')).toEqual([images.unsigned.tag])
       await expect.poll(() => ns.audited()).toMatch(/image-policy-exceptions=.*default\/image/)
     })
 

@@ -8,8 +8,8 @@ import type { Workload } from './workloads.ts'
 
 export const MARK = 'countersign.dev/digest-map'
 
-/** Under `pin: pods`, the list comes with the digest map. The other variant goes the way of older clusters. */
-export const usesMap = ({ pin }: Story) => pin === 'pods'
+/** The list comes with the digest map. One variant goes the way of older clusters, and pins workloads in its place. */
+export const usesMap = ({ pin, hasDefaultDeny }: Story) => pin === 'pods' || hasDefaultDeny
 
 /** Leaves the project and the cluster as `clusters add` does where Kubernetes cannot have the map. */
 export async function removeMap({ project, stage }: Story): Promise<void> {

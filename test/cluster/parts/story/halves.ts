@@ -11,6 +11,7 @@ import * as names from './steps/names.ts'
 import * as pinned from './steps/pinned.ts'
 import * as releasing from './steps/releasing.ts'
 import { hostTeamsAndLift } from './steps/teams.ts'
+import { meetWrittenNames } from './steps/written-names.ts'
 import type { Story } from './story.ts'
 import { FULL, type Step, type StepOptions } from './tell.ts'
 
@@ -84,6 +85,11 @@ export const SECOND_HALF: Step[] = [
   ...listOutageSteps('* with an exception', {
     'the functions are down': TOOLS_LATER,
   }),
+  [
+    'rules see the names as written, and the right tags get a digest',
+    meetWrittenNames,
+    { ...TOOLS_LATER, hasOwnForecast: true },
+  ],
   ['an exception is deployed while the registry is down', incidents.exemptDuringOutage, FULL],
   ['a login is deployed while the registry is down', incidents.logInDuringOutage, FULL],
   ['a mirror is deployed while the registry is down', incidents.addMirrorDuringOutage, FULL],
@@ -93,7 +99,7 @@ export const SECOND_HALF: Step[] = [
   ['the policy denies again, on the own registry only', listing.denyOwnRegistryAgain, FULL],
   ...listOutageSteps('a glob on the own registry', {}),
   ["after the audit's advice, every workload comes back", listing.followAdvice, PINNED],
-  ['no digest, refresh or trial changes the verdict of a team', hostTeamsAndLift, { only: 'pods' }],
+  ['no refresh or trial changes the verdict of a team', hostTeamsAndLift, { only: 'pods' }],
   ['the runbook blocks two images, and the others come back', blockAndLift, { only: 'pods' }],
   // This step has every tool apply again by itself.
   ['Countersign leaves, and the cluster goes on without it', leaving.leave, { tools: [] }],

@@ -8,7 +8,7 @@ import { OWN, VENDORS } from './workloads.ts'
 
 // The cluster's own rules about an image's name: two ValidatingAdmissionPolicies.
 
-/** The ways in which a rule reads the name. Only the second holds for a pinned image. */
+/** The ways in which a rule reads the name. Only the second holds if the rule sees a digest. */
 export const WHOLE_NAME = 'c.image'
 export const WITHOUT_DIGEST = "c.image.split('@')[0]"
 
@@ -20,8 +20,8 @@ export const NO_LATEST = 'no-latest'
 export const requireVersion = (name: Reading) =>
   `object.spec.containers.all(c, ${name}.matches(':[0-9.]+$'))`
 
-export const forbidEnding = (name: Reading, ending = ':latest') =>
-  `object.spec.containers.all(c, !${name}.endsWith('${ending}'))`
+export const forbidLatest = (name: Reading) =>
+  `object.spec.containers.all(c, !${name}.endsWith(':latest'))`
 
 export const selectNamespaces = (...values: string[]) => ({
   matchExpressions: [{ key: 'kubernetes.io/metadata.name', operator: 'In', values }],
@@ -31,14 +31,14 @@ export const selectNamespaces = (...values: string[]) => ({
 export const nameOwnLatest = ({ stage }: Story) => `${stage.registry.host}/${OWN}/api:latest`
 
 /** The API server names only one policy that refuses, so the ban is alone in the vendors' namespace. */
-function renderRules(reading: Reading, more: readonly string[] = []) {
+function renderRules(reading: Reading) {
   const within = (name: string, ...namespaces: string[]) => ({
     name,
-    binding: { matchResources: { namespaceSelector: selectNamespaces(...namespaces, ...more) } },
+    binding: { matchResources: { namespaceSelector: selectNamespaces(...namespaces) } },
   })
   const items = [
     ...requiring(requireVersion(reading), within(VERSION_TAG, OWN)),
-    ...requiring(forbidEnding(reading), within(NO_LATEST, OWN, VENDORS)),
+    ...requiring(forbidLatest(reading), within(NO_LATEST, OWN, VENDORS)),
   ]
   return { apiVersion: 'v1', kind: 'List', items }
 }
@@ -57,9 +57,9 @@ async function listRefusing(story: Story): Promise<string[]> {
   return [VERSION_TAG, NO_LATEST].filter((name, at) => answers[at]?.includes(`'${name}'`))
 }
 
-/** Applies both rules, also to `more` namespaces, and waits until they are in force. */
-export async function applyNameRules(story: Story, reading: Reading, more?: readonly string[]) {
-  succeeded(await story.stage.plane.kubectl('apply -f -', renderRules(reading, more)))
+/** Applies both rules, and waits until they are in force. */
+export async function applyNameRules(story: Story, reading: Reading) {
+  succeeded(await story.stage.plane.kubectl('apply -f -', renderRules(reading)))
   await expect
     .poll(() => listRefusing(story))
     .toEqual(reading === WHOLE_NAME ? [VERSION_TAG] : [NO_LATEST])

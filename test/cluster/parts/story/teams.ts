@@ -6,11 +6,9 @@ import { selectNamespaces } from './name-rules.ts'
 import { POLICY } from './project.ts'
 import type { Story } from './story.ts'
 
-// Three teams bring policies in which two features meet. Each team has a namespace, a policy and a
+// Two teams bring policies in which two features meet. Each team has a namespace, a policy and a
 // repository of its name, and its cases differ in their tags.
 
-/** Its policy has a condition that reads an image's repository, and its exceptions one that reads the tag. */
-export const TAGS = 'tags'
 /** Its policy wants two signatures, and fails open. */
 export const APPROVALS = 'approvals'
 /** Its policy has a webhook of its own, and an exempt tag. Another one is on trial. */
@@ -22,10 +20,6 @@ export const NOT_APPROVED = 'an image is not approved'
 
 /** The namespace, the tag, and who has signed it. */
 export const CASES = {
-  signed: [TAGS, '1', 'image-signing'],
-  unsigned: [TAGS, '2'],
-  waived: [TAGS, '3'],
-  'waived-by-signer': [TAGS, '4'],
   built: [APPROVALS, '1', 'image-signing'],
   approved: [APPROVALS, '2', 'image-signing', 'older'],
   skipped: [SKIPPED, '1', 'image-signing'],
@@ -71,23 +65,6 @@ function renderException(name: Case, policies: string[], expression: string, ima
 
 const withDefaultDeny = (story: Story, policy: string) =>
   story.hasDefaultDeny ? [policy, 'default-deny'] : [policy]
-
-const hasImage = (test: string) =>
-  `object.spec.?template.spec.or(object.spec.?jobTemplate.spec.template.spec).orValue(object.spec).containers.exists(c, ${test})`
-
-export function renderTagPolicies(story: Story): object[] {
-  const own = { name: 'own', expression: hasImage("c.image.contains('/teams/')") }
-  const waive = (name: Case, policies: string[]) => {
-    const tag = nameTag(story, name)
-    return renderException(name, policies, hasImage(`c.image == '${tag}'`), [tag])
-  }
-  const matchConditions = [...readStarter(story).spec.matchConditions, own]
-  return [
-    copyStarter(story, TAGS, { matchConditions }),
-    waive('waived', withDefaultDeny(story, TAGS)),
-    waive('waived-by-signer', [TAGS]),
-  ]
-}
 
 export function renderApprovalPolicy(story: Story): object {
   const cosign = { key: { data: story.project.olderKey }, ctlog: { insecureIgnoreTlog: true } }

@@ -131,38 +131,6 @@ export function testChanges(): void {
     expect(await shop.tryPod(owned(pushed.unsigned.pinned, backdated))).toContain('signed failed')
   })
 
-  test('an exempt tag of a listed Pod is pinned, and stays bare while mutate is down', async () => {
-    const [vendor, withdrawn] = await Promise.all(
-      ['vendor', 'vendor-withdrawn'].map((name) => shop.push(name, { isSigned: false })),
-    )
-    const digest = withdrawn!.pinned.replace(/.*@/, '')
-    const isAllowed = `object.spec.?initContainers.orValue([]).all(c, !c.image.endsWith('${digest}'))`
-    const policies = [
-      plain(),
-      exception('vendor', { images: [`${stage.registry.host}/shop/vendor*`] }),
-      validatingPolicy({ name: 'builds' }, [isAllowed, 'is withdrawn']),
-    ]
-    await release({ policies })
-    onTestFinished(() => release({}))
-    const podWith = (image: string) =>
-      owned(pushed.web.pinned, {}, { initContainers: [container('vendor', image)] })
-    /** The image as it is stored, and the functions that were called. */
-    const send = async (image: string) => {
-      const pod = podWith(image)
-      const where = `${shop.ns.pathOf('Pod')}?dryRun=All`
-      const { spec } = JSON.parse(await stage.plane.api('POST', where, pod))
-      const calls = shop.ns
-        .calls()
-        .filter(({ request }) => request?.object?.metadata.name === pod.metadata.name)
-      return [spec.initContainers[0].image, ...calls.map(({ phase }) => phase)]
-    }
-    expect(await send(vendor!.tag)).toEqual([vendor!.pinned, 'mutate'])
-    expect(await send(vendor!.pinned)).toEqual([vendor!.pinned])
-    expect(await shop.tryPod(podWith(withdrawn!.tag))).toContain('is withdrawn')
-    expect(await stage.functions.while(DOWN, () => send(vendor!.tag))).toEqual([vendor!.tag])
-    await stage.project.countersign('status')
-  })
-
   describe('under other policies', () => {
     afterAll(() => release({}))
 

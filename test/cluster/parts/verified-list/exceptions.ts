@@ -6,13 +6,6 @@ import { NAMESPACE, owned } from './objects.ts'
 import { DOWN, ON, shop } from './shop.ts'
 import { pushed } from './workloads.ts'
 
-/** Mutate leaves an operator's Pod alone where an exception skips the policy. */
-const OF_SET = {
-  ownerReferences: [
-    { apiVersion: 'apps/v1', kind: 'ReplicaSet', name: 'a', uid: 'a', controller: true },
-  ],
-}
-
 /** An exception skips the signer's policy, which has a webhook of its own. The cluster has no digest map. */
 export function testExceptedSigner(): void {
   beforeAll(() => {
@@ -50,18 +43,16 @@ export function testExceptedSigner(): void {
   afterAll(() => shop.release({ cluster: ON }))
 
   test('a signed tag is still pinned and admitted once it is listed, and an unsigned one denied', async () => {
-    expect(await shop.findNeeded(owned(pushed.web.pinned, OF_SET))).toEqual([])
+    expect(await shop.findNeeded(owned(pushed.web.pinned))).toEqual([])
     const pods = `${shop.ns.pathOf('Pod')}?dryRun=All`
-    const stored = await stage.plane.api('POST', pods, owned(pushed.web.tag, OF_SET))
+    const stored = await stage.plane.api('POST', pods, owned(pushed.web.tag))
     expect(imagesOf(JSON.parse(stored))).toEqual([pushed.web.pinned])
-    expect(await shop.tryPod(owned(pushed.unsigned.tag, OF_SET))).toContain('default-deny failed')
+    expect(await shop.tryPod(owned(pushed.unsigned.tag))).toContain('default-deny failed')
   })
 
   test('an exempt tag comes back beside a trial with the usual timeout, and no other tag does', () =>
     stage.functions.while(DOWN, async () => {
-      expect(await shop.tryPod(owned(pushed.older.tag, OF_SET))).toBe('admitted')
-      expect(await shop.tryPod(owned(pushed.unsigned.tag, OF_SET))).toContain(
-        'failed calling webhook',
-      )
+      expect(await shop.tryPod(owned(pushed.older.tag))).toBe('admitted')
+      expect(await shop.tryPod(owned(pushed.unsigned.tag))).toContain('failed calling webhook')
     }))
 }

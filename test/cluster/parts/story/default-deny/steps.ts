@@ -19,7 +19,7 @@ import {
 import { listRefused, surviveOutage } from '../outages.ts'
 import { NOT_SIGNED, POLICY } from '../project.ts'
 import { INTRUDER, MADE_UP_OWNER } from '../rules.ts'
-import { applyWorkloads, deployDenyPiecemeal } from '../steps/arriving.ts'
+import { applyWorkloads, choosePinning, deployDenyPiecemeal } from '../steps/arriving.ts'
 import { DOWN, type Story } from '../story.ts'
 import { locate, locateKind, OWN, VENDORS } from '../workloads.ts'
 import {
@@ -62,6 +62,7 @@ export async function startWorkloads(story: Story): Promise<void> {
   await printVendorPolicies(story)
   await pushIntruders(story)
   await pushMissigned(story)
+  choosePinning(story)
   await applyWorkloads(story)
 }
 

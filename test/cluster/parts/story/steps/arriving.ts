@@ -8,7 +8,7 @@ import { deployOrUpload } from '../deploying.ts'
 import { listFailing, nameIntruder, pushIntruders, sortNames } from '../invariants.ts'
 import { NOT_SIGNED, POLICY } from '../project.ts'
 import { DOWN, type Story } from '../story.ts'
-import { OWN, VENDORS, type Workload } from '../workloads.ts'
+import { locateKind, OWN, VENDORS, type Workload } from '../workloads.ts'
 import { trustBothKeys } from './keys.ts'
 
 export const VENDOR_EXCEPTION = 'policies/vendors.yaml'
@@ -104,8 +104,8 @@ export async function denyOwnRegistry(story: Story): Promise<void> {
 }
 
 /**
- * Goes through every mix of the two functions and the webhooks, none of which may stop a signed image.
- * `npm run deploy` does not stay in such a mix, so the functions are started by hand.
+ * Goes through every mix of the two functions and the webhooks, none of which may deny a signed image.
+ * While only validate denies, a tag gets no digest, and so 503. `npm run deploy` does not stay in such a mix, so the functions are started by hand.
  */
 export async function deployDenyPiecemeal(
   story: Story,
@@ -113,21 +113,31 @@ export async function deployDenyPiecemeal(
 ): Promise<void> {
   const { project } = story
   const [trial, deny] = [story.stage.functions.listDeployed(), await project.build()]
+  const versions = { mutate: trial, validate: trial }
+  const start = (phase: keyof typeof versions, version: typeof trial) => () => {
+    versions[phase] = version
+    return project.start(version, phase)
+  }
   const steps = [
-    () => project.start(deny, 'validate'),
-    () => project.start(deny, 'mutate'),
+    start('validate', deny),
+    start('mutate', deny),
     () => beforeSync?.(story),
-    () => project.start(trial, 'validate'),
+    start('validate', trial),
     () => project.sync(),
-    () => project.start(trial, 'mutate'),
-    () => project.start(deny, 'validate'),
-    () => project.start(deny, 'mutate'),
+    start('mutate', trial),
+    start('validate', deny),
+    start('mutate', deny),
   ]
+  const isPinning = story.pin === 'workloads'
   for (const [at, step] of steps.entries()) {
     await step()
+    const { mutate, validate } = versions
     for (const kind of ['Pod', 'Deployment'] as const) {
       const signed = workload(kind, story.find('api').image, { name: 'signed' })
-      expect((await story.tryCreating(signed)).refusal, `a ${kind} in mix ${at}`).toBeUndefined()
+      const where = `${locateKind(kind, OWN)}?dryRun=All`
+      const { code, text } = await story.stage.plane.send('POST', where, signed)
+      const isWaiting = validate === deny && mutate === trial && (kind === 'Pod' || isPinning)
+      expect.soft(code, `a ${kind} in mix ${at}: ${text}`).toBe(isWaiting ? 503 : 201)
     }
   }
 }

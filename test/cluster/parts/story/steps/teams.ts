@@ -4,7 +4,6 @@ import { imagesOf, type KubeObject, ownedBy, pod, workload } from '../../objects
 import { succeeded } from '../../workspace.ts'
 import { deployOrUpload } from '../deploying.ts'
 import { tryNextPods } from '../invariants.ts'
-import { applyNameRules, nameOwnLatest, removeNameRules, WITHOUT_DIGEST } from '../name-rules.ts'
 import { listRefused } from '../outages.ts'
 import { DOWN, type Story } from '../story.ts'
 import {
@@ -15,9 +14,7 @@ import {
   nameFolder,
   nameTag,
   renderApprovalPolicy,
-  renderTagPolicies,
   renderUpkeepPolicies,
-  TAGS,
 } from '../teams.ts'
 import { locateKind } from '../workloads.ts'
 
@@ -47,15 +44,13 @@ export async function hostTeams(story: Story): Promise<void> {
   await prepareTeams(story)
 
   // All webhooks at once would leave too little time for the twins, so there are two deployments.
-  await deployTagsAndApprovals(story)
-  await expectConditionsHold(story)
+  await deployApprovals(story)
   await expectOnlyApproved(story)
   await deployUpkeep(story)
   await expectNothingStopped(story)
 
   for (const namespace of NAMESPACES)
     succeeded(await stage.plane.kubectl(`delete deploy --all -n ${namespace} --cascade=foreground`))
-  await removeNameRules(story)
   project.remove(FILE)
   stage.workspace.write('countersign.yaml', config)
   story.intent = intent
@@ -76,8 +71,6 @@ async function prepareTeams(story: Story): Promise<void> {
     const build = await builds.push(nameTag(story, name))
     for (const key of keys) await builds.sign(build, key)
   }
-  await builds.push(nameOwnLatest(story), 'image-signing')
-  await applyNameRules(story, WITHOUT_DIGEST, NAMESPACES)
   succeeded(await stage.plane.kubectl(`label namespace ${APPROVALS} ${BREAK_GLASS}=true`))
   await start(story, ['built', 'approved'], namePinned)
   succeeded(await stage.plane.kubectl(`label namespace ${APPROVALS} ${BREAK_GLASS}-`))
@@ -96,12 +89,12 @@ function writePolicies({ stage }: Story, documents: object[]): void {
   stage.workspace.write(FILE, documents.map((each) => stringify(each)).join('---\n'))
 }
 
-async function deployTagsAndApprovals(story: Story): Promise<void> {
-  const { project } = story
-  writePolicies(story, [...renderTagPolicies(story), renderApprovalPolicy(story)])
-  await project.upload()
-  expect.soft(await tryPod(story, 'built'), 'before the sync').toEqual(LACKS_APPROVAL)
-  await project.sync()
+async function deployApprovals(story: Story): Promise<void> {
+  const bare = pod(nameTag(story, 'built'), { labels: { app: 'bare' } })
+  writePolicies(story, [renderApprovalPolicy(story)])
+  await story.project.upload()
+  expect.soft(await send(story, 'built', bare), 'before the sync').toEqual(LACKS_APPROVAL)
+  await story.project.sync()
 }
 
 async function deployUpkeep(story: Story): Promise<void> {
@@ -109,29 +102,6 @@ async function deployUpkeep(story: Story): Promise<void> {
   await deployOrUpload(story, {})
   await start(story, ['skipped', 'exempt'])
   await story.project.refresh()
-}
-
-/** No digest of Countersign's ends a match condition or an exception. One that is written by hand ends no policy. */
-async function expectConditionsHold(story: Story): Promise<void> {
-  const { hasDefaultDeny } = story
-  const byHand = namePinned(story, 'unsigned')
-  expect
-    .soft({
-      signed: await tryPod(story, 'signed'),
-      unsigned: await tryPod(story, 'unsigned'),
-      byHand: await tryPod(story, 'unsigned', byHand),
-      waived: await tryPod(story, 'waived'),
-      waivedBySigner: await tryPod(story, 'waived-by-signer'),
-    })
-    .toEqual({
-      signed: namePinned(story, 'signed'),
-      unsigned: deniedWith(`[Pp]olicy ${TAGS} `),
-      byHand: deniedWith(`[Pp]olicy ${TAGS} `),
-      waived: nameTag(story, 'waived'),
-      waivedBySigner: hasDefaultDeny
-        ? deniedWith('exception \\S*waived-by-signer')
-        : nameTag(story, 'waived-by-signer'),
-    })
 }
 
 /** The refresh has not listed the image with one of two signatures. */
@@ -150,7 +120,7 @@ async function expectNothingStopped(story: Story): Promise<void> {
   await expectNextPods(story, [
     // Default deny needs this tag pinned, which only the functions can do.
     story.hasDefaultDeny ? ['skipped', pinned, UNANSWERED] : ['skipped', tag, tag],
-    ['exempt', namePinned(story, 'exempt'), nameTag(story, 'exempt')],
+    ['exempt', nameTag(story, 'exempt'), nameTag(story, 'exempt')],
   ])
 }
 
@@ -170,10 +140,6 @@ async function send(story: Story, name: Case, object: KubeObject): Promise<strin
   const where = `${locateKind('Pod', CASES[name][0])}?dryRun=All`
   const { code, text } = await story.stage.plane.send('POST', where, object)
   return code < 300 ? imagesOf(JSON.parse(text)).join() : `${code} ${JSON.parse(text).message}`
-}
-
-function tryPod(story: Story, name: Case, image = nameTag(story, name)): Promise<string> {
-  return send(story, name, pod(image, { labels: { app: 'bare' } }))
 }
 
 /** Sends the Pod that a workload's ReplicaSet would make next. */
