@@ -30,6 +30,8 @@ describe('a lookalike in a policy', () => {
     ['around a string of CEL', '> 0', '> size(\u201c\u201d)', '20:41', QUOTE],
     ['for a dash', '- glob', '\u2013 glob', '15:5', DASH],
     ['for a colon', 'kind: ', 'kind\uff1a ', '3:5', COLON],
+    ['around a glob', '"registry.example.com/*"', '\u201ca.io/*\u201d', '15:13', QUOTE],
+    ['in a glob', '/*"', '/\u200b*"', '15:35', INVISIBLE],
   ])('%s is the only error', async (_, from, to, place, message) => {
     expect(await inPolicy(from, to)).toEqual({ code: 1, lines: [`${place}: error: ${message}`] })
   })
@@ -42,14 +44,10 @@ describe('a lookalike in a policy', () => {
     ])
   })
 
-  test.each([
-    ['quotes around a glob', '"registry.example.com/*"', '\u201ca.io/*\u201d', '15:13', QUOTE],
-    ['a character in a glob', '/*"', '/\u200b*"', '15:35', INVISIBLE],
-    ['a character in a string of CEL', '> 0', '> size("\u200b")', '20:42', INVISIBLE],
-  ])('is a warning where the policy loads and misses images: %s', async (_, from, to, at, says) => {
-    const { code, lines } = await inPolicy(from, to)
+  test('is a warning in a string of CEL, where the policy loads and misses images', async () => {
+    const { code, lines } = await inPolicy('> 0', '> size("\u200b")')
     expect(code).toBe(0)
-    expect(lines).toContain(`${at}: warning: ${says}`)
+    expect(lines).toContain(`20:42: warning: ${INVISIBLE}`)
   })
 
   test.each([
