@@ -97,5 +97,11 @@ export function setUp(options: Partial<AppOptions> = {}) {
   return { app, post, lines, calls }
 }
 
+/** Like `setUp`, for other policies. Each has these members in place of a denying policy's. */
+export function setUpWith(members: readonly object[], options: Partial<AppOptions> = {}) {
+  const policies = members.map((each) => ({ ...DENYING_POLICY, matchConditions: [], ...each }))
+  return setUp({ deployment: { config, policies, hash: 'f'.repeat(64) }, ...options })
+}
+
 export const at = (cluster: string, rest = 'ivpol/validate', token = TOKEN) =>
   `/v1/${cluster}/${token}/${rest}`

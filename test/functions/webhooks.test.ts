@@ -1,13 +1,16 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { handleRequest } from '#functions/runtimes/web.ts'
-import { admitted } from '#shared/admission/response.ts'
+import { admitted, denied } from '#shared/admission/response.ts'
 import { parseJson } from '#shared/json.ts'
+import { formatUrlHashes, markTrial } from '#shared/policy/url-hashes.ts'
+import { formatHashedNames, formatShortName } from '#shared/policy/url-short-name.ts'
 import { readAcceptedResponse } from '#shared/tools/apiserver/webhooks/accepted.ts'
 import type { Told } from '#test/fakes/ask.ts'
 import { hashOf, review, UID } from '#test/fakes/review.ts'
 import { scale } from '#test/runner/random.ts'
-import { at, BEARER, OTHER_TOKEN, SET, setUp, TOKEN } from './webhooks-setup.ts'
+import { at, BEARER, OTHER_TOKEN, SET, setUp, setUpWith, TOKEN } from './webhooks-setup.ts'
 
 describe('callers', () => {
   test.each<[string, string, { headers?: Record<string, string>; transport?: Told }]>([
@@ -161,6 +164,31 @@ describe('routes', () => {
     const { review } = await post(at(cluster, rest))
     expect(calls.map(({ granted }) => [...(granted ?? [])])).toEqual([keys])
     expect(review().warnings).toBeUndefined()
+  })
+
+  test('with a short name ask the engine for every policy that it stands for', async () => {
+    const names = [...'abcdefg']
+    const { post, calls } = setUpWith(names.map((name) => ({ name })))
+    const hashed = nodeHash.sha256(formatHashedNames({ policies: names }))
+    const places = { policies: [...names.keys()], signers: undefined }
+    await post(at('prod', `ivpol/validate/${formatShortName(hashed, places)}`))
+    expect(calls).toMatchObject([{ policies: names }])
+  })
+
+  test.each([
+    ['turn a denial into a warning while no policy denies', 'Audit', true],
+    ['keep a denial, since they stand in for a denying policy', 'Deny', false],
+  ])('of a stale trial %s', async (_, action, allowed) => {
+    const { post } = setUpWith(
+      [
+        { name: 'tried', validationActions: ['Audit'] },
+        { name: 'added', validationActions: [action] },
+      ],
+      { engine: { validate: async () => denied('not signed') } },
+    )
+    const hashes = markTrial(formatUrlHashes({ policySet: 'a', selector: 'b', labelWebhooks: 'c' }))
+    const { review } = await post(at('prod', `ivpol/validate/tried/${hashes}`))
+    expect(review().allowed).toBe(allowed)
   })
 
   test('of the other phase do not exist in a function of one phase', async () => {

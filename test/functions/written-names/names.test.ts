@@ -1,6 +1,7 @@
 import { afterAll, expect, test } from 'vitest'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { objectAt, withMetadata } from '#shared/json/fields.ts'
+import { type JsonObject, mapStrings } from '#shared/json.ts'
 import { SEAL_TTL_MS } from '#shared/limits/seal.ts'
 import { UNSEALED_ANNOTATION } from '#shared/seal/annotation.ts'
 import { printedBlock } from '#test/fakes/block.ts'
@@ -10,7 +11,7 @@ import { by, exception, start } from '../default-deny/setup.ts'
 import { createShop, ifAny } from '../shop.ts'
 import { BANS_TAG, deployment, PIN_WORKLOADS, rule, WANTS_DIGEST, WANTS_VERSION } from './setup.ts'
 
-const { world, signed, unsigned, open, signer, shopWith } = await createShop()
+const { world, signed, unsigned, open, defaultDeny, signer, shopWith } = await createShop()
 const shop = signer('shop', 'release')
 
 useHeldTimers((ms) => ms > 1000)
@@ -80,4 +81,23 @@ test("a volume's tag is verified by itself, beside a container that gets an earl
   const update = JSON.parse(JSON.stringify(deployment(image.tagged)))
   update.spec.template.spec.volumes = [{ name: 'data', image: { reference: image.tagged } }]
   expect(await send(update, { operation: 'UPDATE', oldObject })).toMatch(/^403 .*no signature/)
+})
+
+test('an exempt tag is pinned if default deny needs its signature', async () => {
+  const send = await open([shop, defaultDeny(), exception(['shop'], { images: [signed.tagged] })])
+  expect(await send(podWith([signed.tagged]))).toBe(signed.pinned)
+})
+
+test('a digest that an earlier update has added counts as written', async () => {
+  const onceLabelled = rule([`object.metadata.?labels.a.orValue("") == "" || ${WANTS_VERSION}`])
+  const { admit } = await start(world, [shop, onceLabelled])
+  const update = (object: JsonObject, oldObject: JsonObject) =>
+    admit(object, { operation: 'UPDATE', oldObject })
+  const stored = (await admit(podWith([`${signed.reference}@${signed.digest}`]))).object!
+  const tagged = mapStrings(stored, (text) =>
+    text.startsWith(signed.reference) ? signed.tagged : text,
+  )
+  const first = await update(tagged, stored)
+  const second = await update(withMetadata(first.object!, { labels: { a: 'b' } }), first.object!)
+  expect([first.denial, second.status?.code]).toEqual([undefined, 403])
 })

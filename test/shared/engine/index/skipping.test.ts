@@ -6,6 +6,7 @@ import {
   changeVendor,
   documents,
   isIndexed,
+  own,
   requiring,
   run,
   useImages,
@@ -70,4 +71,25 @@ test.each([
   const nginx = documents.signer('web-server', 'release', matching('docker.io/library/nginx:*'))
   const engine = startEngine(world, await compile([...VENDORS, nginx]))
   expect((await engine.validate(requestFor(podWith([image])), callFor())).allowed).toBe(allowed)
+})
+
+describe('an indexed policy is evaluated', () => {
+  const { matchConstraints } = VENDORS[0].spec
+  const ofLabelled = { ...matchConstraints, objectSelector: { matchLabels: { a: 'b' } } }
+
+  // Policy b passes, or does not apply. Policy a is evaluated for the skipped ones, and c denies.
+  test.each([
+    ['beside another one for the same repository', {}],
+    ['although those before it select other objects', { matchConstraints: ofLabelled }],
+  ])('%s', async (_, spec) => {
+    const images = matching(`${own.reference}:*`)
+    const policies = await compile([
+      documents.signer('a', 'release', spec),
+      documents.signer('b', 'release', { ...images, ...spec }),
+      documents.signer('c', 'other', images),
+    ])
+    const request = requestFor(podWith([own.pinned]))
+    const { status } = await startEngine(world, policies).validate(request, callFor())
+    expect(status?.message).toContain('Policy c failed')
+  })
 })

@@ -27,12 +27,18 @@ async function deployInOutage(running: JsonObject, [first = [], ...later]: objec
 
 const ENDED = { isAdmitted: false, comesBack: false }
 
+const others = [
+  defaultDeny(),
+  signer('second', 'audit', { ...matching(`${host}/shop/*`), ...timeout(5) }),
+  exemptingAllOf([web.reference], ['second']),
+]
+
+test('an entry does not outlive a signer that is deleted', async () => {
+  const versions = [[...others, project.shop(timeout(5))], others]
+  expect(await deployInOutage(pod(web.pinned), versions)).toEqual(ENDED)
+})
+
 test("an entry does not outlive a signer that a new vendor has taken out of the list's hash", async () => {
-  const others = [
-    defaultDeny(),
-    signer('second', 'audit', { ...matching(`${host}/shop/*`), ...timeout(5) }),
-    exemptingAllOf([web.reference], ['second']),
-  ]
   // A signer that reads the spec counts only until the list has a pattern, such as the vendor's.
   const shop = project.shop({ ...READS_SPEC, ...timeout(5) })
   const vendor = signer('vendor', 'audit')

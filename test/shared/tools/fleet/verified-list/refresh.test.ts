@@ -35,3 +35,10 @@ test('an entry outlives a new vendor while the registry is down, unless that cov
   const { comeBack } = await cluster.deploy([...documents, vendor])
   expect(await comeBack()).toEqual([true, false])
 })
+
+test('an image that passes in one namespace is not listed for another', async () => {
+  const pods = [pod(exporter.pinned), pod(exporter.pinned, { namespace: 'tools' })]
+  const cluster = openCluster(pods, { hasMap: false })
+  const { comeBack } = await cluster.deploy([defaultDeny(), acme(project.inNamespaces('shop'))])
+  expect(await comeBack()).toEqual([true, false])
+})
