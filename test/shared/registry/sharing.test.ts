@@ -75,7 +75,8 @@ test.each([
   ['another rollout asks for itself', 'web', 'job', 'after'],
   ['a Pod of no rollout asks for itself', undefined, undefined, 'after'],
 ])('while an answer about a tag is under way, %s', async (_, first, next, build) => {
-  const manifestOf = (text: string) => JSON.stringify({ schemaVersion: 2, manifests: [], annotations: { text } })
+  const manifestOf = (text: string) =>
+    JSON.stringify({ schemaVersion: 2, manifests: [], annotations: { text } })
   const [asked, answered] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
   let pushed = 'before'
   const client = createRegistryClient({

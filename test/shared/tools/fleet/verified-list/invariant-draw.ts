@@ -258,12 +258,7 @@ export function listRareDocuments(supply: Supply): Document[][] {
     [policy('a', SIGNED), exempting('*:*'), blocking],
     [policy('a', SIGNED, { failurePolicy: 'Ignore' }), exempting('*'), blocking],
     // The slow policy needs the digests of exempt tags, and is shortened to leave time for a twin.
-    [
-      policy('a', SIGNED),
-      exempting('*'),
-      blocking,
-      policy('b', 'true', { ...slow, ...wanting }),
-    ],
+    [policy('a', SIGNED), exempting('*'), blocking, policy('b', 'true', { ...slow, ...wanting })],
   ]
 }
 
