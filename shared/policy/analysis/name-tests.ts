@@ -116,6 +116,12 @@ class NameReader extends Reader {
       return this.record(visit(untagged ?? first), 'presence')
     if (isCall(node, 'image', 'parseImageReference', 'lowerAscii', 'string')) return visit(first)
     if (isCall(node, 'first', 'last')) return descend(visit(first), ANY)
+    if (isCall(node, '_[_]') && second?.k === 'ident') {
+      // The reader takes the keys of a loop over a map for its values.
+      const [values, keys] = [descend(visit(first), ANY), visit(second)]
+      if (JSON.stringify(keys) !== JSON.stringify(values)) this.record(keys, 'value')
+      return values
+    }
     if (isCall(node, '_==_', '_!=_') || (node.fn === '@in' && getText(first) === undefined))
       return this.#compare(node, visit)
     const isHarmless = TEXT_TESTS.get(node.fn)
