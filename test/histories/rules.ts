@@ -557,7 +557,14 @@ function checkRelabelling(attempt: Attempt): Broken | undefined {
   const has = listObjections(question)
   const brought = has.filter(({ policy }) => !had.some((each) => each.policy === policy))
   if (!admitted) {
-    const isGood = brought.length === 0 && has.every(({ policy }) => isImagePolicy(policy))
+    // A selector matches the old object's labels too, so a rule can forbid removing the label.
+    const documents = files.documents.map((each) => {
+      if (each.kind !== 'rule' || each.ifStrict !== 'by selector') return each
+      const { ifStrict: _, ...always } = each
+      return always
+    })
+    const selected = listObjections({ ...question, files: { ...files, documents } })
+    const isGood = brought.length === 0 && selected.every(({ policy }) => isImagePolicy(policy))
     return isGood && question.images.every(({ build }) => build)
       ? { promise: PROMISES.allowed, attempt }
       : undefined
