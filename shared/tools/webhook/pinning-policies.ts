@@ -25,12 +25,15 @@ export interface AddedDigests {
   extractors: CompiledPolicy['images']
 }
 
-/** Undefined if no webhook pins. That of a trial counts, since it stays until the sync after Deny. */
+/**
+ * Undefined if no policy pins. A trial does not count, or it would make Pods need the functions. Once
+ * it denies, its webhook is stale until the sync, and so gets the ValidatingPolicies evaluated too.
+ */
 export function findAddedDigests(
   sources: readonly PolicySource[],
   options: WebhookOptions,
 ): AddedDigests | undefined {
-  const pinning = sources.filter((source) => needsPinningWebhook(source, options))
+  const pinning = sources.filter((each) => denies(each.base) && needsPinningWebhook(each, options))
   if (pinning.length === 0) return undefined
   const all = pinning.flatMap(({ base }) => base.images)
   return { extractors: groupsOf(all, ({ expression }) => expression.source).map(([one]) => one) }

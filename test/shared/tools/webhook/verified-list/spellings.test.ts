@@ -34,6 +34,12 @@ test.each<[string, object[], string, string]>([
 test.each<[string, string, object[], boolean]>([
   ['a tag is not copied', NO_LATEST, [POLICY], false],
   ['a tag is copied if nothing pins', NO_LATEST, [], true],
+  [
+    'a tag is copied beside a trial',
+    NO_LATEST,
+    [covering(['*'], { validationActions: ['Audit'] })],
+    true,
+  ],
   ['a registry is copied', every("c.image.startsWith('own.test/')"), [POLICY], true],
 ])('a match condition about %s', async (_, expression, others, isCopied) => {
   const documents = [rule('false', withCondition(expression), 'rule'), ...others]
