@@ -49,12 +49,17 @@ export function drawHistory(seed: number): History {
   const further = added ? [{ config: {}, documents: [added] }] : []
   const images = new DrawnImages(random, project.focus, [...project.versions, ...further])
   const workloads = new DrawnWorkloads(random, images, !project.versions.some(selectsByContainers))
+  const selects = listPolicies(files).some(({ inShop, ifStrict }) => inShop ?? ifStrict)
   const steps: Step[] = [
     ...images.drawFirstPushes(),
-    ...Array.from({ length: 3 + random.below(2) }, () => workloads.drawNew()),
+    ...Array.from({ length: 1 + random.below(2) }, () => workloads.drawNew()),
+    selects ? workloads.drawTwin() : workloads.drawNew(),
     ...(files.config.hasBundle ? [{ do: 'publish' as const }] : []),
     { do: 'deploy' },
     { do: 'sync' },
+    ...(listPolicies(files).some(({ ifStrict }) => ifStrict) ? workloads.labelAll() : []),
+    // No policy has seen the creation of the other workloads.
+    workloads.drawNew(),
     ...(random.chance(0.3) ? workloads.replaceAll() : []),
     ...(files.config.list || change?.of === 'list' ? [{ do: 'audit' as const }] : []),
   ]

@@ -164,6 +164,26 @@ const THEMES: Theme[] = [
       'many vendors',
     ],
   },
+  // Policies that are nearly alike, so that the engine may take one for another.
+  {
+    always: ['many vendors', 'a second signer'],
+    often: ['default deny', 'default deny', 'a label', 'other rules', 'a namespace selector'],
+  },
+  // The same images, with another verdict in another namespace.
+  {
+    always: ['default deny', 'the verified list', 'a namespace selector'],
+    often: ['a second signer', 'a label'],
+  },
+  // Which updates are evaluated.
+  {
+    always: ['a label', 'no match conditions'],
+    often: ['a ValidatingPolicy', 'a scan or a test', 'an exception for a whole policy'],
+  },
+  // A template and its Pods spell an image differently.
+  {
+    always: ['a validation on names', 'pinned workloads'],
+    often: ['a ValidatingPolicy', 'a ValidatingPolicy', 'an exception with a condition on names'],
+  },
   // These apply to few requests, and would otherwise hardly ever meet.
   {
     always: [],

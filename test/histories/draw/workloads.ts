@@ -52,6 +52,19 @@ export class DrawnWorkloads {
     return { do: 'apply', ...workload }
   }
 
+  /** The last workload again, on the other side of every selector. */
+  drawTwin(): Step {
+    const { inLab, isStrict, ...same } = this.#all.at(-1)!
+    const workload: Workload = {
+      ...same,
+      name: `w${this.#all.length + 1}`,
+      ...(!inLab && { inLab: true }),
+      ...(!isStrict && { isStrict: true }),
+    }
+    this.#all.push(workload)
+    return { do: 'apply', ...workload }
+  }
+
   /** Then the Pods are such as Countersign has admitted, and the list has their entries. */
   replaceAll(): Step[] {
     return [...this.#all.map(({ name }): Step => ({ do: 'replace Pod', name })), { do: 'refresh' }]
@@ -97,6 +110,11 @@ export class DrawnWorkloads {
 
   scaleAll(): Step[] {
     return this.#all.map(({ name }) => ({ do: 'scale', name }))
+  }
+
+  /** Gives the label `strict` to the Pods that lack it. */
+  labelAll(): Step[] {
+    return this.#all.flatMap(({ name, isStrict }) => (isStrict ? [] : { do: 'relabel', name }))
   }
 
   drawStep(): Step {

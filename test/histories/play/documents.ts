@@ -272,8 +272,9 @@ function writeException(exception: Exception, files: Files, start: number) {
 
 /** @param start when the history has begun, in epoch milliseconds */
 export function writeDocuments(files: Files, start: number): object[] {
+  // Their names sort first, because a shortcut that keeps the first few policies would otherwise keep those in use.
   const vendors = Array.from({ length: files.config.vendors ?? 0 }, (_, at): ImagePolicy => {
-    const [name, checks] = [`vendor-${at}`, [{ signedBy: ['second' as const] }]]
+    const [name, checks] = [`acme-${at}`, [{ signedBy: ['second' as const] }]]
     return { kind: 'image policy', name, images: [`vendors.example.com/${name}/*`], checks }
   })
   return [...files.documents, ...vendors].flatMap((each): object[] =>
