@@ -293,8 +293,11 @@ class Play {
     const workloads = await this.#listWorking()
     this.#stage.project.write(files, this.#clock.start)
     if (!(await this.#stage.commands.checkDeployment(serving, next))) return
-    if (inForce === undefined)
+    if (inForce === undefined) {
+      // A check stops only for what the new version changes.
+      if ((await this.#bringUnder(this.#state.validate!)) === undefined) return
       throw new Error(`the check of step ${this.#step} passes a config that refuses the bundle`)
+    }
     this.#forecasts.push({ by: 'deploy', files: inForce, workloads })
   }
 
