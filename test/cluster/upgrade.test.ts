@@ -85,6 +85,13 @@ async function deployRelease(story: Story): Promise<void> {
 
 const finishUpgrade = (story: Story) => follow(story, listAfter(DEPLOY, UPGRADE))
 
+/** The twins and the timeouts of the webhooks change, as the changelog says. */
+async function expectSameHashes(story: Story): Promise<void> {
+  const upgraded = await readStored(story)
+  expect(upgraded.hashes).toEqual(before.hashes)
+  before = upgraded
+}
+
 async function deleteRetiredKey(story: Story): Promise<void> {
   const lint = () => follow(story, [LINT])
   expect(await lint()).toContain(RETIRED_KEYS)
@@ -122,10 +129,7 @@ tellStory(
       'it publishes a bundle and syncs, and its controller resumes',
       underLoadAndOutages(finishUpgrade),
     ],
-    [
-      'the webhooks and the hashes of the list are the same',
-      async (story) => expect(await readStored(story)).toEqual(before),
-    ],
+    ['the hashes of the list are the same', expectSameHashes],
     ['after the upgrade, Pods are replaced without the functions', replaceAllInOutage],
     ['deleting the retired key changes nothing', deleteRetiredKey],
     [

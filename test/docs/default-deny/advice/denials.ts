@@ -11,7 +11,6 @@ import {
   exemptFromBoth,
   host,
   newcomer,
-  OPERATOR,
   restore,
   SIGNED_POD,
   signed,
@@ -60,13 +59,6 @@ export const DENIALS: Advice[] = [
     follow: exemptFromBoth,
     workload: [toPod(urgent.tagged)],
     opens: ['urgent'],
-  },
-  {
-    name: "removing the exception that keeps an operator's tag from being pinned",
-    arrange: (project) => exempt(project, 'first', ['signed-images'], {}),
-    says: /exception shop\/(\S+) keeps its tag from being pinned: .* or remove the exception/,
-    follow: (project, name) => project.remove(`policies/${name}.yaml`),
-    workload: [withMetadata(toPod(signed.tagged), { ownerReferences: [OPERATOR] })],
   },
   {
     name: 'Deny for a signer on trial',

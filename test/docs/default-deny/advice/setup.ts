@@ -21,14 +21,6 @@ export const BOTH = ['signed-images', 'default-deny']
 export const NAME = 'kubernetes.io/metadata.name'
 export const VERIFIES = 'verifyImageSignatures(i, [attestors.project])'
 export const SIGNED_POD: Request = [toPod(signed.tagged)]
-export const OPERATOR = {
-  apiVersion: 'a.test/v1',
-  kind: 'Db',
-  name: 'a',
-  uid: 'a',
-  controller: true,
-}
-
 export const withSpec = (pod: JsonObject, spec: object) => ({
   ...pod,
   spec: { ...Object(pod.spec), ...spec },

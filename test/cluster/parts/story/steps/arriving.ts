@@ -1,6 +1,5 @@
 import { expect } from 'vitest'
 import { parse } from 'yaml'
-import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
 import { readBlocks, readException } from '../../guide.ts'
 import { pod, workload } from '../../objects.ts'
 import { succeeded } from '../../workspace.ts'
@@ -161,7 +160,6 @@ export async function denyAllButVendors(story: Story): Promise<void> {
   expect(listFailing(await story.whatIf())).toEqual(sortNames(workloads.filter(runsVendorImage)))
 
   const exempt = exemptVendors(story)
-  await giveDigestsToOperators(story, await story.whatIf())
   await expectCleanWhatIf(story)
   await deployOrUpload(story, { covered: '', exempt })
   await story.replacePods(workloads)
@@ -180,20 +178,6 @@ export function exemptVendors({ project, stage }: Story): string {
     config.setIn(['exceptions', 'clusterWide'], [`${OWN}/vendors`]),
   )
   return exempt
-}
-
-/** Follows the warnings of a what-if: each custom resource gets the digest that its warning names. */
-async function giveDigestsToOperators(story: Story, whatIf: AuditReport): Promise<void> {
-  const warned = whatIf.clusters[0]!.workloads.filter(({ warnings }) => warnings !== undefined)
-  const databases = story.workloads.filter(({ kind }) => kind === 'Database')
-  expect(sortNames(warned)).toEqual(sortNames(databases))
-  for (const { name, warnings = [] } of warned) {
-    const { image, digest } = warnings[0]!.images[0]!
-    story.find(name).image = `${image}@${digest}`
-  }
-  story.ask(...databases)
-  succeeded(await story.tools.gitops.apply())
-  await story.settle()
 }
 
 /** Expects a what-if after which the guides say to deploy, and notes it for the fourth invariant. */

@@ -14,11 +14,9 @@ import { translateRules } from './migrating.ts'
 export async function catchUp(story: Story): Promise<void> {
   const { builds, workloads, project } = story
   await pushFirstBuilds(story)
-  // The key rotation has signed the oldest images again, and a what-if has advised digests for operators.
+  // The key rotation has signed the oldest images again.
   for (const { image } of workloads.filter(({ isOldest }) => isOldest))
     await builds.sign(builds.find(image), 'image-signing')
-  for (const each of workloads.filter(({ kind }) => kind === 'Database'))
-    each.image = builds.find(each.image).pinned
   choosePinning(story)
   await applyWorkloads(story)
 
