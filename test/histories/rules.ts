@@ -535,9 +535,12 @@ function checkStart(attempt: Attempt): Broken | undefined {
 function checkWorkload(attempt: Attempt): Broken | undefined {
   const { admitted, request, validate } = attempt
   if (!admitted || !validate || request.kind !== 'workload' || !isSettled(attempt)) return undefined
+  // As in Kyverno, a policy about Pods that has an objectSelector gets no autogen.
+  const isOnlyForPods = (policy: Policy) =>
+    policy.ifStrict === 'by selector' && (!isImagePolicy(policy) || policy.leavesOut === 'debug')
   const objections = [true, false].map((keepsStored) =>
     objectToRequest(ask(validate, attempt, keepsStored)).filter(
-      ({ image }) => image.build && !image.isRunning,
+      ({ image, policy }) => image.build && !image.isRunning && !isOnlyForPods(policy),
     ),
   )
   if (objections.some((each) => each.length === 0)) return undefined
