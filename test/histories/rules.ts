@@ -567,7 +567,8 @@ function checkRelabelling(attempt: Attempt): Broken | undefined {
       return always
     })
     const selected = listObjections({ ...question, files: { ...files, documents } })
-    const isGood = brought.length === 0 && selected.every(({ policy }) => isImagePolicy(policy))
+    const isOld = brought.length === 0 && had.every(({ why }) => why !== 'ends in an error')
+    const isGood = isOld && selected.every(({ policy }) => isImagePolicy(policy))
     return isGood && question.images.every(({ build }) => build)
       ? { promise: PROMISES.allowed, attempt }
       : undefined
