@@ -95,7 +95,7 @@ const OUTCOMES: Readonly<Record<string, readonly Outcome[]>> = {
     })),
   ],
   exceptions: [
-    { allowed: true, phases: both, seal: /^open$/ },
+    { allowed: true, phases: both, seal: /^open$/, unpinned: true },
     ...['legacy-copy', 'legacy'].map((name) => ({
       allowed: false,
       phases: both,

@@ -9,7 +9,6 @@ import {
   findCall,
   pinned,
   type Scenario,
-  sealAccepted,
 } from '../scenario.ts'
 
 const UNTRUSTED_BUILDER = 'https://laptop.example.com/bob'
@@ -22,6 +21,8 @@ function createProvenance(builder: string) {
     runDetails: { builder: { id: builder } },
   }
 }
+
+const notPinned = (tag: string) => check('not pinned', (got) => listImages(got.object)[0] === tag)
 
 /** These scenarios show other actions, attestations, exceptions and ImagePolicyWebhook. */
 export const POLICIES: readonly Scenario[] = [
@@ -99,7 +100,7 @@ export const POLICIES: readonly Scenario[] = [
         sent: `Pod with ${legacy.tagged}, unsigned, with an exception`,
         object: createPod('legacy', legacy.tagged),
         policy,
-        expect: [admitted, pinned(legacy), sealAccepted],
+        expect: [admitted, notPinned(legacy.tagged)],
       }
       const other = await push('legacy-copy')
       yield {
@@ -121,10 +122,7 @@ export const POLICIES: readonly Scenario[] = [
         sent: `Pod with ${other.tagged} in namespace lab, which is exempt from the policy`,
         object: withMetadata(createPod('lab', other.tagged), { namespace: 'lab' }),
         policy,
-        expect: [
-          admitted,
-          check('not pinned', (got) => listImages(got.object)[0] === other.tagged),
-        ],
+        expect: [admitted, notPinned(other.tagged)],
       }
     },
   },
