@@ -8,13 +8,15 @@ import { pushImage } from '#cli/emulators/publish/image.ts'
 import { startRegistry } from '#cli/emulators/registry/server.ts'
 import { nodeFetch } from '#functions/adapters/network-node.ts'
 import { parseReference } from '#shared/image/reference.ts'
+import { withMetadata } from '#shared/json/fields.ts'
 import { createRegistryClient, type RegistryClientOptions } from '#shared/registry/client.ts'
 import { signatureTag } from '#shared/signature/layouts/cosign.ts'
 import { isMissing } from '#test/cluster/parts/programs.ts'
 import { succeeded, Workspace } from '#test/cluster/parts/workspace.ts'
 import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
+import { pod } from '#test/fakes/review.ts'
 import { NETWORK_SAYS } from '#test/sentences/network.ts'
-import { admit, startDev, writeProject } from './parts/judges.ts'
+import { admitPod, startDev, writeProject } from './parts/judges.ts'
 import { LOCKED_REGISTRIES, LOGIN, type LockedRegistry } from './parts/locked-registries.ts'
 import { serveProxy } from './parts/proxy.ts'
 import { REGISTRIES, serveRegistry } from './parts/registries.ts'
@@ -119,14 +121,18 @@ describe.skipIf(isSkipped).each(REGISTRIES)('the registry client on %s', (progra
     expect(proxy.requests.filter(isOfImage)).toEqual(['HEAD /v2/signed/manifests/1'])
   })
 
-  test('50 Pods of a new image at once make at most six requests on the Node server', async () => {
+  test('50 Pods of one rollout at once make at most six requests on the Node server', async () => {
     const { digest } = await pushed('rollout/app')
     await sign(`${host}/rollout/app@${digest}`)
     const proxy = await serveProxy(workspace, host)
     const key = { data: readFileSync(path.join(workspace.folder, 'cosign.pub'), 'utf8') }
     const config = writeProject(workspace, [proxy.host], { rollout: { cosign: { key } } })
     const post = await startDev(workspace, config)
-    const pods = Array.from({ length: 50 }, () => admit(post, `${proxy.host}/rollout/app:1`))
+    const owner = { apiVersion: 'apps/v1', kind: 'ReplicaSet', name: 'app', uid: 'app' }
+    const sent = withMetadata(pod(`${proxy.host}/rollout/app:1`), {
+      ownerReferences: [{ ...owner, controller: true }],
+    })
+    const pods = Array.from({ length: 50 }, () => admitPod(post, sent))
     expect(await Promise.all(pods)).toEqual(Array(50).fill({ allowed: true, said: '' }))
     expect(proxy.requests[0]).toBe('HEAD /v2/rollout/app/manifests/1')
     expect(proxy.requests.length, proxy.requests.join('\n')).toBeLessThanOrEqual(6)

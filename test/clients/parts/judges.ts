@@ -91,20 +91,22 @@ export function postTo(urlOf: (phase: 'mutate' | 'validate') => string): Post {
 }
 
 /** Takes a Pod with the images through both phases. `said` has the denial and its warnings. */
-export async function admit(
+export const admit = (post: Post, ...images: string[]) => admitPod(post, pod(...images))
+
+export async function admitPod(
   post: Post,
-  ...images: string[]
+  sent: JsonObject,
 ): Promise<{ allowed: boolean; said: string }> {
   const call = async (phase: 'mutate' | 'validate', object: JsonObject) => {
     const route = `/v1/lab/${TOKEN}/ivpol/${phase}?timeout=30s`
     return JSON.parse(await post(phase, route, JSON.stringify(review({ object })))).response
   }
-  const { patch = btoa('[]') } = await call('mutate', pod(...images))
+  const { patch = btoa('[]') } = await call('mutate', sent)
   const {
     allowed,
     status,
     warnings = [],
-  } = await call('validate', applyPatch(pod(...images), JSON.parse(atob(patch))))
+  } = await call('validate', applyPatch(sent, JSON.parse(atob(patch))))
   return { allowed, said: [status?.message, ...warnings].join('\n') }
 }
 
