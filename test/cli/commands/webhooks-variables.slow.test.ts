@@ -47,7 +47,9 @@ test('stored conditions that Flux has changed are drift', async () => {
   expect(findGaps(needed, [readReach(found)]).unsent).not.toEqual([])
 })
 
-const RULES = { resourceRules: [POD_RULE, { ...POD_RULE, apiGroups: ['${GROUP}'], resources: ['widgets'] }] }
+const RULES = {
+  resourceRules: [POD_RULE, { ...POD_RULE, apiGroups: ['${GROUP}'], resources: ['widgets'] }],
+}
 
 test.each([
   ["the policy's matchConstraints", { matchConstraints: RULES }, CONFIG],
