@@ -48,7 +48,7 @@ const isNotRewritten = ({ image, question }: Objection, { admitted }: Attempt) =
 /** The question in which a debug container's digest counts as written, and no name does that a seal has. */
 function asSealed(question: Question): Question {
   const added = question.images
-    .filter(({ getsDigest, isSentAsTag, stored }) => getsDigest || (isSentAsTag && stored))
+    .filter(({ getsDigest, isSentAsTag, stored }) => (stored ? isSentAsTag : getsDigest))
     .map(({ name, build }) => `${name}@${build}`)
   const images = question.images.map((image) => {
     if (question.request.kind === 'debug')
