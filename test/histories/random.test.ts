@@ -7,13 +7,13 @@ import { listPossiblePairs } from './coverage.ts'
 import { LIMITS } from './limits.ts'
 import type { Played } from './worker.ts'
 
-const HISTORIES = 200
+const HISTORIES = 250
 
 /** For each unit of TEST_SCALE above 1. A full run then takes about 40 minutes on two cores. */
-const SCALED_HISTORIES = 1200
+const SCALED_HISTORIES = 1500
 
 /** From this many histories on, even the rarest two features have met. */
-const LONG_RUN = 6000
+const LONG_RUN = 7500
 
 /** The work is spread over thousands of functions, and makes much short-lived garbage. */
 const V8_FLAGS = ['--max-semi-space-size=64', '--no-turbo-inlining']

@@ -5,6 +5,7 @@ import { drawEnding } from './endings.ts'
 import { DrawnImages } from './images.ts'
 import { maybe } from './policies.ts'
 import { DrawnProject } from './project.ts'
+import { SHORTCUTS } from './shortcuts.ts'
 import { DrawnWorkloads } from './workloads.ts'
 
 type Event =
@@ -33,9 +34,14 @@ const EVENTS: Event[] = [
 ]
 const WITH_LIST: Event[] = [...EVENTS, 'revocation', 'revocation', 'outage', 'refresh', 'audit']
 
+/** One seed in this many aims at a shortcut, and at each of them in turn. */
+const SHORTCUT_EVERY = 5
+
 /** The same seed gives the same history. */
 export function drawHistory(seed: number): History {
   const random = new Random(seed)
+  if (seed % SHORTCUT_EVERY === 0)
+    return SHORTCUTS.at((seed / SHORTCUT_EVERY) % SHORTCUTS.length)!(random)
   const project = new DrawnProject(random, new Random(seed ^ 0x2545f491))
   const { files } = project
   const events = Array.from({ length: 3 + random.below(4) }, () =>
