@@ -1,15 +1,15 @@
-import { objectsAt, stringAt, withFields } from '#shared/json/fields.ts'
+import { objectsAt, stringAt, withFields } from '../../../json/fields.ts'
 import {
   goJsonString,
   isJsonObject,
   type JsonObject,
   type JsonValue,
   stringifyJson,
-} from '#shared/json.ts'
-import type { ScriptedAnswer } from '#shared/tools/apiserver/answers/scripted.ts'
-import { mapScalars } from '#shared/tools/apiserver/display/data.ts'
-import { LAST_APPLIED } from '#shared/tools/apiserver/merge/last-applied.ts'
-import { parseLeniently } from '#shared/tools/apiserver/webhooks/go-json.ts'
+} from '../../../json.ts'
+import type { ScriptedAnswer } from '../answers/scripted.ts'
+import { LAST_APPLIED } from '../merge/last-applied.ts'
+import { parseLeniently } from '../webhooks/go-json.ts'
+import { mapScalars } from './data.ts'
 
 export const HIDDEN = '(hidden)'
 
@@ -20,7 +20,7 @@ const MIN_EMBEDDED_CHARS = 6
 const ORDINARY = /^([A-Z]?[a-z]{1,12}|.{1,3})$/
 
 /** A token in the path of one of our webhooks, also where the text was cut off in it. */
-const TOKEN_IN_PATH =
+export const TOKEN_IN_PATH =
   /(\/v1\/[^/\s]+\/)(?:[^/\s]+(?=\/n?(?:i?v|m)pol\/|\/image-review)|[a-z0-9]+(?=…))/g
 
 /** Replaces the scalars below the fields of a Secret that hold its values. `path` leads to `value`. */
