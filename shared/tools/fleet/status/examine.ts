@@ -150,9 +150,9 @@ async function checkVerifiedList(
   const { problems: ofMap, ...mapped } = await examineDigestMap(run, examined.list.state)
   const list = { ...examined.list, ...mapped }
   const problems = [...examined.problems, ...ofMap]
-  // The map may have been broken after the refresh has counted on it.
+  // The map may have been broken after the refresh has counted on it. That it is full, the count knows.
   const ofForecast = forecast &&
-    getStatus(ofMap) === 'protected' && {
+    getStatus(ofMap.filter(({ type }) => type !== 'digest-map-full')) === 'protected' && {
       replacements: { ...list, forecast, obstacles },
       problems: noteForecast(forecast, run, problems),
     }
