@@ -66,7 +66,9 @@ export function notaryLayout(
     find: () => findNotarySignatures(artifact, subject, registry, labels),
     check: async (signature) => {
       const asked = revocationOf(attestor, registry, revocation)
-      return check(signature, policyOf(attestor, asked), now)
+      const verdict = await check(signature, policyOf(attestor, asked), now)
+      if (attestor.isAbsenceTrusted) refuseRevoked(verdict)
+      return verdict
     },
     fitsAttestor: (claim) =>
       couldBeTrusted(claim, policyOf(attestor, { mode: 'skip' }), artifact.digest),
@@ -96,6 +98,15 @@ export async function verifyNotaryImage(
     reason: `${NOT_YET_SIGNED}: ${found.reason}`,
     summary: `${NOT_YET_SIGNED}: ${found.summary}`,
   }
+}
+
+/** It throws to let the search go on, since another signature may be valid. */
+function refuseRevoked(verdict: SignatureVerdict): void {
+  if (verdict.kind !== 'rejected' || verdict.steps?.at(-1)?.check !== 'revocation') return
+  throw new AdmissionError(
+    'SIGNATURE_REVOKED',
+    `${verdict.detail}, and a revoked signature counts neither as valid nor as absent; if it no longer applies, delete it from the registry`,
+  )
 }
 
 function revocationOf(

@@ -120,6 +120,7 @@ describe('with no word about revocation', () => {
   test.each<[keyof typeof leaves, string, RegExp, number?]>([
     ['good', '> 0', /^admitted$/],
     ['revoked', '> 0', /^Policy built failed: .* is revoked/, 403],
+    ['revoked', '== 0', /^Policy built error: .* is revoked.* nor as absent/, 403],
     ['private', '> 0', /"ca.internal:80" is not a public host name.* revocation\.allow/, 503],
   ])('a signature under a %s certificate, where the count must be %s', async (name, wanted, says, code) => {
     const one = await image()
