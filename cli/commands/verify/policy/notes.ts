@@ -53,7 +53,11 @@ export function describeSigner(policy: CompiledPolicy, trusted: Trusted, task: T
       "the policy takes the signer of the SBOM for the image's maker. That is wrong for a scanner, which attests whatever is pushed",
     )
   if ('cosign' in attestor && attestor.cosign.ctlog?.insecureIgnoreTlog)
-    notes.push('the policy requires no transparency log')
+    notes.push(
+      task.options.insecureIgnoreTlog
+        ? 'the policy requires no transparency log'
+        : 'the policy requires no transparency log, because the signature has no entry in a log of the trusted root. So it is laxer than cosign, which requires one unless the line has --insecure-ignore-tlog',
+    )
   return [...notes, ...describeOneRelease(policy, trusted, task)]
 }
 
