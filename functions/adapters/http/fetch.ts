@@ -1,4 +1,5 @@
 import type { Agent, ClientRequest, RequestOptions } from 'node:http'
+import type { LookupFunction } from 'node:net'
 import type { Duplex } from 'node:stream'
 import type { ConnectionOptions } from 'node:tls'
 import { Cache } from '#shared/cache.ts'
@@ -8,7 +9,6 @@ import type { EnvVars } from '../variables.ts'
 import { ReceivedBody } from './body.ts'
 import { hasProxy } from './has-proxy.ts'
 import { getRawHeader } from './headers.ts'
-import { shareLookups } from './lookup.ts'
 import type { ProxiedRequest, ProxyRouter } from './proxy.ts'
 
 export interface NodeResponse extends FetchResponse {
@@ -18,7 +18,11 @@ export interface NodeResponse extends FetchResponse {
 
 type Trust = Pick<ConnectionOptions, 'ca' | 'secureContext'>
 
-const lookup = shareLookups((...call) => process.getBuiltinModule('node:dns').lookup(...call))
+const lookup: LookupFunction = (hostname, options, callback) =>
+  import('./lookup.ts').then(
+    (loaded) => loaded.lookup(hostname, options, callback),
+    (error) => callback(error, []),
+  )
 
 /** The kept-alive connections of one scheme and one set of CAs. */
 class Connections {

@@ -1,22 +1,14 @@
-import type { LookupFunction } from 'node:net'
+import { isIP, type LookupFunction } from 'node:net'
+import { resolveName } from './names.ts'
 
-type Callback = Parameters<LookupFunction>[2]
-
-/**
- * Lets the connections to one host share the lookup that is under way. Node looks up two names at a
- * time, so the calls to one host whose name server hangs would hold up every new connection.
- */
-export function shareLookups(lookup: LookupFunction): LookupFunction {
-  const open = new Map<string, Callback[]>()
-  return (hostname, options, callback) => {
-    const key = JSON.stringify([hostname, options])
-    const waiting = open.get(key)
-    if (waiting !== undefined) return void waiting.push(callback)
-    const callbacks = [callback]
-    lookup(hostname, options, (...answer) => {
-      open.delete(key)
-      for (const each of callbacks) each(...answer)
-    })
-    open.set(key, callbacks)
-  }
+/** The `lookup` of every connection. None of them asks for one family of addresses. */
+export const lookup: LookupFunction = (hostname, { all }, callback) => {
+  resolveName(hostname).then(
+    (addresses) => {
+      const [first = ''] = addresses
+      const found = addresses.map((address) => ({ address, family: isIP(address) }))
+      callback(null, all ? found : first, isIP(first))
+    },
+    (error) => callback(error, []),
+  )
 }
