@@ -20,6 +20,9 @@ export interface NameSources {
 /** How often each name server is asked, as in the C library. */
 const TRIES = 2
 
+/** No zone has these names, so SERVFAIL for one is no sign of a name server that hangs. */
+const LINK_LOCAL_NAME = /^[^.]+$|\.local$/
+
 const askSystem: ResolveName = async (hostname) => {
   const found = await lookup(hostname, { all: true, hints: ADDRCONFIG })
   return found.map(({ address }) => address)
@@ -55,9 +58,10 @@ export function createNameResolver(sources: NameSources): ResolveName {
     // A resolver counts timeouts against its name servers, so each name has its own.
     const resolver = sources.createResolver()
     const queries = listQueries()
-    let hasTimedOut = false
+    let mayHang = false
     const noteFailure = ({ code }: NodeJS.ErrnoException): string[] => {
-      hasTimedOut ||= code === 'ETIMEOUT'
+      // A name server that waits in vain for another one answers with SERVFAIL.
+      mayHang ||= code === 'ETIMEOUT' || (code === 'ESERVFAIL' && !LINK_LOCAL_NAME.test(hostname))
       return []
     }
     for (const name of listFullNames(hostname, sources.resolvConfFile)) {
@@ -66,7 +70,7 @@ export function createNameResolver(sources: NameSources): ResolveName {
       if (addresses.length > 0) return addresses
     }
     // The system has further sources, such as multicast DNS. No name that was found above waits for it.
-    if (!hasTimedOut) return sources.askSystem(hostname)
+    if (!mayHang) return sources.askSystem(hostname)
     throw Object.assign(new Error(`no name server answered for ${hostname}`), { code: 'EAI_AGAIN' })
   }
 }

@@ -20,7 +20,13 @@ const ZONE: Record<string, number> = {
   'listed.test': 4,
 }
 
-const [NO_SUCH_NAME, REFUSED] = [3, 5]
+const [SERVER_FAILURE, NO_SUCH_NAME, REFUSED] = [2, 3, 5]
+
+const CODES: Record<string, number> = {
+  'refused.test': REFUSED,
+  'fails.test': SERVER_FAILURE,
+  'fails.local': SERVER_FAILURE,
+}
 
 /** Answers as RFC 1035 section 4.1 says, and never for the names below `hangs.test`. */
 function answer(query: Buffer): Buffer | undefined {
@@ -28,7 +34,7 @@ function answer(query: Buffer): Buffer | undefined {
   const name = query.toString('latin1', 13, end).replace(/[^\w.-]/g, '.')
   if (name.endsWith('.hangs.test')) return undefined
   const last = ZONE[name]
-  const code = name === 'refused.test' ? REFUSED : last === undefined ? NO_SUCH_NAME : 0
+  const code = CODES[name] ?? (last === undefined ? NO_SUCH_NAME : 0)
   const hasRecord = last !== undefined && query.readUInt16BE(end + 1) === 1
   const record = hasRecord ? [0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 0, 0, 4, 192, 0, 2, last] : []
   const header = [0x81, 0x80 | code, 0, 1, 0, Number(hasRecord), 0, 0, 0, 0]
@@ -82,6 +88,7 @@ test.each([
   ['resolv.conf may be missing', undefined, 'registry.test', ['192.0.2.1']],
   ['an unknown name is left to the system', SEARCH, 'nas.local', ['the system has nas.local']],
   ['so is a refused one', SEARCH, 'refused.test', ['the system has refused.test']],
+  ['and one of multicast DNS that fails', SEARCH, 'fails.local', ['the system has fails.local']],
 ])('%s', async (_, resolvConf, hostname, addresses) => {
   const resolve = await start(resolvConf)
   expect(await resolve(hostname)).toEqual(addresses)
@@ -93,9 +100,12 @@ test('names whose name server hangs hold up no other name', async () => {
   expect(await Promise.race([...hanging, resolve('registry.test')])).toEqual(['192.0.2.1'])
 })
 
-test('a name that has timed out is not left to the system, where it would hang again', async () => {
-  const resolve = await start('', 1)
-  await expect(resolve('eu.hangs.test')).rejects.toMatchObject({ code: 'EAI_AGAIN' })
+test.each([
+  ['has timed out', 'eu.hangs.test', 1],
+  ['the name server has given up on', 'fails.test', undefined],
+])('a name that %s is not left to the system, where it would hang', async (_, name, timeout) => {
+  const resolve = await start('', timeout)
+  await expect(resolve(name)).rejects.toMatchObject({ code: 'EAI_AGAIN' })
 })
 
 test('a name is looked up again only once its lookup has ended', async () => {
