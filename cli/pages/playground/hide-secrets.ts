@@ -7,7 +7,7 @@ import {
   type JsonValue,
   stringifyJson,
 } from '#shared/json.ts'
-import { Mask, mapSecretValues, TOKEN_IN_PATH } from '#shared/tools/apiserver/display/mask.ts'
+import { hideTokens, Mask, mapSecretValues } from '#shared/tools/apiserver/display/mask.ts'
 import { formatYaml } from '#shared/tools/apiserver/display/yaml.ts'
 import { readInputDocuments } from '#shared/tools/apiserver/input/documents.ts'
 import { readObjects } from '#shared/tools/apiserver/input/objects.ts'
@@ -40,7 +40,7 @@ export function hideSecrets(given: PlaygroundState): PlaygroundState {
       state.answers = rewrite(given.answers, (each) => hideInAnswers(each, placeholders))
   }
   if (given.cluster) state.cluster = hideInObjects(given.cluster, placeholders)
-  for (const name of FIELDS) if (state[name]) state[name] = hideTokens(state[name])
+  for (const name of FIELDS) if (state[name]) state[name] = replaceTokens(state[name])
   return state
 }
 
@@ -51,8 +51,8 @@ function mayHaveSecret(text = ''): boolean {
 }
 
 /** The placeholder is a plain word, because the path of a Service allows nothing else. */
-function hideTokens(text: string): string {
-  return text.replace(TOKEN_IN_PATH, '$1hidden')
+function replaceTokens(text: string): string {
+  return hideTokens(text, 'hidden')
 }
 
 /** Equal values get equal placeholders, so an update still changes what it changed. */
@@ -89,12 +89,12 @@ function hideInObjects(text: string, placeholders: Placeholders): string {
 }
 
 function hideInDocument(written: string, placeholders: Placeholders): string {
-  const text = hideTokens(written)
+  const text = replaceTokens(written)
   if (!/Secret|Webhook/i.test(text)) return text
   const { objects, errors } = readObjects('', text)
   const read = objects.map(({ object }) => object)
   // A line break or an escape in a URL hides its token from the search in the text.
-  const shown = read.map((each) => mapTexts(hideInValue(each, placeholders, true), hideTokens))
+  const shown = read.map((each) => mapTexts(hideInValue(each, placeholders, true), replaceTokens))
   const isUnread = errors.length > 0 && SECRET_KIND.test(text)
   if (!isUnread && isJsonEqual(read, shown)) return text
   return [...shown.map(formatYaml), ...(errors.length > 0 ? [LEFT_OUT] : [])].join('---\n')
