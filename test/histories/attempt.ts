@@ -16,6 +16,7 @@ export interface Evidence {
   by: Key
   claim?: Claim
   hasFailed?: true
+  isRevoked?: true
   /** Hours since the history has begun, as every time here. */
   time: number
 }

@@ -1,13 +1,14 @@
 // A history says what people do, in their own terms. `rules.ts` says what has to come of it, and
 // `play/` has the product do it.
 
-export type Key = 'release' | 'second' | 'builder' | 'scanner' | 'thief'
+/** `vendor` signs with Notation, and has a certificate for each build. The others are keys of cosign. */
+export type Key = 'release' | 'second' | 'builder' | 'scanner' | 'thief' | 'vendor'
 
 /** It stands for a digest, as in `shop.example.com/app:1.0@b1`. */
 export type Build = 'b1' | 'b2' | 'b3' | 'index' | 'index-amd64' | 'index-arm64'
 
 /** What an attestation is about. A `test` has no date, so only the order of pushing tells the newest. */
-export type Claim = 'provenance' | 'scan' | 'review' | 'test'
+export type Claim = 'provenance' | 'scan' | 'review' | 'result' | 'test'
 
 /** Only `shop` has the label `zone`. */
 export type Namespace = 'shop' | 'lab'
@@ -56,6 +57,8 @@ export interface Config {
   hasBundle?: true
   /** The cluster has `imageReview`, for all of its policies or for these. */
   reviews?: 'all' | string[]
+  /** Nobody asks whether a certificate is revoked. */
+  skipsRevocation?: true
   /** The registries are caches of such a kind. */
   cache?: 'fetches on the first pull' | 'changes content types'
 }
@@ -207,6 +210,8 @@ export type RegistryStep =
   | { do: 'tag'; image: string; build?: Build; isHasty?: true }
   | { do: 'sign' | 'unsign'; image: string; by: Key }
   | { do: 'attest'; image: string; claim: Claim; by: Key; hasFailed?: true; daysOld?: number }
+  /** The vendor's CA revokes the certificate for this build, in every repository. */
+  | { do: 'revoke'; image: string }
   /** It copies a tag of `shop.example.com` to `cache.example.com`. */
   | { do: 'copy'; image: string; withSignatures?: true }
 

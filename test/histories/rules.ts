@@ -162,10 +162,16 @@ export function listEvidence(name: string, build: Build | undefined, question: Q
   )
 }
 
-function passesCheck(check: Check, evidence: readonly Evidence[], now: number): boolean {
-  const signers = evidence.filter(({ claim }) => !claim).map(({ by }) => by)
-  if ('signedBy' in check) return check.signedBy.some((key) => signers.includes(key))
-  if ('notSignedBy' in check) return !signers.includes(check.notSignedBy)
+/** A revoked signature counts neither as valid nor as absent. */
+function passesCheck(
+  check: Check,
+  evidence: readonly Evidence[],
+  { files, now }: Question,
+): boolean {
+  const signatures = evidence.filter(({ claim }) => !claim)
+  const valid = signatures.filter(({ isRevoked }) => !isRevoked || files.config.skipsRevocation)
+  if ('signedBy' in check) return valid.some(({ by }) => check.signedBy.includes(by))
+  if ('notSignedBy' in check) return !signatures.some(({ by }) => by === check.notSignedBy)
   if ('maybeSignedBy' in check) return true
   const attestor = check.passed === 'provenance' ? 'builder' : 'scanner'
   const newest = evidence
@@ -202,7 +208,7 @@ const passes = (policy: ImagePolicy, image: Running, question: Question) =>
   (!policy.every || holds(policy.every, image, true)) &&
   (!isChecked(policy, image, question) ||
     holdsFor(policy, image, question, (evidence) =>
-      policy.checks.every((check) => passesCheck(check, evidence, question.now)),
+      policy.checks.every((check) => passesCheck(check, evidence, question)),
     ))
 
 /** A signer's policy is cluster-wide, and requires a signature or else provenance that names the signer. */
@@ -230,7 +236,7 @@ function isSignerOf(policy: Policy, image: Running, question: Question): boolean
     listNaming(policy).some((check) =>
       'passed' in check
         ? evidence.some(({ claim, by }) => claim === 'provenance' && by === 'builder')
-        : passesCheck(check, evidence, question.now),
+        : passesCheck(check, evidence, question),
     )
   // An exempt tag gets its digest only in the Pods.
   const mayMove = question.request.kind !== 'workload' && lacksDigest(policy, image)

@@ -77,7 +77,16 @@ export function drawImagePolicy(
 }
 
 export function drawResult(random: Random): Check {
-  const passed = random.pick<Claim>(['scan', 'review', 'test', 'test'])
+  const passed = random.pick<Claim>([
+    'scan',
+    'scan',
+    'review',
+    'result',
+    'test',
+    'test',
+    'test',
+    'test',
+  ])
   return { passed, ...(passed !== 'test' && maybe(random, 0.6, { maxDays: 7 })) }
 }
 

@@ -22,6 +22,7 @@ import { CACHE, ORIGIN } from '../names.ts'
 import { getHome, listPolicies } from '../rules.ts'
 import { HOUR_MS } from './clock.ts'
 import { getDigest, KEYS, withDigests } from './images.ts'
+import { VENDOR_CA } from './notary.ts'
 import { CLAIMS } from './registries.ts'
 
 const SIGNER = parse(renderPolicy({})).spec
@@ -82,6 +83,7 @@ function writeImagePolicy(policy: ImagePolicy) {
   const { images, checks, digests, extracts, checksOnly, every, hasVariable } = policy
   const keys = [...new Set(checks.flatMap(listKeys))]
   const attestors = keys.map((name, at) => {
+    if (name === 'vendor') return { name: `key${at}`, notary: { certs: { value: VENDOR_CA } } }
     const key = name === 'release' ? { kms: SIGNING_KEY } : { data: KEYS[name].pem }
     return { name: `key${at}`, cosign: { key, ctlog: { insecureIgnoreTlog: true } } }
   })

@@ -14,7 +14,7 @@ function createKey() {
   }
 }
 
-export const KEYS: Record<Key, ReturnType<typeof createKey>> = {
+export const KEYS: Record<Exclude<Key, 'vendor'>, ReturnType<typeof createKey>> = {
   release: createKey(),
   second: createKey(),
   builder: createKey(),
