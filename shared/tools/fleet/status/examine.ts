@@ -4,6 +4,7 @@ import type { JsonObject } from '../../../json.ts'
 import { selectPolicies } from '../../webhook/cluster-options.ts'
 import { noteGitOpsPods } from '../gitops-pods/problems.ts'
 import { type Applied, compareObjects, readApplied } from '../inspect/cluster/applied.ts'
+import { noteBreakGlassPolicy } from '../inspect/cluster/break-glass.ts'
 import { getWebhooks } from '../inspect/cluster/objects.ts'
 import { notePlatform, noteVersion } from '../inspect/cluster/platform.ts'
 import {
@@ -81,7 +82,10 @@ export async function examine(start: StatusRun, record: Recorder): Promise<void>
   const { wanted, notLast } = await generateObjects(run, mask.use(token), caBundle, applied.all)
   const breakGlass = listBreakGlass(namespaces, wanted)
   record({ breakGlass, problems: notLast ? [notLast] : [] })
-  const ofBreakGlass = breakGlass.map((name) => describeBreakGlass(name, commands))
+  const ofBreakGlass = [
+    ...breakGlass.map((name) => describeBreakGlass(name, commands)),
+    ...noteBreakGlassPolicy(applied.all, cluster),
+  ]
   const known = { namespaces, wanted, stored: applied.all }
   if (applied.own.length === 0) {
     record({ problems: ofBreakGlass })

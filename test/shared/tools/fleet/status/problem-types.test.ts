@@ -33,7 +33,8 @@ const OTHERS = `webhooks-missing webhooks-flavour failing-open break-glass clust
   replacements-end replacements-not-granted replacements-unread replacements-empty
   replacements-outdated replacements-blocked digest-map-unsupported digest-map-missing
   digest-map-blocked digest-map-full login-ca
-  digest-map-changed digest-map-left-over webhooks-shared gitops-blocked gitops-unread`
+  digest-map-changed digest-map-left-over webhooks-shared gitops-blocked gitops-unread
+  break-glass-unguarded`
 
 const listTypes = (names: string) => names.split(/\s+/) as ProblemType[]
 const ALL = [DIFFERENCES, GAPS, OTHERS].flatMap(listTypes)
