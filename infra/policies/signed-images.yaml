@@ -8,7 +8,7 @@ spec:
   validationActions: [Deny]
   failurePolicy: Fail
   matchConstraints:
-    # Workloads are listed because Kyverno's autogen skips a policy that names pods/ephemeralcontainers.
+    # Workloads are listed because Kyverno before 1.20 has no autogen for pods/ephemeralcontainers.
     resourceRules:
       - apiGroups: [""]
         apiVersions: [v1]

@@ -7,7 +7,7 @@ import { oneLineYaml } from '#shared/tools/kubernetes-yaml.ts'
 
 /** The lines of a `spec` that match Pods and workloads whenever something new would run. */
 export const WORKLOAD_MATCH = `  matchConstraints:
-    # Workloads are listed because Kyverno's autogen skips a policy that names pods/ephemeralcontainers.
+    # Workloads are listed because Kyverno before 1.20 has no autogen for pods/ephemeralcontainers.
     resourceRules:
       - apiGroups: [""]
         apiVersions: [v1]

@@ -56,7 +56,7 @@ export function addAutogenNotes(
   addNote(
     notes,
     at,
-    'no rules are generated for Pod controllers: autogen needs a single resource rule for v1 pods only, without names, excluded rules or an object selector',
+    'no rules are generated for Pod controllers: autogen needs a single resource rule for v1 pods and at most pods/ephemeralcontainers, without names, excluded rules or an object selector',
   )
 }
 

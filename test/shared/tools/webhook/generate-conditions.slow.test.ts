@@ -49,7 +49,7 @@ describe('generateWebhooks', () => {
       const spec = {
         matchConditions: many(64),
         matchConstraints: {
-          resourceRules: [{ ...POD_RULE, resources: ['pods', 'pods/ephemeralcontainers'] }],
+          resourceRules: [{ ...POD_RULE, resources: ['pods', 'pods/resize'] }],
         },
       }
       const { validating, notes } = await generated([{ spec }])

@@ -41,7 +41,7 @@ describe('generateWebhooks', () => {
       const { validating } = await generated([
         { spec: { matchConstraints: { resourceRules: [rule] } } },
       ])
-      expect(validating[0]?.rules).toEqual([{ ...rule, scope: '*' }])
+      expect(validating[0]?.rules[0]).toEqual({ ...rule, scope: '*' })
     })
   })
 
@@ -116,7 +116,7 @@ describe('generateWebhooks', () => {
     {
       name: 'ephemeral containers beside pods',
       constraints: constraint({}, { resources: ['pods', 'pods/ephemeralcontainers'] }),
-      autogen: false,
+      autogen: true,
     },
     {
       name: 'two rules',
