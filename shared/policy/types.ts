@@ -165,6 +165,11 @@ export interface CompiledPolicy {
     expression: CheckedExpression
     message?: string
     messageExpression?: CheckedExpression
+    /**
+     * What a ValidatingPolicy does when `kubectl debug` adds a container: it skips this validation,
+     * or shows it that container alone. Otherwise the validation sees the whole Pod.
+     */
+    onDebug?: 'skipped' | 'alone'
   }[]
   auditAnnotations: readonly { key: string; valueExpression: CheckedExpression }[]
   /** Set for the mutating kinds only. A variant has the same expressions, and sees a template as a Pod. */

@@ -97,7 +97,8 @@ export interface Scope {
   /** It is only for objects in which some container passes this test. */
   ifAny?: NameTest
   ifNamed?: ObjectNameTest
-  leavesOut?: 'debug' | 'workloads'
+  /** It names only Pods, or has no autogen, or names Pods and debugging and leaves the rest to autogen. */
+  leavesOut?: 'debug' | 'workloads' | 'rules for workloads'
   /** It has neither the match condition of `init` nor its image volumes, which no ImageReview has. */
   isForReviews?: true
 }
@@ -145,6 +146,8 @@ export interface Block extends Scope {
 export interface Rule extends Scope {
   kind: 'rule'
   every?: NameTest
+  /** The test is for ephemeral containers too, although its rule names only Pods. */
+  readsDebug?: true
   /** It also reads the time, so the API server cannot evaluate it by itself. */
   needsFunctions?: true
   /** It is about the subresource `scale` of Deployments, and refuses every use of it. */

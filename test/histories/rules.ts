@@ -74,13 +74,19 @@ function holds(test: NameTest, image: Running, isValidation = false): boolean {
   return passesTest(test, isShown ? `${sent}@${image.build}` : sent)
 }
 
+/** A policy that reads ephemeral containers is asked when one is added, whatever its rules name. */
+function isForDebug(policy: Policy): boolean {
+  if (policy.kind === 'rule') return policy.readsDebug === true && policy.every !== undefined
+  if (policy.kind === 'image policy' && (!policy.extracts || policy.every)) return true
+  return isImagePolicy(policy) && policy.leavesOut !== 'debug'
+}
+
 export function applies(policy: Policy, question: Question): boolean {
   const { kind, namespace, isStrict } = question.request
   const { inShop, ifStrict, ifAny, ifNamed, leavesOut } = policy
-  const isForDebug = leavesOut !== 'debug' && isImagePolicy(policy)
   return (
     question.files.config.excludes !== namespace &&
-    (kind !== 'debug' || isForDebug) &&
+    (kind !== 'debug' || isForDebug(policy)) &&
     (kind === 'scale') === 'forbidsScaling' in policy &&
     (kind !== 'workload' || leavesOut !== 'workloads') &&
     (!inShop || namespace === 'shop') &&
@@ -261,7 +267,9 @@ function findFault(policy: Policy, image: Running, question: Question): Objectio
     case 'rule':
       if (!policy.every) return !question.request.isStrict && 'fails'
       return (
-        listContainers(question).includes(image) && !holds(policy.every, image, true) && 'fails'
+        (listContainers(question).includes(image) || image.place === 'debug') &&
+        !holds(policy.every, image, true) &&
+        'fails'
       )
     case 'rewrite':
       return false
@@ -543,7 +551,7 @@ function checkWorkload(attempt: Attempt): Broken | undefined {
   if (!admitted || !validate || request.kind !== 'workload' || !isSettled(attempt)) return undefined
   // As in Kyverno, a policy about Pods that has an objectSelector gets no autogen.
   const isOnlyForPods = (policy: Policy) =>
-    policy.ifStrict === 'by selector' && (!isImagePolicy(policy) || policy.leavesOut === 'debug')
+    policy.ifStrict === 'by selector' && (!isImagePolicy(policy) || policy.leavesOut !== undefined)
   const objections = [true, false].map((keepsStored) =>
     objectToRequest(ask(validate, attempt, keepsStored)).filter(
       ({ image, policy }) => image.build && !image.isRunning && !isOnlyForPods(policy),

@@ -33,6 +33,7 @@ import { type AttestorContext, compileAttestors, policyHash } from './attestors.
 import { AUTOGEN_TEMPLATES, type AutogenVariant, autogenVariants } from './autogen.ts'
 import { markBlock } from './block-form.ts'
 import { addCertificateNotes } from './certificate-notes.ts'
+import { coverDebugging } from './debug-rule.ts'
 import { requestEnvironment } from './environment.ts'
 import { compileExpressions } from './expressions.ts'
 import { addFieldNotes, listWritten } from './field-notes.ts'
@@ -104,7 +105,8 @@ export async function compilePolicy(
     const at = [...specPath, 'evaluation', 'admission', 'enabled']
     if (policy.background !== false && !isMutatingKind(kind) && !isJsonMode(value)) {
       addNote(notes, at, 'the policy is switched off at admission, so only an audit evaluates it')
-      return annotate(await compileForBackground(policy, value, document, builder))
+      const covering = coverDebugging(policy, specPath, notes)
+      return annotate(await compileForBackground(covering, value, document, builder))
     }
     const more = spec.evaluation.mutateExisting?.enabled
       ? ', and existing objects are not mutated'
@@ -147,7 +149,9 @@ export async function compilePolicy(
   addCloudLoginNotes(spec, options.cloudsWithoutLogin ?? [], specPath, notes)
   addRevocationNotes(policy, shared.revocation, specPath, notes)
   addMisspelledIdentityNotes(value, path, notes)
-  const policies = [await markBlock(policy, { value, path }, notes)]
+  const policies = [
+    coverDebugging(await markBlock(policy, { value, path }, notes), specPath, notes),
+  ]
   for (const variant of variants) {
     const compiledVariant = await compileVariant(value, variant, document, builder)
     if (compiledVariant !== undefined) policies.push(compiledVariant)

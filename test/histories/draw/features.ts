@@ -338,7 +338,9 @@ export const FEATURES = {
     appliesTo: hasImagePolicy(({ extracts }) => extracts),
   },
   'other rules': {
-    draw: change(checksImages, (random) => ({ leavesOut: random.pick(['debug', 'workloads']) })),
+    draw: change(checksImages, (random) => ({
+      leavesOut: random.pick(['debug', 'workloads', 'rules for workloads']),
+    })),
     appliesTo: hasPolicy(({ leavesOut }) => leavesOut),
   },
   'an exception for a whole policy': {

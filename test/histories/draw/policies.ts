@@ -110,7 +110,7 @@ export function drawRule(name: string, random: Random): Policy {
   return {
     kind: 'rule',
     name,
-    ...(every && { every }),
+    ...(every && { every, ...maybe(random, 0.6, { readsDebug: true }) }),
     ...maybe(random, 0.25, { needsFunctions: true }),
   }
 }

@@ -30,6 +30,9 @@ const DEFAULT_DENY = parse(renderDefaultDeny()).spec
 
 const ON_PODS = { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE', 'UPDATE'] }
 const ONLY_PODS = { resourceRules: [{ ...ON_PODS, resources: ['pods'] }] }
+const PODS_AND_DEBUG = {
+  resourceRules: [{ ...ON_PODS, resources: ['pods', 'pods/ephemeralcontainers'] }],
+}
 
 /** A policy that names only Pods gets Kyverno's autogen, which rewrites the first of these. */
 const OF_POD = 'object.spec.containers'
@@ -126,7 +129,10 @@ function writeImagePolicy(policy: ImagePolicy) {
 }
 
 const hasAutogen = ({ kind, leavesOut }: Policy) =>
-  kind === 'rule' || kind === 'rewrite' || leavesOut === 'debug'
+  kind === 'rule' ||
+  kind === 'rewrite' ||
+  leavesOut === 'debug' ||
+  leavesOut === 'rules for workloads'
 
 const writeContainers = (policy: Policy) => (hasAutogen(policy) ? OF_POD : OF_ANY_KIND)
 
@@ -139,10 +145,11 @@ const NO_SCALING = {
   validations: [{ expression: 'has(object.spec.template)' }],
 }
 
-function writeRule({ every, needsFunctions, isCostly, forbidsScaling }: Rule) {
+function writeRule({ every, readsDebug, needsFunctions, isCostly, forbidsScaling }: Rule) {
   if (forbidsScaling) return NO_SCALING
+  const tested = readsDebug ? `(${OF_POD} + object.spec.?ephemeralContainers.orValue([]))` : OF_POD
   const tests = [
-    every ? `${OF_POD}.all(c, ${writeTest(every)})` : IS_STRICT,
+    every ? `${tested}.all(c, ${writeTest(every)})` : IS_STRICT,
     ...(needsFunctions ? ["time.now() > timestamp('2000-01-01T00:00:00Z')"] : []),
     ...(isCostly
       ? [`${OF_POD}.all(a, ${OF_POD}.all(b, a.name != b.name || a.image == b.image))`]
@@ -188,10 +195,7 @@ function getKind({ kind, inShop }: Policy): string {
 function writeScope(policy: Policy, spec: ReturnType<typeof writeSpec>, { isPlain }: Config) {
   const { kind, inShop, ifStrict, ifAny, ifNamed, leavesOut, timeoutSeconds } = policy
   const isOfImages = kind !== 'rule' && kind !== 'rewrite'
-  const rules = {
-    debug: ONLY_PODS,
-    workloads: { resourceRules: [{ ...ON_PODS, resources: ['pods', 'pods/ephemeralcontainers'] }] },
-  }
+  const rules = leavesOut === 'debug' ? ONLY_PODS : PODS_AND_DEBUG
   const inShopBy = {
     'by name': { matchLabels: { 'kubernetes.io/metadata.name': 'shop' } },
     'by label': { matchExpressions: [{ key: 'zone', operator: 'In', values: ['prod'] }] },
@@ -217,13 +221,12 @@ function writeScope(policy: Policy, spec: ReturnType<typeof writeSpec>, { isPlai
     ...(kind !== 'rewrite' && { validationActions: [policy.isOnTrial ? 'Audit' : 'Deny'] }),
     failurePolicy: policy.failsOpen ? 'Ignore' : 'Fail',
     matchConstraints: {
-      ...(isOfImages && leavesOut ? rules[leavesOut] : spec.matchConstraints),
+      ...(isOfImages && leavesOut ? rules : spec.matchConstraints),
       namespaceSelector: inShop && inShopBy[inShop],
       ...(ifStrict === 'by selector' && { objectSelector: { matchLabels: { strict: 'yes' } } }),
     },
     matchConditions,
-    ...(!isOfImages &&
-      leavesOut === 'workloads' && { autogen: { podControllers: { controllers: [] } } }),
+    ...(leavesOut === 'workloads' && { autogen: { podControllers: { controllers: [] } } }),
     ...(timeoutSeconds && { webhookConfiguration: { timeoutSeconds } }),
   }
 }

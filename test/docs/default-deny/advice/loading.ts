@@ -50,19 +50,18 @@ export const OF_LOADING: Advice[] = [
   },
   {
     name: 'debug containers that a signer leaves out',
-    arrange(project) {
-      const rule = { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE', 'UPDATE'] }
-      project.set(SIGNER, 'spec.matchConstraints.resourceRules', [{ ...rule, resources: ['pods'] }])
-    },
+    arrange: (project) =>
+      validate(
+        project,
+        `(images.containers + images.initContainers + images.volumes).all(i, ${VERIFIES} > 0)`,
+      ),
     provoke: lint,
-    says: /(pods\/ephemeralcontainers) is not among the resources: .* match it in a separate policy/,
-    follow(project, resource) {
-      project.write('policies/debug.yaml', project.read(SIGNER))
-      project.set('policies/debug.yaml', 'metadata.name', 'debug')
-      project.set('policies/debug.yaml', 'spec.matchConstraints.resourceRules.0.resources', [
-        resource,
-      ])
-    },
+    says: /write (\(.*?\)) wherever images.containers is checked/,
+    follow: (project, lists) =>
+      validate(
+        project,
+        `(${lists} + images.initContainers + images.volumes).all(i, ${VERIFIES} > 0)`,
+      ),
     workload: [
       withSpec(DEBUGGED, { ephemeralContainers: [{ name: 'debug', image: signed.tagged }] }),
       { operation: 'UPDATE', oldObject: DEBUGGED, subResource: 'ephemeralcontainers' },
