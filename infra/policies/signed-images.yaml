@@ -35,7 +35,7 @@ spec:
   # Only matching images are checked. To limit the policy to your registry, use ghcr.io/your-org/*.
   matchImageReferences:
     - glob: "*"
-  # Containers of every kind are found automatically. Image volumes must be listed.
+  # Countersign finds image volumes by itself. Kyverno 1.19 needs this list.
   images:
     - name: volumes
       expression: >-

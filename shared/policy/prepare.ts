@@ -38,7 +38,7 @@ export interface PreparedPolicy {
   readonly matchConditions: readonly PreparedCondition[]
   /** `matchImageReferences`: an image matches if any does, or if there are none. */
   readonly references: readonly (Glob | Program)[]
-  readonly extractors: readonly { name: string; program: PlannedExpression }[]
+  readonly extractors: readonly { name: string; program: PlannedExpression; isBuiltIn?: true }[]
   readonly variables: readonly { name: string; program: Program }[]
   readonly validations: readonly {
     program: PlannedExpression
@@ -180,8 +180,8 @@ export function preparePolicy(policy: CompiledPolicy, runtime: Runtime = {}): Pr
     references: policy.matchImageReferences.map((reference) =>
       'glob' in reference ? compileGlob(reference.glob) : program(reference.expression),
     ),
-    extractors: policy.images.map(({ name, expression }) => ({
-      name,
+    extractors: policy.images.map(({ expression, ...extractor }) => ({
+      ...extractor,
       program: filtered(expression),
     })),
     variables: policy.variables.map(({ name, expression }) => ({

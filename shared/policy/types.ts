@@ -150,8 +150,17 @@ export interface CompiledPolicy {
   matchConstraints: MatchConstraints
   matchConditions: readonly CompiledCondition[]
   matchImageReferences: readonly ({ glob: string } | { expression: CheckedExpression })[]
-  /** Custom extractors (`spec.images`): name → expression giving a list of strings. */
-  images: readonly { name: string; expression: CheckedExpression }[]
+  /**
+   * The extractors of `spec.images`, which give lists of strings, and then the built-in list of image
+   * volumes if the policy has it. The expression of that list tells the analyses what it reads.
+   */
+  images: readonly {
+    name: string
+    expression: CheckedExpression
+    isBuiltIn?: true
+    /** The policy asks for the built-in list by its name. */
+    isNamed?: true
+  }[]
   variables: readonly { name: string; expression: CheckedExpression }[]
   attestors: readonly PolicyAttestor[]
   attestations: readonly Attestation[]

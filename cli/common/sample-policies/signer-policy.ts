@@ -31,7 +31,7 @@ export const WORKLOAD_MATCH = `  matchConstraints:
 ${indent(SOMETHING_NEW_RUNS, 8)}`
 
 /** The lines of a `spec` that add the images of volumes to those of the containers. */
-export const VOLUME_IMAGES = `  # Containers of every kind are found automatically. Image volumes must be listed.
+export const VOLUME_IMAGES = `  # Countersign finds image volumes by itself. Kyverno 1.19 needs this list.
   images:
     - name: volumes
       expression: >-

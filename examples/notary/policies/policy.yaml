@@ -20,7 +20,7 @@ spec:
         != oldObject.spec.?template.or(oldObject.spec.?jobTemplate).orValue(oldObject.spec)
   matchImageReferences:
     - glob: "*"
-  # Containers are found automatically. Image volumes must be listed.
+  # Countersign finds image volumes by itself. Kyverno 1.19 needs this list.
   images:
     - name: volumes
       expression: object.spec.?volumes.orValue([]).filter(v, v.?image.reference.hasValue()).map(v, v.image.reference)

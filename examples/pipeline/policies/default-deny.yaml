@@ -36,7 +36,7 @@ spec:
         != oldObject.spec.?template.or(oldObject.spec.?jobTemplate).orValue(oldObject.spec)
   matchImageReferences:
     - glob: "*"
-  # Containers of every kind are found automatically. Image volumes must be listed.
+  # Countersign finds image volumes by itself. Kyverno 1.19 needs this list.
   images:
     - name: volumes
       expression: >-

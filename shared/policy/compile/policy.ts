@@ -51,6 +51,7 @@ import type { ExpressionOptions } from './policy-environments.ts'
 import { addSignerAttestations, readSignerAttestations } from './signer-annotation.ts'
 import { addValidatingNotes } from './validating-notes.ts'
 import { addVersionErrors } from './version-errors.ts'
+import { addVolumeList } from './volume-list.ts'
 
 const POD_FIELDS = /(object|oldObject)\.(spec|metadata)(?!\.namespace(?!\w))/g
 
@@ -225,7 +226,9 @@ async function build(
   const attestors = await compileAttestors(spec, specPath, { ...shared, compiled }, options, errors)
   if (errors.count > 0) return undefined
   const hash = await policyHash(spec, attestors, options)
-  const policy = assemble(document, { source, hash, attestors, compiled, specPath })
+  const written = assemble(document, { source, hash, attestors, compiled, specPath })
+  const hasPods = isImagePolicy(written) && written.mode !== 'JSON'
+  const policy = hasPods ? await addVolumeList(written) : written
   if (!isPerPlatform) return policy
   // The annotation is outside the spec, so it is added to the hash here.
   return { ...policy, isPerPlatform, hash: toHex(await sha256(utf8(`${hash} each platform`))) }

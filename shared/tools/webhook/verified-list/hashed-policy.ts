@@ -28,7 +28,8 @@ export function toHashedPolicy(policy: CompiledPolicy) {
     matchImageReferences: policy.matchImageReferences.map((each) =>
       'glob' in each ? { glob: each.glob } : { expression: each.expression.source },
     ),
-    images: policy.images.map(toNamed),
+    // The built-in list follows from the rest, and an entry names its volumes with or without it.
+    images: policy.images.filter(({ isBuiltIn }) => !isBuiltIn).map(toNamed),
     variables: policy.variables.map(toNamed),
     // An attestor's own hash covers its keys and its trusted root.
     attestors: policy.attestors.map((each) => ({ name: each.name, hash: each.hash })),
