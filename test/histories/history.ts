@@ -51,7 +51,7 @@ export interface Config {
   selectsApps?: true
   /** So many more vendors have a policy, and run nothing. */
   vendors?: number
-  /** No policy has the match condition of `init`, as policies that were written for Kyverno have not. */
+  /** No policy has the match condition or the extractor of `init`, as policies that were written for Kyverno have not. */
   isPlain?: true
   /** The functions load their policies from a bundle. */
   hasBundle?: true
@@ -100,6 +100,7 @@ export interface Scope {
   /** It names only Pods, or has no autogen, or names Pods and debugging and leaves the rest to autogen. */
   leavesOut?: 'debug' | 'workloads' | 'rules for workloads'
   /** It has neither the match condition of `init` nor its image volumes, which no ImageReview has. */
+  /** It has neither the match condition of `init` nor its extractor, which read what no ImageReview has. */
   isForReviews?: true
 }
 
@@ -119,6 +120,8 @@ export interface ImagePolicy extends Scope {
   /** The annotation `countersign.dev/signer` lists the provenance. */
   namesSigner?: true
   eachPlatform?: true
+  /** A further validation reads each image's config. `b2` and `index-arm64` run as root. */
+  forbidsRoot?: true
   /** Its checks are only for the containers that an extractor selects by this test. */
   extracts?: NameTest
   /** Its validations check only the images that pass this test. */
@@ -202,6 +205,8 @@ export interface Workload {
   sidecar?: string
   /** That webhook runs after Countersign's, which the API server then calls again. */
   isInjectedLate?: true
+  /** Its `nodeSelector` asks for that architecture. */
+  isOnAmd64?: true
   inLab?: true
   isStrict?: true
   /** The annotation `countersign.dev/pin`. */

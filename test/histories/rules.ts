@@ -111,8 +111,7 @@ function matches(pattern: string, image: Running, registry: Registry): boolean {
 }
 
 export function covers(policy: Policy, image: Running): boolean {
-  const { name, place, build, isPinned, getsDigest } = image
-  if (policy.isForReviews && place === 'volume') return false
+  const { name, build, isPinned, getsDigest } = image
   if (policy.kind === 'image policy') return policy.images.some((glob) => matchesGlob(glob, name))
   if (policy.kind !== 'block') return true
   return (
@@ -210,8 +209,15 @@ function isChecked(policy: ImagePolicy, image: Running, question: Question): boo
   )
 }
 
+/** A node may run any platform of an index, unless the Pod chooses one. A review does not show that choice. */
+function mayRunAsRoot({ eachPlatform }: ImagePolicy, { build }: Running, { request }: Question) {
+  const isOnlyAmd64 = request.isOnAmd64 && !request.isReview && !eachPlatform
+  return build === 'b2' || build === 'index-arm64' || (build === 'index' && !isOnlyAmd64)
+}
+
 const passes = (policy: ImagePolicy, image: Running, question: Question) =>
   (!policy.every || holds(policy.every, image, true)) &&
+  !(policy.forbidsRoot && mayRunAsRoot(policy, image, question)) &&
   (!isChecked(policy, image, question) ||
     holdsFor(policy, image, question, (evidence) =>
       policy.checks.every((check) => passesCheck(check, evidence, question)),

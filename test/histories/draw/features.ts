@@ -237,9 +237,14 @@ export const FEATURES = {
   platforms: {
     draw: change<ImagePolicy>(
       ({ kind }) => kind === 'image policy',
-      () => ({ eachPlatform: true }),
+      (random) =>
+        random.pick<Partial<ImagePolicy>>([
+          { eachPlatform: true },
+          { forbidsRoot: true },
+          { eachPlatform: true, forbidsRoot: true },
+        ]),
     ),
-    appliesTo: hasImagePolicy(({ eachPlatform }) => eachPlatform),
+    appliesTo: hasImagePolicy(({ eachPlatform, forbidsRoot }) => eachPlatform ?? forbidsRoot),
   },
   'a policy that does not pin': {
     draw: change<ImagePolicy>(

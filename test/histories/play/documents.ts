@@ -82,7 +82,9 @@ function listKeys(check: Check): Key[] {
   return Object.values(check).flat()
 }
 
-function writeImagePolicy(policy: ImagePolicy) {
+const NOT_ROOT = "getImageData(image).config.config.User != 'root'"
+
+function writeImagePolicy(policy: ImagePolicy, { isPlain }: Config) {
   const { images, checks, digests, extracts, checksOnly, every, hasVariable } = policy
   const keys = [...new Set(checks.flatMap(listKeys))]
   const attestors = keys.map((name, at) => {
@@ -104,7 +106,7 @@ function writeImagePolicy(policy: ImagePolicy) {
       glob: hasVariable ? glob.replace(/^[^/]*/, '$${REGISTRY}') : glob,
     })),
     images: [
-      ...(policy.isForReviews ? [] : SIGNER.images),
+      ...((policy.isForReviews || isPlain) && !extracts ? [] : SIGNER.images),
       ...(chosen ? [{ name: 'chosen', expression: chosen }] : []),
     ],
     attestors,
@@ -116,6 +118,7 @@ function writeImagePolicy(policy: ImagePolicy) {
       ...SIGNER.validations,
       ...others.map((test) => ({ expression: `${checked}.all(image, ${test})` })),
       ...(every ? [{ expression: `${all}.all(image, ${writeTest(every, 'image')})` }] : []),
+      ...(policy.forbidsRoot ? [{ expression: `${all}.all(image, ${NOT_ROOT})` }] : []),
     ],
     validationConfigurations: {
       required:
@@ -175,15 +178,16 @@ function writeBlock({ build, repositories }: Block) {
   return blocks.get(key)
 }
 
-function writeSpec(policy: Policy) {
-  if (policy.kind === 'image policy') return writeImagePolicy(policy)
+function writeSpec(policy: Policy, config: Config) {
+  if (policy.kind === 'image policy') return writeImagePolicy(policy, config)
   if (policy.kind === 'rule') return writeRule(policy)
   if (policy.kind === 'rewrite') return writeRewrite(policy)
-  if (policy.kind === 'block') return writeBlock(policy)
+  if (policy.kind === 'block')
+    return { ...writeBlock(policy), ...(config.isPlain && { images: [] }) }
   return {
     ...DEFAULT_DENY,
     ...(policy.pins && { validationConfigurations: { required: true } }),
-    ...(policy.isForReviews && { images: [] }),
+    ...((policy.isForReviews || config.isPlain) && { images: [] }),
   }
 }
 
@@ -232,7 +236,7 @@ function writeScope(policy: Policy, spec: ReturnType<typeof writeSpec>, { isPlai
 }
 
 function writePolicy(policy: Policy, config: Config) {
-  const spec = writeSpec(policy)
+  const spec = writeSpec(policy, config)
   const has = (member: string) => member in policy
   const namesSigner = has('namesSigner') && JSON.stringify(policy).includes('provenance')
   const annotations = {
