@@ -97,7 +97,7 @@ describeCluster('pinning', () => {
       await ns.create(mounting('Deployment', images.alsoSigned.tag))
       await expect.poll(() => ns.list('Pod')).toHaveLength(1)
       const [pod] = await ns.list('Pod')
-      expect(pod?.spec.volumes[0].image.reference).toBe(images.alsoSigned.pinned)
+      expect(pod?.spec).toHaveProperty('volumes.0.image.reference', images.alsoSigned.pinned)
       for (const kind of ['Pod', 'Job'] as const) {
         const denial = await ns.refuseCreation(mounting(kind, images.unsigned.tag))
         expect(denial).toContain('Policy default-deny failed')

@@ -31,7 +31,11 @@ export async function pushUsersIndex(target: PushTarget, entries: readonly strin
   for (const entry of entries) {
     const [platform = '', user = 'app'] = entry.split(' ')
     const [os, architecture, variant] = platform.split('/')
-    const image = await pushImage(target, { text: entry, architecture, labels: { user } })
+    const image = await pushImage(target, {
+      text: entry,
+      ...(architecture && { architecture }),
+      labels: { user },
+    })
     manifests.push({
       ...image,
       ...(user === 'gone' && { digest: `sha256:${'0'.repeat(64)}` }),

@@ -99,7 +99,6 @@ export interface Scope {
   ifNamed?: ObjectNameTest
   /** It names only Pods, or has no autogen, or names Pods and debugging and leaves the rest to autogen. */
   leavesOut?: 'debug' | 'workloads' | 'rules for workloads'
-  /** It has neither the match condition of `init` nor its image volumes, which no ImageReview has. */
   /** It has neither the match condition of `init` nor its extractor, which read what no ImageReview has. */
   isForReviews?: true
 }

@@ -37,6 +37,7 @@ export function toHashedPolicy(policy: CompiledPolicy) {
     signerAttestations: policy.signerAttestations,
     isBlock: policy.isBlock,
     isPerPlatform: policy.isPerPlatform,
+    // `onDebug` follows from the rest too, and no entry admits a debug container.
     validations: policy.validations.map((each) => ({
       expression: each.expression.source,
       message: each.message,
