@@ -37,7 +37,7 @@ describe('a document that is right', () => {
       matchConstraints: { resourceRules: [POD_RULE], excludeResourceRules: [] },
       matchConditions: [],
       matchImageReferences: [],
-      images: [],
+      images: [{ name: 'imageVolumes', isBuiltIn: true }],
       variables: [],
       validations: [{ expression: { source: 'true', type: 'bool' } }],
       auditAnnotations: [],
