@@ -1,3 +1,4 @@
+// @module-tag full
 import * as asking from './parts/story/application-team/asking.ts'
 import * as checking from './parts/story/application-team/checking.ts'
 import * as platform from './parts/story/application-team/platform.ts'
