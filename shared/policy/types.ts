@@ -176,7 +176,7 @@ export interface CompiledPolicy {
     messageExpression?: CheckedExpression
     /**
      * What a ValidatingPolicy does when `kubectl debug` adds a container: it skips this validation,
-     * or shows it that container alone. Otherwise the validation sees the whole Pod.
+     * or hides any container that may have failed before. Otherwise it sees the whole Pod.
      */
     onDebug?: 'skipped' | 'alone'
   }[]

@@ -8,6 +8,7 @@ const ALL = '(object.spec.containers + object.spec.?ephemeralContainers.orValue(
 const IS_PLAIN = '!c.?securityContext.privileged.orValue(false)'
 const UNPRIVILEGED = `${ALL}.all(c, ${IS_PLAIN})`
 const IS_ADMIN = "request.userInfo.username == 'root'"
+const NO_APP = "!object.spec.containers.exists(c, c.name == 'app')"
 const PODS = matching({ resources: ['pods'] })
 const BOTH = matching({ resources: ['pods', DEBUG] })
 const rule = (more: object) => PODS.matchConstraints.resourceRules.map((r) => ({ ...r, ...more }))
@@ -52,6 +53,8 @@ describe('kubectl debug under a ValidatingPolicy', () => {
     ['excludes another Pod', excluding({ resourceNames: ['db'] }), 'the plain one'],
     ['reads no ephemeral container', checks(`object.spec.containers.all(c, ${IS_PLAIN})`), 'both'],
     ['has two ways to pass', checks(`${UNPRIVILEGED} || ${ALL}.all(c, c.name == 'a')`), 'the plain one'],
+    ['forbids debugging beside an app', checks(`${NO_APP} || !has(object.spec.ephemeralContainers)`), 'neither'],
+    ['forbids privilege beside an app', checks(`${NO_APP} || object.spec.ephemeralContainers.all(c, ${IS_PLAIN})`), 'the plain one'],
     ['also checks the Pod and its creator', checks('!object.spec.hostPID', IS_ADMIN, UNPRIVILEGED), 'the plain one'],
     ['names the subresource and checks the Pod', { ...BOTH, ...checks('!object.spec.hostPID', UNPRIVILEGED) }, 'the plain one'],
     ['names the subresource and checks the user', { ...BOTH, ...checks(IS_ADMIN, UNPRIVILEGED) }, 'neither'],
