@@ -58,10 +58,17 @@ function findRequired(ast: CheckedExpression['ast'], variables: CompiledPolicy['
 /** True if a match condition selects Pods by their ephemeral containers. */
 export function selectsByDebugContainers({ matchConditions, variables }: CompiledPolicy): boolean {
   return matchConditions.some(({ expression }) => {
-    // A condition that compares with the old object only skips updates that change nothing.
+    // A condition that compares any other field with the old object only skips idle updates.
     const compares = findFieldReads(expression.ast, variables).some(
-      ({ path }) => path[0] === 'oldObject' && path.length > 1,
+      ({ path }) => path[0] === 'oldObject' && path.length > 1 && path[2] !== LIST[2],
     )
     return !compares && findDebugReads(expression, variables).canDiffer
   })
+}
+
+/** True if a match condition tells `kubectl debug` from other requests by its subresource. */
+export function selectsBySubresource({ matchConditions, variables }: CompiledPolicy): boolean {
+  return matchConditions
+    .flatMap(({ expression }) => findFieldReads(expression.ast, variables))
+    .some(({ path }) => path[0] === 'subResource' || path[0] === 'requestSubResource')
 }

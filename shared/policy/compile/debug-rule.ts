@@ -1,5 +1,9 @@
 import { type RuleTarget, ruleMismatch } from '../../admission/rule.ts'
-import { findDebugReads, selectsByDebugContainers } from '../analysis/debug-reads.ts'
+import {
+  findDebugReads,
+  selectsByDebugContainers,
+  selectsBySubresource,
+} from '../analysis/debug-reads.ts'
 import { listReadContainers } from '../analysis/image-volumes.ts'
 import { addNote, type Diagnostics, type Path } from '../document/shape.ts'
 import { hasNames, POD_CREATION } from '../match.ts'
@@ -45,6 +49,8 @@ export function coverDebugging(
   const isAsked = selects || reads.some(({ canDiffer, impossible }) => canDiffer && !impossible)
   const isWritten = written.resourceRules.some((rule) => matches(rule, DEBUG))
   if (!isAsked && !isWritten) return policy
+  // Under such a condition, a validation of the Pod may say which Pods can be debugged.
+  const isSingledOut = selects || (isWritten && selectsBySubresource(policy))
   const validations = policy.validations.map((validation, index) => {
     const { canDiffer, impossible } = reads[index] ?? {}
     if (impossible) return { ...validation, onDebug: 'skipped' as const }
@@ -53,7 +59,7 @@ export function coverDebugging(
         ? { ...validation, onDebug: 'alone' as const }
         : validation
     // Whoever names the subresource may mean the request itself, such as who sends it.
-    const isSkipped = isAsked && !selects && (!isWritten || readsOnlyPod(policy, validation))
+    const isSkipped = isAsked && !isSingledOut && (!isWritten || readsOnlyPod(policy, validation))
     return isSkipped ? { ...validation, onDebug: 'skipped' as const } : validation
   })
   return { ...policy, validations, matchConstraints: isAsked ? addRules(written) : written }

@@ -65,6 +65,9 @@ describe('kubectl debug under a ValidatingPolicy', () => {
     ['counts debug containers', checks('object.spec.ephemeralContainers.size() < 2'), 'neither'],
     ['looks for a sidecar', checks(`${ALL}.exists(c, c.name == 'app')`), 'both'],
     ['selects Pods by their containers', when("object.spec.containers.exists(c, c.name == 'app')"), 'the plain one'],
+    ['checks the Pod only for the subresource', { ...BOTH, ...when('has(request.subResource)'), ...checks('!object.spec.hostPID', UNPRIVILEGED) }, 'neither'],
+    ['checks the Pod only when one is added', { ...when('object.spec.?ephemeralContainers != oldObject.spec.?ephemeralContainers'), ...checks('!object.spec.hostPID', UNPRIVILEGED) }, 'neither'],
+    ['checks the Pod when its spec changes', { ...when('object.spec != oldObject.spec'), ...checks('!object.spec.hostPID', UNPRIVILEGED) }, 'the plain one'],
     ['selects debugged Pods', { ...when('has(object.spec.ephemeralContainers)'), ...checks(IS_ADMIN) }, 'neither'],
   ])('one that %s decides on a plain and on a privileged container', async (_, spec, admitted) => {
     const policy = validatingDocument({ ...checks(UNPRIVILEGED), ...spec })
