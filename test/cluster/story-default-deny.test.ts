@@ -21,7 +21,7 @@ const STEPS: Step[] = [
   ['Deny without exceptions would stop just the workloads that are warned of', steps.denyTooEarly],
   ['the exceptions end the warnings', steps.addExceptions],
   [
-    'Deny beside 300 more vendors stops no workload, and a Pod costs two calls',
+    'Deny beside many more vendors stops no workload, and a Pod costs two calls',
     steps.denyByDefault,
   ],
   ['the rules about names meet the digests as foretold', names.meetDigests, FULL],

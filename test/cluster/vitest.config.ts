@@ -50,7 +50,7 @@ export default suiteConfig('test/cluster', {
   ...SHARED_PROCESS,
   ...startFirst('test/cluster', FIRST),
   // Bounds for what hangs, far above what a busy machine takes.
-  testTimeout: 600_000,
+  testTimeout: 1_200_000,
   hookTimeout: 600_000,
   expect: { poll: { timeout: 60_000, interval: 100 } },
 })

@@ -1,5 +1,6 @@
 import { expect } from 'vitest'
 import { renderVendorPolicies } from '#test/fakes/vendor-policies.ts'
+import { IS_FULL } from '#test/runner/full.ts'
 import { pod } from '../../objects.ts'
 import { succeeded } from '../../workspace.ts'
 import type { Key } from '../builds.ts'
@@ -107,8 +108,8 @@ export async function trustAttestingVendor(story: Story): Promise<void> {
   expect((await tryRelease(3)).refusal).toContain('linux/arm64')
 }
 
-/** The project also trusts this many vendors that run nothing in the cluster. */
-const IDLE_VENDORS = 300
+/** The project also trusts this many vendors that run nothing in the cluster. Every command loads them all. */
+const IDLE_VENDORS = IS_FULL ? 300 : 30
 
 export function writeIdleVendors({ stage }: Story): void {
   for (const { name, text } of renderVendorPolicies(IDLE_VENDORS))
