@@ -77,6 +77,7 @@ function holds(test: NameTest, image: Running, isValidation = false): boolean {
 /** A policy that reads ephemeral containers is asked when one is added, whatever its rules name. */
 function isForDebug(policy: Policy): boolean {
   if (policy.kind === 'rule') return policy.readsDebug === true && policy.every !== undefined
+  if (policy.kind === 'default deny') return true
   if (policy.kind === 'image policy' && (!policy.extracts || policy.every)) return true
   return isImagePolicy(policy) && policy.leavesOut !== 'debug'
 }

@@ -5,6 +5,7 @@ import {
   selectsBySubresource,
 } from '../analysis/debug-reads.ts'
 import { listReadContainers } from '../analysis/image-volumes.ts'
+import { isDefaultDeny } from '../default-deny.ts'
 import { addNote, type Diagnostics, type Path } from '../document/shape.ts'
 import { hasNames, POD_CREATION } from '../match.ts'
 import {
@@ -73,6 +74,8 @@ function readsDebugImages(policy: CompiledPolicy): boolean {
   const { validations, variables } = policy
   const expressions = [...validations, ...policy.images].map(({ expression }) => expression)
   return (
+    // It asks for a signer of every image, whichever lists its validations name.
+    isDefaultDeny(policy) ||
     listReadContainers(policy).includes('ephemeralContainers') ||
     expressions.some((each) => findDebugReads(each, variables).canDiffer) ||
     selectsByDebugContainers(policy)

@@ -114,8 +114,15 @@ test.each([
   ['images.map(name, images[name]).flatten()', ['pods', DEBUG]],
   ['images.containers', ['pods']],
 ])('an image policy for pods that reads %s matches %j', async (list, resources) => {
-  const spec = { ...PODS, ...checks(`${list}.all(image, image != 'a')`) }
+  const validationConfigurations = { required: false }
+  const spec = { ...PODS, ...checks(`${list}.all(image, image != 'a')`), validationConfigurations }
   const { policies } = await load([policyDocument(spec)])
   const rules = policies[0]?.matchConstraints.resourceRules
   expect(rules?.flatMap((each) => each.resources)).toEqual(resources)
+})
+
+test('default deny for pods is asked about a debug container, whatever it reads', async () => {
+  const { policies } = await load([policyDocument({ ...PODS, ...checks('true') })])
+  const rules = policies[0]?.matchConstraints.resourceRules
+  expect(rules?.flatMap((each) => each.resources)).toEqual(['pods', 'pods/ephemeralcontainers'])
 })

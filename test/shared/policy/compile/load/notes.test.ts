@@ -3,6 +3,7 @@ import { load, policyDocument, said } from '../../documents.ts'
 
 describe('notes', () => {
   const rule = (changes: object) => ({
+    validationConfigurations: { required: false },
     matchConstraints: {
       resourceRules: [
         {
