@@ -60,7 +60,14 @@ test.each([
 const BOTH = ['CONNECT,CREATE', 'pods,pods/exec'] as const
 
 test.each<[string, PolicyText, object]>([
-  ['an image policy', about(...BOTH, { isValidating: false }), {}],
+  [
+    'an image policy',
+    about(...BOTH, {
+      isValidating: false,
+      spec: { validationConfigurations: { required: false } },
+    }),
+    {},
+  ],
   ['a namespaced policy', about(...BOTH, { namespace: 'shop' }), {}],
   ['a policy with conditions', about(...BOTH, { spec: { matchConditions: [CONDITION] } }), {}],
   ["a policy under Kyverno's names", about(...BOTH), { baseName: 'kyverno.svc' }],
