@@ -62,6 +62,7 @@ describe('a policy that shows when the mutate webhook failed open', () => {
         name: 'fine',
         spec: {
           ...IGNORE,
+          autogen: { podControllers: { controllers: [] } },
           matchConditions: [{ name: 'x', expression: 'object.metadata.name != "a"' }],
           matchConstraints: {
             resourceRules: [
