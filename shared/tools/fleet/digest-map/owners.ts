@@ -67,13 +67,18 @@ export function listTagOwners(
 }
 
 function toSentPod(
-  { object, maybeTags, origin }: ExpectedPod,
+  { object, maybeTags, origin, mutated }: ExpectedPod,
   findTags: (sent: JsonObject) => PinnedTags,
   general: ReadonlySet<CompiledPolicy>,
 ): SentPod {
   const toSent = (image: string, place: string) =>
     hasPlaced(maybeTags, { place, image }) ? withoutDigest(image) : image
-  const tags = findTags(mapImages(object, toSent))
+  // The map runs before any rewrite, which may end the match of a policy that would pin another image.
+  const pinned = mutated && findTags(mutated)
+  const unpinned = listImages(mutated ?? {}).filter((image) => !pinned?.has(image))
+  const tags = new Map(
+    [...findTags(mapImages(object, toSent))].filter(([tag]) => !unpinned.includes(tag)),
+  )
   const pin = (digests: Digests) =>
     mapImages(object, (image, place) => {
       const tag = toSent(image, place)
