@@ -24,6 +24,8 @@ export interface ResourceRule {
   resources: string[]
   resourceNames?: string[]
   scope?: 'Cluster' | 'Namespaced' | '*'
+  /** The loader has added this rule for `kubectl debug`. */
+  isAdded?: boolean
 }
 
 export interface MatchConstraints {

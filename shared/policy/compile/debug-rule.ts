@@ -109,7 +109,14 @@ function addRules(written: MatchConstraints): MatchConstraints {
 
 function toDebugRule(rule: ResourceRule): ResourceRule {
   const resources = ['pods/ephemeralcontainers']
-  return { ...rule, apiGroups: [''], apiVersions: ['v1'], operations: ['UPDATE'], resources }
+  return {
+    ...rule,
+    apiGroups: [''],
+    apiVersions: ['v1'],
+    operations: ['UPDATE'],
+    resources,
+    isAdded: true,
+  }
 }
 
 /** Lists which of the creation and the update of a Pod the policy is about. */

@@ -23,7 +23,7 @@ export function toHashedPolicy(policy: CompiledPolicy) {
     failurePolicy: policy.failurePolicy,
     validationActions: policy.validationActions,
     // Kubernetes fixes the names inside of this one.
-    matchConstraints: policy.matchConstraints,
+    matchConstraints: toWritten(policy.matchConstraints),
     matchConditions: policy.matchConditions.map(toNamed),
     matchImageReferences: policy.matchImageReferences.map((each) =>
       'glob' in each ? { glob: each.glob } : { expression: each.expression.source },
@@ -67,6 +67,17 @@ export function toHashedPolicy(policy: CompiledPolicy) {
     admission: policy.admission,
     hasNotaryIdentities: policy.hasNotaryIdentities,
   }
+}
+
+/** No entry admits a debug container, so the rules that the loader adds for one leave the entries valid. */
+function toWritten(constraints: CompiledPolicy['matchConstraints']) {
+  return (
+    constraints && {
+      ...constraints,
+      resourceRules: constraints.resourceRules.filter(({ isAdded }) => !isAdded),
+      excludeResourceRules: constraints.excludeResourceRules.filter(({ isAdded }) => !isAdded),
+    }
+  )
 }
 
 function toNamed(each: { name: string; expression: CheckedExpression }) {

@@ -11,6 +11,14 @@ type Shallow = 'matchConstraints' | 'images' | 'schemas' | 'exceptions'
 
 const cel = (source: string) => ({ source, ast: {}, needs: [] }) as unknown as CheckedExpression
 
+const ADDED = {
+  apiGroups: [''],
+  apiVersions: ['v1'],
+  operations: ['UPDATE'],
+  resources: ['pods/ephemeralcontainers'],
+  isAdded: true,
+}
+
 /** It has every member, so a new one is a type error here until somebody decides whether it is hashed. */
 const POLICY: Whole<Omit<CompiledPolicy, Shallow>> & Required<Pick<CompiledPolicy, Shallow>> = {
   kind: 'NamespacedImageValidatingPolicy',
@@ -23,7 +31,7 @@ const POLICY: Whole<Omit<CompiledPolicy, Shallow>> & Required<Pick<CompiledPolic
   source: 'signed.yaml:1',
   failurePolicy: 'Fail',
   validationActions: ['Deny'],
-  matchConstraints: { resourceRules: [], excludeResourceRules: [], matchPolicy: 'Exact' },
+  matchConstraints: { resourceRules: [ADDED], excludeResourceRules: [ADDED], matchPolicy: 'Exact' },
   matchConditions: [{ name: 'condition', expression: cel('1') }],
   matchImageReferences: [{ glob: '*' }, { expression: cel('2') }],
   images: [
