@@ -2,6 +2,7 @@ import { isPatchable } from '../../admission/patchable.ts'
 import { denied } from '../../admission/response.ts'
 import { isOutage } from '../../errors.ts'
 import { denies } from '../../policy/decide.ts'
+import { isDefaultDeny } from '../../policy/default-deny.ts'
 import { findDigestUse } from '../../policy/digest-use.ts'
 import { everyExpression } from '../../policy/prepare.ts'
 import type { RequestView } from '../../policy/request-view.ts'
@@ -112,8 +113,7 @@ async function findMissingDigest(inquiry: Inquiry): Promise<string | undefined> 
       isWritten && !isForBlock && !(onlyTo && left.has(image)),
   )
   // An image policy gives the reason itself, if the seal vouches for it.
-  const isExplained =
-    seal.opened && findings.every(({ prepared }) => isImagePolicy(prepared.policy))
+  const isExplained = seal.opened && findings.every(knowsReason)
   // A mutate with other files has resolved these tags, and its verdict is not why it has left them.
   const resolved = readSealedDigests(seal.facts)
   const hasReason = ({ image, policy, onlyTo }: Pin) => {
@@ -132,6 +132,12 @@ async function findMissingDigest(inquiry: Inquiry): Promise<string | undefined> 
   if (outages.length > 0) return describeUnpinned(outages)
   const pin = open.find((each) => takesDigest(each, digests))
   return pin && blameMutate(`image ${pin.image} does not have a digest`)
+}
+
+/** A policy that wants the digest which another one adds does not learn why that has failed. */
+function knowsReason({ prepared: { policy }, status, isUnpinned }: Finding): boolean {
+  const waitsForOther = status === 'fail' && isUnpinned && !policy.mutateDigest
+  return isImagePolicy(policy) && (!waitsForOther || isDefaultDeny(policy))
 }
 
 function findMissingSeal({ view, seal, findings, findRecord, run }: Inquiry): string | undefined {
