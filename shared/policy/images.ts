@@ -156,7 +156,11 @@ function matchesGlob(glob: Glob, view: RequestView, reference: string): boolean 
   const image = isAboutDigests(glob.pattern) ? reference : withoutDigest(reference)
   // Most images match as they are written, which saves making their spellings.
   if (glob.matches(image)) return true
-  return remember(SPELLINGS, view, image, () => spellings(image)).some((text) => glob.matches(text))
+  // In a glob such as `*:*-dev*`, the colon is a tag's, and must not find the port that a spelling adds.
+  const isAboutTags = /^\*:(?!.*(\/|443))/.test(glob.pattern)
+  return remember(SPELLINGS, view, image, () => spellings(image)).some(
+    (text) => !(isAboutTags && text.includes(':443/')) && glob.matches(text),
+  )
 }
 
 /** A string is the error of the expression. */
