@@ -350,6 +350,7 @@ function getsDigest(image: Running, question: Question): boolean {
       (each) =>
         each.kind === 'exception' &&
         each.ifEvery?.has === image.build &&
+        (each.namespace ?? request.namespace) === request.namespace &&
         isValid(each, policy, question),
     )
   if (covering.some((each) => (pins(each) || !isSigners(each)) && isExcepted(each))) return true
@@ -638,7 +639,8 @@ export function isAllowed(files: Files | undefined, attempt: Attempt): boolean {
       listStarting(question).every((image) => image.build || isBlank(image)) &&
       ofOwner.every(({ policy }) => isImagePolicy(policy)) &&
       [...objectToRequest(question), ...listEscapes(question)].every(
-        ({ policy, image }) => policy.kind !== 'rule' && isBlank(image),
+        ({ policy, image, why }) =>
+          policy.kind !== 'rule' && why !== 'ends in an error' && isBlank(image),
       )
     )
   })
