@@ -57,12 +57,7 @@ export function evaluate(
   exemption?: PartialExemption,
   options?: CaseOptions,
 ): EvaluationResult {
-  if (!isImagePolicy(prepared.policy)) {
-    const create = () => createValidationEvaluator(prepared, view, {}, exemption)
-    return evaluateEachConfig(prepared, view, create, (evaluator) =>
-      evaluateValidating(prepared, evaluator, host),
-    )
-  }
+  if (!isImagePolicy(prepared.policy)) return evaluateValidating(prepared, view, host, exemption)
   const matched = getImages(prepared, view)
   if (matched.status === 'error') return failure(matched)
   const images = exemption === undefined ? matched : exemption.removeExempt(matched, host)
@@ -72,12 +67,11 @@ export function evaluate(
   const digests = isChecked ? missingDigest(prepared, view, images.all) : undefined
   if (digests !== undefined) return digests
   const about = { images: images.all, ...(images.exempted && { exempted: images.exempted }) }
-  const create = () => createValidationEvaluator(prepared, view, images.map, exemption)
-  const runWith = (own: Host) =>
-    evaluateEachConfig(prepared, view, create, (evaluator) => {
-      const run = new ValidationPass(prepared, evaluator, matchedOnly(prepared, view, own), options)
-      return decide(run, about)
-    })
+  const runWith = (own: Host) => {
+    const evaluator = createValidationEvaluator(prepared, view, images.map, exemption)
+    const run = new ValidationPass(prepared, evaluator, matchedOnly(prepared, view, own), options)
+    return decide(run, about)
+  }
   const { evaluateEachPlatform, policy } = prepared
   if (!policy.isPerPlatform) return runWith(host)
   if (!evaluateEachPlatform) return failure({ message: 'the runtime for platforms is not loaded' })
@@ -87,16 +81,6 @@ export function evaluate(
     auditAnnotations: {},
     ...about,
   }))
-}
-
-/** Calls `run` once, or once for each platform if the policy has a rule about an image's config. */
-export function evaluateEachConfig<Result extends { status: string }>(
-  { eachConfig }: PreparedPolicy,
-  view: RequestView,
-  create: () => Evaluator,
-  run: (evaluator: Evaluator) => Result,
-): Result {
-  return eachConfig ? eachConfig.evaluate(view, create, run) : run(create())
 }
 
 /** Runs the validations and the audit annotations of an image policy. */
@@ -124,9 +108,11 @@ function decide(
 /** Evaluates a ValidatingPolicy: the same without the steps about images, and with its own words for errors. */
 function evaluateValidating(
   prepared: PreparedPolicy,
-  evaluator: Evaluator,
+  view: RequestView,
   host: Host,
+  exemption: PartialExemption | undefined,
 ): EvaluationResult {
+  const evaluator = createValidationEvaluator(prepared, view, {}, exemption)
   const run = new ValidationPass(prepared, evaluator, host)
   const verdict = run.validations()
   if (verdict.status === 'pending' || verdict.status === 'error') return verdict

@@ -32,7 +32,6 @@ export interface SimulateOptions {
 
   answer?: string[]
   answers?: string
-  callHost?: string[]
   forward?: string[]
   ca?: string
   offline?: boolean

@@ -1,6 +1,5 @@
 import type { Duplex } from 'node:stream'
 import { SocksClient } from 'socks'
-import { createLookup } from './lookup.ts'
 import type { Destination, ProxyServer } from './proxy-settings.ts'
 
 /** Opens a connection through a SOCKS 5 proxy. */
@@ -14,7 +13,6 @@ export async function openSocksTunnel(
   const opening = SocksClient.createConnection({
     command: 'connect',
     proxy: { type: 5, host: proxy.host, port: proxy.port, ...login },
-    socket_options: { port: proxy.port, lookup: createLookup() },
     // The proxy resolves the server's name, as it does for Go's programs.
     destination: { host, port },
   })

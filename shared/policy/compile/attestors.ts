@@ -173,7 +173,7 @@ export function notaryDraft(
   const forProfiles = annotated === 'skip' ? 'skip' : 'strict'
   const revocation = hasSigningProfiles(trusted)
     ? forProfiles
-    : (annotated ?? options.notaryRevocation ?? 'strict')
+    : (annotated ?? options.notaryRevocation ?? 'skip')
   return {
     kind: 'notary',
     name,

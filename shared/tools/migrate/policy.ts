@@ -1,6 +1,5 @@
 import { CONTAINER_LISTS } from '#shared/admission/workloads.ts'
 import { IMAGE_VOLUMES } from '#shared/policy/analysis/image-volumes.ts'
-import { getsAutogen } from '#shared/policy/compile/autogen.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import { UNFINISHED_MIGRATION } from '#shared/policy/compile/notes.ts'
 import { annotateProvenance } from '#shared/policy/compile/signer-annotation.ts'
@@ -96,7 +95,6 @@ function toDocument(plan: PolicyPlan, writer: DemandWriter): object {
   // Default deny counts no namespaced policy, and no attestation beside a required signature.
   const mayCount = namespace === undefined && !checks.some(({ demand }) => needsSignature(demand))
   const signer = mayCount && annotateProvenance(attestations)
-  const rules = resourceRules(plan.kinds)
   return {
     apiVersion: 'policies.kyverno.io/v1',
     kind: `${namespace === undefined ? '' : 'Namespaced'}ImageValidatingPolicy`,
@@ -104,10 +102,9 @@ function toDocument(plan: PolicyPlan, writer: DemandWriter): object {
     spec: given({
       validationActions: plan.actions,
       failurePolicy: plan.failurePolicy,
-      autogen: getsAutogen(rules) ? { podControllers: { controllers: [] } } : undefined,
       matchConstraints: given({
         namespaceSelector: plan.namespaceSelector,
-        resourceRules: rules,
+        resourceRules: resourceRules(plan.kinds),
       }),
       matchConditions: filled(conditions.map(([name, { cel }]) => ({ name, expression: cel }))),
       matchImageReferences: plan.references,

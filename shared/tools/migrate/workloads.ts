@@ -8,7 +8,10 @@ export function selectPod(object: string): string {
   return `${object}.spec.?jobTemplate.spec.template.orValue(${object}.spec.?template.orValue(${object}))`
 }
 
-/** Controllers are listed, since autogen leaves out ReplicationControllers and rewrites expressions. */
+/**
+ * Controllers are listed instead of left to autogen, which would not go together with
+ * `pods/ephemeralcontainers`.
+ */
 export function resourceRules(kinds: readonly string[]): object[] {
   const selected = WORKLOADS.filter(({ kind }) => kinds.includes(kind))
   return [...new Set(selected.map(({ group }) => group))].map((group) => ({

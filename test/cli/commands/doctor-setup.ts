@@ -28,7 +28,6 @@ spec:
   matchConstraints:
     resourceRules:
       - { apiGroups: [""], apiVersions: [v1], operations: [CREATE, UPDATE], resources: [pods, pods/ephemeralcontainers] }
-  autogen: {podControllers: {controllers: []}}
   validationConfigurations: { mutateDigest: false, verifyDigest: false, required: false }
   attestors: []
   validations:

@@ -47,11 +47,7 @@ describe('rbac', () => {
       ],
     ],
   ])('%s', async (_, cluster, flags, names) => {
-    expect((await rbac(cluster, flags)).names).toEqual([
-      ...names,
-      'ValidatingAdmissionPolicy countersign-break-glass',
-      'ValidatingAdmissionPolicyBinding countersign-break-glass',
-    ])
+    expect((await rbac(cluster, flags)).names).toEqual(names)
   })
 
   test.each([
@@ -69,17 +65,12 @@ describe('rbac', () => {
     })
   })
 
-  // A pruning apply of the webhooks deletes the admission policies that have this label.
-  test("labels everything but somebody else's account and the break-glass policy", async () => {
+  test("labels everything but an account in somebody else's namespace", async () => {
     const { objects } = await rbac({}, '--for sync --service-account tools/ci')
     const unlabelled = objects.filter(
       ({ metadata }) => metadata.labels?.['countersign.dev/cluster'] !== 'prod',
     )
-    expect(unlabelled.map(({ kind }) => kind)).toEqual([
-      'ServiceAccount',
-      'ValidatingAdmissionPolicy',
-      'ValidatingAdmissionPolicyBinding',
-    ])
+    expect(unlabelled.map(({ kind }) => kind)).toEqual(['ServiceAccount'])
   })
 
   testRefusals([
@@ -150,7 +141,7 @@ describe('rbac with replacements', () => {
       metadata: { name: 'countersign-controller-replacements' },
       rules: [],
     })
-    expect([await listRights(withTasks({ audit: true })), names.length]).toEqual([[], 6])
+    expect([await listRights(withTasks({ audit: true })), names.length]).toEqual([[], 4])
   })
 
   test('replacements.tags adds the digest map, and no right to write its policy', async () => {

@@ -237,14 +237,9 @@ export const FEATURES = {
   platforms: {
     draw: change<ImagePolicy>(
       ({ kind }) => kind === 'image policy',
-      (random) =>
-        random.pick<Partial<ImagePolicy>>([
-          { eachPlatform: true },
-          { forbidsRoot: true },
-          { eachPlatform: true, forbidsRoot: true },
-        ]),
+      () => ({ eachPlatform: true }),
     ),
-    appliesTo: hasImagePolicy(({ eachPlatform, forbidsRoot }) => eachPlatform ?? forbidsRoot),
+    appliesTo: hasImagePolicy(({ eachPlatform }) => eachPlatform),
   },
   'a policy that does not pin': {
     draw: change<ImagePolicy>(
@@ -343,9 +338,7 @@ export const FEATURES = {
     appliesTo: hasImagePolicy(({ extracts }) => extracts),
   },
   'other rules': {
-    draw: change(checksImages, (random) => ({
-      leavesOut: random.pick(['debug', 'workloads', 'rules for workloads']),
-    })),
+    draw: change(checksImages, (random) => ({ leavesOut: random.pick(['debug', 'workloads']) })),
     appliesTo: hasPolicy(({ leavesOut }) => leavesOut),
   },
   'an exception for a whole policy': {

@@ -351,12 +351,11 @@ export class Workloads {
 
 const readNames = (object: JsonObject) => readImages(object).map(({ name }) => name)
 
-function describe({ name, inLab, isStrict, isOnAmd64 }: Workload) {
+function describe({ name, inLab, isStrict }: Workload) {
   return {
     name,
     namespace: inLab ? ('lab' as const) : ('shop' as const),
     isStrict: isStrict === true,
-    ...(isOnAmd64 && { isOnAmd64 }),
   }
 }
 

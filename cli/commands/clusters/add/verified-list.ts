@@ -32,8 +32,7 @@ import { DEFAULT_BASE_NAME, lastConfigurationName } from '#shared/tools/webhook/
 import { VERIFIED_BINDING, VERIFIED_ROLE } from '#shared/tools/webhook/verified-list/names.ts'
 import type { Plan } from '../carry-out.ts'
 import type { Entry } from '../entries.ts'
-import { applyPolicies } from './admission-policies.ts'
-import { checkMapKey, choosesMap, planMap } from './digest-map.ts'
+import { applyMap, checkMapKey, choosesMap, planMap } from './digest-map.ts'
 import type { Inspected } from './inspect.ts'
 import type { AddFlags } from './types.ts'
 
@@ -135,7 +134,7 @@ export async function planList(
   plan.changes.push(...[...writes, ...ofMap].map(describeWrite))
   const step = async () => {
     await applyAccount(client, writes)
-    await applyPolicies(client, ofMap)
+    await applyMap(client, ofMap)
   }
   return { step, createsMap }
 }

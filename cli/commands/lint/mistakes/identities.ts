@@ -2,7 +2,6 @@ import {
   explainDeadPattern,
   explainIssuer,
   explainMissingAnchor,
-  explainOpenClusters,
   explainSubject,
   explainWideIssuer,
   explainWidePattern,
@@ -10,7 +9,6 @@ import {
 } from '#cli/common/identities/mistakes.ts'
 import { extensionId } from '#shared/signature/sigstore/fulcio.ts'
 import type { Identity } from '#shared/signature/types.ts'
-import { toPattern } from '#shared/tools/fleet/signers/refs.ts'
 
 const PATTERN_FIELD = 'subjectRegExp:'
 
@@ -47,8 +45,6 @@ export function explainIdentity(
     OWNER_EXTENSIONS.includes(extensionId(name)),
   )
   const anyIssuer = isTrusted && issuerRegExp && explainWideIssuer(issuerRegExp)
-  const subjects = subjectRegExp ?? `^${toPattern(subject ?? '')}$`
-  const anyCluster = isTrusted && issuerRegExp && explainOpenClusters(issuerRegExp, subjects)
   const issuers = issuer
     ? [issuer]
     : issuerRegExp && !anyIssuer
@@ -60,7 +56,7 @@ export function explainIdentity(
   }
   const messages = {
     issuer: issuer && explainIssuer(issuer),
-    issuerRegExp: !hasOwnRoots && (anyIssuer || anyCluster),
+    issuerRegExp: !hasOwnRoots && anyIssuer,
     // The loader warns of a `*`.
     subject: subject && !subject.includes('*') && explainSubject(issuer, subject, PATTERN_FIELD),
     subjectRegExp:

@@ -23,13 +23,12 @@ export function toHashedPolicy(policy: CompiledPolicy) {
     failurePolicy: policy.failurePolicy,
     validationActions: policy.validationActions,
     // Kubernetes fixes the names inside of this one.
-    matchConstraints: toWritten(policy.matchConstraints),
+    matchConstraints: policy.matchConstraints,
     matchConditions: policy.matchConditions.map(toNamed),
     matchImageReferences: policy.matchImageReferences.map((each) =>
       'glob' in each ? { glob: each.glob } : { expression: each.expression.source },
     ),
-    // The built-in list follows from the rest, and an entry names its volumes with or without it.
-    images: policy.images.filter(({ isBuiltIn }) => !isBuiltIn).map(toNamed),
+    images: policy.images.map(toNamed),
     variables: policy.variables.map(toNamed),
     // An attestor's own hash covers its keys and its trusted root.
     attestors: policy.attestors.map((each) => ({ name: each.name, hash: each.hash })),
@@ -37,7 +36,6 @@ export function toHashedPolicy(policy: CompiledPolicy) {
     signerAttestations: policy.signerAttestations,
     isBlock: policy.isBlock,
     isPerPlatform: policy.isPerPlatform,
-    // `onDebug` follows from the rest too, and no entry admits a debug container.
     validations: policy.validations.map((each) => ({
       expression: each.expression.source,
       message: each.message,
@@ -67,17 +65,6 @@ export function toHashedPolicy(policy: CompiledPolicy) {
     admission: policy.admission,
     hasNotaryIdentities: policy.hasNotaryIdentities,
   }
-}
-
-/** No entry admits a debug container, so the rules that the loader adds for one leave the entries valid. */
-function toWritten(constraints: CompiledPolicy['matchConstraints']) {
-  return (
-    constraints && {
-      ...constraints,
-      resourceRules: constraints.resourceRules.filter(({ isAdded }) => !isAdded),
-      excludeResourceRules: constraints.excludeResourceRules.filter(({ isAdded }) => !isAdded),
-    }
-  )
 }
 
 function toNamed(each: { name: string; expression: CheckedExpression }) {

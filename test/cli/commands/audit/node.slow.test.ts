@@ -213,14 +213,11 @@ spec:
       ['fails a policy that matches kubectl debug', 'running', () => [matching(ALL)], ['fail']],
       ['fails before it has started', 'waiting', () => [matching(ALL)], ['fail']],
       ['is left out once it has exited', 'terminated', () => [matching(ALL)], []],
-      ['fails a policy that names only Pods', 'running', () => [matching('pods')], ['fail']],
+      ['is not judged by a policy for Pods alone', 'running', () => [matching('pods')], []],
       [
         'fails a policy for kubectl debug alone',
         'running',
-        () => [
-          matching('pods').replace(' + images.ephemeralContainers', ''),
-          matching('pods/ephemeralcontainers', 'debug'),
-        ],
+        () => [matching('pods'), matching('pods/ephemeralcontainers', 'debug')],
         ['fail'],
       ],
       [
@@ -236,10 +233,10 @@ spec:
         [],
       ],
       [
-        'fails a ValidatingPolicy that names only Pods',
+        'is not judged by a ValidatingPolicy for Pods alone',
         'running',
         () => [forbidding('pods')],
-        ['fail'],
+        [],
       ],
     ],
     oneIn(3),

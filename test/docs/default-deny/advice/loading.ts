@@ -1,3 +1,4 @@
+import { parse } from 'yaml'
 import { toPod } from '../cluster.ts'
 import { CONFIG, DEFAULT_DENY, SIGNER } from '../project.ts'
 import { type Advice, exempt, when } from './follow.ts'
@@ -14,7 +15,6 @@ import {
   withSpec,
 } from './setup.ts'
 
-const CONTAINERS = 'images.containers + images.initContainers + images.ephemeralContainers'
 const DEBUGGED = toPod(signed.pinned)
 
 export const OF_LOADING: Advice[] = [
@@ -38,14 +38,10 @@ export const OF_LOADING: Advice[] = [
   },
   {
     name: 'image volumes that a signer leaves out',
-    arrange: (project) => {
-      project.edit(SIGNER, (policy) => policy.deleteIn(['spec', 'images']))
-      validate(project, `(${CONTAINERS}).all(i, ${VERIFIES} > 0)`)
-    },
+    arrange: (project) => project.edit(SIGNER, (policy) => policy.deleteIn(['spec', 'images'])),
     provoke: lint,
-    says: /check (images\.\w+) wherever the containers are checked/,
-    follow: (project, list) =>
-      validate(project, `(${CONTAINERS} + ${list}).all(i, ${VERIFIES} > 0)`),
+    says: /add (\{name: volumes, .*\}) to spec.images/,
+    follow: (project, extractor) => project.set(SIGNER, 'spec.images', [parse(extractor)]),
     workload: [
       withSpec(toPod(signed.tagged), {
         volumes: [{ name: 'data', image: { reference: signed.tagged } }],
@@ -54,18 +50,19 @@ export const OF_LOADING: Advice[] = [
   },
   {
     name: 'debug containers that a signer leaves out',
-    arrange: (project) =>
-      validate(
-        project,
-        `(images.containers + images.initContainers + images.volumes).all(i, ${VERIFIES} > 0)`,
-      ),
+    arrange(project) {
+      const rule = { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE', 'UPDATE'] }
+      project.set(SIGNER, 'spec.matchConstraints.resourceRules', [{ ...rule, resources: ['pods'] }])
+    },
     provoke: lint,
-    says: /write (\(.*?\)) wherever images.containers is checked/,
-    follow: (project, lists) =>
-      validate(
-        project,
-        `(${lists} + images.initContainers + images.volumes).all(i, ${VERIFIES} > 0)`,
-      ),
+    says: /(pods\/ephemeralcontainers) is not among the resources: .* match it in a separate policy/,
+    follow(project, resource) {
+      project.write('policies/debug.yaml', project.read(SIGNER))
+      project.set('policies/debug.yaml', 'metadata.name', 'debug')
+      project.set('policies/debug.yaml', 'spec.matchConstraints.resourceRules.0.resources', [
+        resource,
+      ])
+    },
     workload: [
       withSpec(DEBUGGED, { ephemeralContainers: [{ name: 'debug', image: signed.tagged }] }),
       { operation: 'UPDATE', oldObject: DEBUGGED, subResource: 'ephemeralcontainers' },

@@ -77,7 +77,6 @@ describe('imagesOf', () => {
         initContainers: [],
         ephemeralContainers: [],
         more: ['a.test/zz'],
-        imageVolumes: [],
       },
       all: ['a.test/xx', 'a.test/zz'],
     })

@@ -62,7 +62,6 @@ describe('a policy that shows when the mutate webhook failed open', () => {
         name: 'fine',
         spec: {
           ...IGNORE,
-          autogen: { podControllers: { controllers: [] } },
           matchConditions: [{ name: 'x', expression: 'object.metadata.name != "a"' }],
           matchConstraints: {
             resourceRules: [
@@ -81,7 +80,7 @@ describe('a policy that shows when the mutate webhook failed open', () => {
     expect(policies.find(({ metadata }) => metadata.name.includes('fine'))).toMatchObject({
       spec: {
         failurePolicy: 'Ignore',
-        matchConditions: [{ name: 'autogen-x' }],
+        matchConditions: [{ name: 'x' }],
         matchConstraints: {
           matchPolicy: 'Exact',
           resourceRules: [{ resources: ['pods'], operations: ['CREATE', 'UPDATE'] }],

@@ -30,11 +30,7 @@ describe('the images that a Pod has already, when it is updated', () => {
     ],
     [
       'those that may have changed',
-      {
-        ...about(['CREATE', 'UPDATE'], 'pods'),
-        ...condition('initContainers'),
-        validationConfigurations: { required: false },
-      },
+      { ...about(['CREATE', 'UPDATE'], 'pods'), ...condition('initContainers') },
       [],
     ],
     [

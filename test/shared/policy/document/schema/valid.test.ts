@@ -3,7 +3,7 @@ import { load, PEM, POD_RULE, policyDocument } from '../../documents.ts'
 import { CERTS, IDENTITY, keyless, ROOT } from './setup.ts'
 
 describe('a document that is right', () => {
-  test('with certificates of the Notary Project checks their revocation', async () => {
+  test('with certificates of the Notary Project says what is not looked up', async () => {
     const attestors = [{ name: 'a', notary: { certs: CERTS, tsaCerts: CERTS } }]
     const { policies, errors, warnings } = await load([policyDocument({ attestors })])
     expect(errors).toEqual([])
@@ -14,11 +14,12 @@ describe('a document that is right', () => {
         name: 'a',
         certs: CERTS.value,
         tsaCerts: CERTS.value,
-        revocation: 'strict',
         hash: expect.stringMatching(/^[0-9a-f]{64}$/),
       },
     ])
-    expect(warnings).toEqual([])
+    expect(warnings.map(({ path, code }) => [path, code])).toEqual([
+      ['spec.attestors[0].notary', 'POLICY_NOTE'],
+    ])
   })
 
   test('has its defaults', async () => {
@@ -37,7 +38,7 @@ describe('a document that is right', () => {
       matchConstraints: { resourceRules: [POD_RULE], excludeResourceRules: [] },
       matchConditions: [],
       matchImageReferences: [],
-      images: [{ name: 'imageVolumes', isBuiltIn: true }],
+      images: [],
       variables: [],
       validations: [{ expression: { source: 'true', type: 'bool' } }],
       auditAnnotations: [],
