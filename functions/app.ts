@@ -101,6 +101,8 @@ function servicesFactory(config: Config, platform: Platform, live: LiveLoader) {
   const inFlight = new InFlightReviews(now, platform.maxReviewMemoryBytes, log)
   // Keyed by KMS config: a policy bundle may pin other keys, and cached verdicts depend on them.
   const loaded = new WeakMap<Config['kms'], Live>()
+  // The registry client outlasts a policy bundle, so it asks for the policies that last needed it.
+  let current: Deployment
   let context: ContextPorts | undefined
   const tryLogins: TryLogins = async (cluster, signal, timeoutMs) =>
     (await import('./adapters/try-logins.ts')).tryLogins(config, cluster, {
@@ -118,10 +120,11 @@ function servicesFactory(config: Config, platform: Platform, live: LiveLoader) {
     const instance = createInstanceState({
       policies: deployment.index ?? deployment.policies,
       live: async () => {
+        current = deployment
         const known = loaded.get(config.kms)
         if (known !== undefined) return known
         const { openLive } = await live()
-        const own = await openLive(config, platform, kms)
+        const own = await openLive(config, platform, kms, () => current)
         // Concurrent requests share the instance that was created first.
         const made = loaded.get(config.kms) ?? own
         loaded.set(config.kms, made)

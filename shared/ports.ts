@@ -27,6 +27,11 @@ export interface FetchInit {
   signal?: AbortSignal
   /** PEM certificates to trust for this call, besides the usual CAs. Workers cannot. */
   extraCa?: string
+  /**
+   * On Node, is called before a connection to a name that resolves to a private address. The call
+   * fails with the AdmissionError that it throws. A proxy resolves names itself.
+   */
+  checkPrivate?: () => Promise<void>
   /** On Node, does not use a connection that an earlier call has left open. */
   needsNewConnection?: boolean
   /** The repository for whose sake `/v2/` is asked, so that a recording of it can answer. */

@@ -16,6 +16,13 @@ export function printable(text: string, maxChars = MAX_REPORTED_CHARS): string {
   return short.replaceAll(/[\t\r\n][\t\r\n ]*/g, ' ').replaceAll(UNPRINTABLE, escapeCharacter)
 }
 
+/** Escapes text from the input, and keeps its tabs and line breaks. */
+export function printableLines(text: string): string {
+  return text.replaceAll(UNPRINTABLE, (found) =>
+    '\t\r\n'.includes(found) ? found : escapeCharacter(found),
+  )
+}
+
 /** JSON on one line that is safe to print, and reads back as the same value. */
 export function jsonText(value: unknown): string {
   const text = JSON.stringify(value)

@@ -16,11 +16,11 @@ const HISTORIES = Array.from({ length: 400 }, (_, seed) => drawHistory(seed))
 /** The config's keys that no history draws, by the reason. A key stands for those below it too. */
 const KEYS_LEFT_OUT: Record<string, string> = {
   'it says how to log in, or whom to let call':
-    'secrets kms.preferRegion kms.endpoints kms.additionalKeys registries.allow registries.plainHttp registries.tls registries.credentials registries.secrets clusters.context clusters.bearer clusters.mtls clusters.cidrs clusters.notAfter clusters.server clusters.caFile clusters.eks clusters.pullSecrets clusters.api.tokenFile clusters.api.eks clusters.api.caFile',
+    'secrets kms.preferRegion kms.endpoints kms.additionalKeys registries.allow registries.plainHttp registries.tls registries.credentials registries.secrets revocation.allow clusters.context clusters.bearer clusters.mtls clusters.cidrs clusters.notAfter clusters.server clusters.caFile clusters.eks clusters.pullSecrets clusters.api.tokenFile clusters.api.eks clusters.api.caFile',
   'it says where the functions are':
     'endpoint.mutate endpoint.validate endpoint.imageReview clusters.webhooks.endpoint clusters.webhooks.caFile clusters.webhooks.baseName clusters.webhooks.service clusters.webhooks.flavour',
   'it is about another kind of key or signature':
-    'kms.azure kms.vault kms.google kms.verifyRemotely trust revocation registries.noReferrersApi',
+    'kms.azure kms.vault kms.google kms.verifyRemotely trust registries.noReferrersApi',
   'it is about real time or load':
     'outcomes.lifetimeSeconds registries.tagCacheSeconds clusters.limits policyBundle.refreshSeconds policyBundle.maxAgeSeconds clusters.imageReview.allowTTLSeconds clusters.imageReview.denyTTLSeconds',
   'it is retired, and has no effect':

@@ -1,12 +1,12 @@
 import { createPublicKey } from 'node:crypto'
-import { readFile, stat } from 'node:fs/promises'
+import { stat } from 'node:fs/promises'
 import { Command } from 'commander'
 import { CommandError } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
 import { escapeOutput } from '#cli/common/output/terminal.ts'
 import { loadPublicGoodSeed } from '#cli/config/trust/seed.ts'
 import { verifyDigest } from '#cli/crypto/digest.ts'
-import { readText } from '#cli/files/read.ts'
+import { readText, readToEnd } from '#cli/files/read.ts'
 import { type Bytes, fromHex } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { MAX_ATTESTATION_BYTES } from '#shared/limits/registry.ts'
@@ -132,7 +132,7 @@ async function readBytes(file: string, maxBytes: number): Promise<Bytes> {
     if (size > maxBytes) {
       throw new CommandError(`${file} is larger than ${maxBytes} bytes`)
     }
-    return new Uint8Array(await readFile(file))
+    return new Uint8Array(await readToEnd(file, maxBytes))
   } catch (thrown) {
     if (thrown instanceof AdmissionError) throw thrown
     const reason = thrown instanceof Error ? thrown.message : String(thrown)

@@ -1,6 +1,8 @@
+import { createReadStream } from 'node:fs'
 import { readFile, stat } from 'node:fs/promises'
+import { buffer } from 'node:stream/consumers'
 import { AdmissionError, type ErrorCode } from '#shared/errors.ts'
-import { MAX_POLICY_BYTES } from '#shared/limits/inputs.ts'
+import { MAX_INPUT_BYTES, MAX_POLICY_BYTES } from '#shared/limits/inputs.ts'
 import { counted } from '#shared/numbers.ts'
 import { lookalikeInName } from '#shared/yaml/lookalikes.ts'
 import { withLineFeeds } from '#shared/yaml/parts.ts'
@@ -42,11 +44,23 @@ export async function readBytes(
     if (size > maxBytes) {
       throw new AdmissionError(code, `${file} has ${size} bytes; at most ${maxBytes} are read`)
     }
-    return await readFile(file)
+    return await readToEnd(file, maxBytes)
   } catch (thrown) {
     if (thrown instanceof AdmissionError) throw thrown
     throw unreadable(file, code, thrown)
   }
+}
+
+/**
+ * Reads a file like `readFile`. A device or a pipe reports no size and may be endless, so this
+ * throws a `RangeError` once such a file has given more than `maxUnsizedBytes`.
+ */
+export async function readToEnd(file: string, maxUnsizedBytes = MAX_INPUT_BYTES): Promise<Buffer> {
+  const stats = await stat(file)
+  if (stats.isFile() && stats.size > 0) return readFile(file)
+  const bytes = await buffer(createReadStream(file, { end: maxUnsizedBytes }))
+  if (bytes.length <= maxUnsizedBytes) return bytes
+  throw new RangeError(`it has more than ${maxUnsizedBytes} bytes`)
 }
 
 /** Creates the error for an unreadable path, with a hint if its name has look-alike characters. */
@@ -60,7 +74,7 @@ export function unreadable(file: string, code: ErrorCode, cause: unknown): Admis
 /** Text of one file, or undefined where there is none. Throws `CONFIG_INVALID` when it cannot be read. */
 export async function readTextIfThere(file: string): Promise<string | undefined> {
   try {
-    return await readFile(file, 'utf8')
+    return (await readToEnd(file)).toString()
   } catch (thrown) {
     const { code } = thrown as { code?: string }
     if (code === 'ENOENT' || code === 'ENOTDIR') return undefined
@@ -71,7 +85,7 @@ export async function readTextIfThere(file: string): Promise<string | undefined>
 /** Bytes of a file, or undefined when there is none. Throws `CONFIG_INVALID` when it cannot be read. */
 export async function readBytesIfThere(file: string): Promise<Uint8Array | undefined> {
   try {
-    return await readFile(file)
+    return await readToEnd(file)
   } catch (thrown) {
     if ((thrown as { code?: string }).code === 'ENOENT') return undefined
     throw unreadable(file, 'CONFIG_INVALID', thrown)

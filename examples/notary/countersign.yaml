@@ -9,9 +9,6 @@ outcomes:
       # Generate the value with `openssl rand -base64 32`. Only a deployment needs it.
       - id: "1"
         env: COUNTERSIGN_SEAL
-# Check OCSP and CRLs, if a certificate names any.
-revocation:
-  mode: strict
 clusters:
   - name: my-cluster
     # No token has this hash. Create one with `countersign tokens rotate --cluster my-cluster`.

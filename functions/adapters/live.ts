@@ -8,6 +8,7 @@ import { createRegistryClient } from '#shared/registry/client.ts'
 import { createVerifier } from '#shared/signature/verify.ts'
 import { createLazyAwsSigner } from './aws/lazy-signer.ts'
 import { createPinnedKms, kmsKeysFrom } from './kms/keys.ts'
+import type { Naming } from './named-registries.ts'
 import { getFetch, type Platform } from './ports.ts'
 import { createRegistryCredentials } from './registry-credentials/credentials.ts'
 
@@ -15,8 +16,16 @@ import { createRegistryCredentials } from './registry-credentials/credentials.ts
  * Registry client and verifier of one instance. A module of its own because validate loads it only
  * when a seal does not cover an object. Throws `CONFIG_INVALID` when a variable that the config
  * names is missing or wrong.
+ *
+ * With `getNaming`, only the registries that it names may have a private address. Commands give none,
+ * since they run in their user's network, and answer only that user.
  */
-export function createLive(config: Config, platform: Platform, kms: KmsPort): Live {
+export function createLive(
+  config: Config,
+  platform: Platform,
+  kms: KmsPort,
+  getNaming?: () => Naming,
+): Live {
   const { now = Date.now } = platform
   if (platform.hash.isNative) hashInPlaceWith(platform.hash.sha256)
   const fetch = getFetch(platform)
@@ -41,6 +50,10 @@ export function createLive(config: Config, platform: Platform, kms: KmsPort): Li
       noReferrersApi: config.registries.noReferrersApi,
       plainHttpHosts: config.registries.plainHttp,
       allowedHosts: config.registries.allow ?? [],
+      checkPrivate:
+        getNaming &&
+        (async (...call) =>
+          (await import('./named-registries.ts')).checkNamed(getNaming(), ...call)),
     }),
     verifier: createVerifier({
       now,
@@ -52,8 +65,13 @@ export function createLive(config: Config, platform: Platform, kms: KmsPort): Li
 }
 
 /** `createLive` with the config's mirrors and copies. */
-export async function openLive(config: Config, platform: Platform, kms: KmsPort): Promise<Live> {
-  return withSources(createLive(config, platform, kms), config.registries, platform)
+export async function openLive(
+  config: Config,
+  platform: Platform,
+  kms: KmsPort,
+  getNaming?: () => Naming,
+): Promise<Live> {
+  return withSources(createLive(config, platform, kms, getNaming), config.registries, platform)
 }
 
 /** Adds the config's mirrors and copies. Their code is loaded only if there are any. */

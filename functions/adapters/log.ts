@@ -8,13 +8,20 @@ export function logError(log: LogPort, thrown: unknown, doing: string): void {
   log({ level: 'error', event: 'fault', error: { code, message } })
 }
 
+/** The characters that control a terminal or reorder text, and that `JSON.stringify` leaves. */
+const CONTROLS = /[\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]/g
+
 /**
  * A LogPort that writes one JSON line per record. Bigints are written as strings. Logs quote Pods
- * and get printed in CI jobs, so what a runner would obey is escaped.
+ * and get printed in terminals and CI jobs, so what those would obey is escaped.
  */
 export function createJsonLog(write: (line: string) => void): LogPort {
   return (record) => {
-    write(withoutCommands(toLine(record)))
+    const line = toLine(record).replace(
+      CONTROLS,
+      (found) => `\\u${found.charCodeAt(0).toString(16).padStart(4, '0')}`,
+    )
+    write(withoutCommands(line))
   }
 }
 

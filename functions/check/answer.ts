@@ -1,4 +1,5 @@
 import type { Lease } from '#functions/adapters/kms/vault/login.ts'
+import type { openLive } from '#functions/adapters/live.ts'
 import { createKms, getFetch, type Platform } from '#functions/adapters/ports.ts'
 import { withSecrets } from '#functions/adapters/variables.ts'
 import type { CreatePhase } from '#functions/middleware/check.ts'
@@ -13,12 +14,10 @@ import { hashCaller } from '#shared/admission/dry-run/report.ts'
 import { admitted, denied, toReview } from '#shared/admission/response.ts'
 import type { Config } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
-import type { Live } from '#shared/engine/host-calls/types.ts'
 import { createInstanceState } from '#shared/engine/instance.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { once } from '#shared/lazy.ts'
 import { type CompiledPolicy, isImageScope, policyId } from '#shared/policy/types.ts'
-import type { KmsPort } from '#shared/ports.ts'
 import { type Result, tryKeys, trySealingKey, trySecrets } from './keys.ts'
 import {
   deniesPod,
@@ -34,12 +33,12 @@ import { type CheckDebts, tryCountCheck } from './rate-limit.ts'
 export interface CheckServices {
   deployment: Deployment
   platform: Platform
-  openLive: (config: Config, platform: Platform, kms: KmsPort) => Promise<Live>
+  openLive: typeof openLive
   /** The state of the rate limit for checks. Each instance of a function has its own. */
   debts: CheckDebts
 }
 
-interface Check extends Pick<CheckServices, 'platform' | 'openLive'> {
+interface Check extends Pick<CheckServices, 'deployment' | 'platform' | 'openLive'> {
   c: ReviewContext
   question: CheckQuestion
   config: Config
@@ -97,7 +96,16 @@ async function runCheck(
   }
   const config = { ...deployment.config, clusters: [cluster] }
   const { platform, close } = openCheckPlatform(config, base)
-  const check = { c, question, config, platform, openLive, permit, signal: deadline.signal }
+  const check = {
+    c,
+    question,
+    config,
+    deployment,
+    platform,
+    openLive,
+    permit,
+    signal: deadline.signal,
+  }
   const own = listOwnPolicies(deployment.policies, call, request.namespace)
   const isImages = isImageScope(call.scope)
   // Under `onMissing: deny`, validate relies on the seal alone, so it has no keys or images to try.
@@ -123,7 +131,7 @@ async function evaluatePod(
   own: readonly CompiledPolicy[],
   others: readonly CompiledPolicy[],
   create: CreatePhase,
-  { c, question, config, platform, openLive, permit }: Check,
+  { c, question, config, deployment, platform, openLive, permit }: Check,
 ): Promise<Result[]> {
   const { request: asking, call, phase, deadline } = c.var
   const request = toPodRequest(asking, question)
@@ -136,7 +144,8 @@ async function evaluatePod(
     policies: [...policies, ...signers],
     live: once(async () => {
       permit()
-      const live = watchSignatures(await openLive(config, platform, createKms(platform)), signed)
+      const opened = await openLive(config, platform, createKms(platform), () => deployment)
+      const live = watchSignatures(opened, signed)
       const { openPullSecrets: _, ...withoutPullSecrets } = live
       return isForeign ? withoutPullSecrets : live
     }),

@@ -1,5 +1,6 @@
 import { createContextPorts } from '#functions/adapters/cluster-access.ts'
 import { openLive } from '#functions/adapters/live.ts'
+import type { Naming } from '#functions/adapters/named-registries.ts'
 import { createKms, getFetch, type Platform } from '#functions/adapters/ports.ts'
 import { withSecrets } from '#functions/adapters/variables.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
@@ -38,7 +39,8 @@ export async function auditClusters(
   targets: readonly AuditTarget[],
   options: Options,
 ): Promise<AuditReport> {
-  return auditFleet([...policies, ...background], targets, await openPorts(config, options))
+  const all = [...policies, ...background]
+  return auditFleet(all, targets, await openPorts({ config, policies: all }, options))
 }
 
 /** `createNewPodLister` and `checkPinning` with the adapters of the config. Throws as `auditClusters` does. */
@@ -46,7 +48,7 @@ export async function openWhatIf(
   { config, policies }: Pick<Deployment, 'config' | 'policies'>,
   options: Options,
 ) {
-  const ports = await openPorts(config, options)
+  const ports = await openPorts({ config, policies }, options)
   return {
     listNewPods: createNewPodLister(policies, ports),
     checkPinning: (target: AuditTarget, inForce: PinningInForce) =>
@@ -74,7 +76,7 @@ export function openAudit(
   { willAudit, ...options }: Omit<Options, 'proposed' | 'isUndeployed'> & { willAudit?: boolean },
 ): OpenAudit {
   const all = [...policies, ...background]
-  const getPorts = once(() => openPorts(config, options))
+  const getPorts = once(() => openPorts({ config, policies: all }, options))
   const listed = willAudit ? all : policies.filter(({ kind }) => !isValidatingKind(kind))
   const getPlan = createPlanner(listed, undefined)
   const list = once(() => listTarget(target, all, { getPlan, onProgress: options.onProgress }))
@@ -95,13 +97,14 @@ export function openAudit(
 }
 
 async function openPorts(
-  config: Deployment['config'],
+  naming: Naming,
   { platform: given, live, ...options }: Options,
 ): Promise<AuditOptions> {
+  const { config } = naming
   const platform = withSecrets(config, given)
   return {
     ...options,
-    live: deduplicateCalls(live ?? (await openClients(config, platform, options.pauses))),
+    live: deduplicateCalls(live ?? (await openClients(naming, platform, options.pauses))),
     namedHosts: listNamedHosts(config.registries),
     context: createContextPorts(config, platform),
     now: platform.now ?? Date.now,
@@ -109,13 +112,14 @@ async function openPorts(
 }
 
 async function openClients(
-  config: Deployment['config'],
+  naming: Naming,
   platform: Platform,
   pauses: Options['pauses'],
 ): Promise<Live> {
-  if (pauses === undefined) return openLive(config, platform, createKms(platform))
+  const open = (used: Platform) => openLive(naming.config, used, createKms(used), () => naming)
+  if (pauses === undefined) return open(platform)
   const watched = { ...platform, fetch: pauses.watch(getFetch(platform)) }
-  return waitOutPauses(await openLive(config, watched, createKms(watched)), pauses)
+  return waitOutPauses(await open(watched), pauses)
 }
 
 function listNamedHosts({

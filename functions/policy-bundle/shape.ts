@@ -65,6 +65,7 @@ const isRule = objectOf<ResourceRule>({
   resources: listOf(isText),
   resourceNames: optional(listOf(isText)),
   scope: optional(among('Cluster', 'Namespaced', '*')),
+  isAdded: optional((value) => typeof value === 'boolean'),
 })
 
 /** True for well-formed compiled constraints. Nothing else checks them before the first request. */

@@ -40,7 +40,7 @@ spec:
   # A "*" crosses slashes. Images from elsewhere are not looked at by this policy.
   matchImageReferences:
     - glob: registry.example.com/shop/*
-  # Containers, init containers and ephemeral containers are found without help; image volumes are not.
+  # Countersign finds image volumes by itself. Kyverno 1.19 needs this list.
   images:
     - name: volumes
       expression: >-

@@ -8,7 +8,7 @@ spec:
   validationActions: [Deny]
   failurePolicy: Fail
   matchConstraints:
-    # Workloads are listed because Kyverno's autogen skips a policy that names pods/ephemeralcontainers.
+    # Workloads are listed because Kyverno before 1.20 has no autogen for pods/ephemeralcontainers.
     resourceRules:
       - apiGroups: [""]
         apiVersions: [v1]
@@ -35,7 +35,7 @@ spec:
   # Only matching images are checked. To limit the policy to your registry, use ghcr.io/your-org/*.
   matchImageReferences:
     - glob: "*"
-  # Containers of every kind are found automatically. Image volumes must be listed.
+  # Countersign finds image volumes by itself. Kyverno 1.19 needs this list.
   images:
     - name: volumes
       expression: >-

@@ -43,6 +43,9 @@ export const TEMPLATE_PATHS = [...new Set(POD_KINDS.map(({ template }) => templa
 /** The lists of a Pod spec that hold containers. They also name the built-in image extractors. */
 export const CONTAINER_LISTS = ['containers', 'initContainers', 'ephemeralContainers'] as const
 
+/** The list in the CEL variable `images` that has the images of a Pod's volumes. */
+export const VOLUME_LIST = 'imageVolumes'
+
 export function toApiVersion(group: string): string {
   return group === '' ? 'v1' : `${group}/v1`
 }

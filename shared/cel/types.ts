@@ -57,6 +57,14 @@ export interface HostCall {
   args: readonly JsonValue[]
   /** The platform of the image that is meant, where a policy is evaluated for each. */
   platform?: string | undefined
+  /** Asks for the data of every image in an index that such a node may run, in place of one. */
+  node?: NodePlatform | undefined
+}
+
+/** What a Pod says of its node. The architecture is empty if it may be any. */
+export interface NodePlatform {
+  os: string
+  architecture: string
 }
 
 export type HostAnswer = { kind: 'value'; value: JsonValue } | HostError | { kind: 'pending' }

@@ -55,7 +55,7 @@ export interface Config {
   secrets?: SecretsConfig
   /** Used only when policies are loaded: compiled attestors embed their trusted root. */
   trust?: readonly TrustEntry[]
-  /** If absent, revocation is checked only for policies that request it. */
+  /** If absent, the mode is `strict`. */
   revocation?: RevocationConfig
   /** If absent, no events are emitted. A parsed config file always has it. */
   events?: EventsConfig

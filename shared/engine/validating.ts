@@ -1,3 +1,4 @@
+import { lazy } from '../lazy.ts'
 import type { RequestView } from '../policy/request-view.ts'
 import { filterByUpdate, onlyScalesDown } from '../policy/update/validating.ts'
 import { FactSet } from '../seal/facts.ts'
@@ -10,6 +11,8 @@ import { CallCache } from './host-calls/call-cache.ts'
 import type { EngineRun } from './instance.ts'
 import { withEndedExceptions } from './messages/ended-exceptions.ts'
 import type { Selection } from './policies-to-evaluate.ts'
+
+const loadDebug = lazy(() => import('../policy/update/debug-validations.ts'))
 
 /**
  * Evaluates the ValidatingPolicies of a call with the scope `vpol` or `nvpol`. No seal is opened,
@@ -40,6 +43,8 @@ export async function selectValidatingPolicies(
   const { request } = view
   const selected = await run.instance.select(request, run.call)
   const all = { concerned: selected, skipped: [], isNew: true, keepsTags: false }
+  if (request.subResource === 'ephemeralcontainers')
+    return { ...all, concerned: (await loadDebug()).limitValidations(selected, request) }
   if (request.operation !== 'UPDATE' || run.call.forCommand?.evaluatesEveryUpdate) return all
   const changed = filterByUpdate(selected, view, run.call.workload)
   const concerned = onlyScalesDown(request) ? await withoutMatchedPods(changed, view, run) : changed

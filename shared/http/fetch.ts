@@ -75,6 +75,9 @@ export type GuardedFetch = (
 /** The PEM certificates to trust at a URL, in a call that is made for a registry or for none. */
 export type CaFinder = (url: URL, registry: string | undefined) => string | undefined
 
+/** Throws unless a URL may be at a private address, in a call that is made for a registry or for none. */
+export type PrivateCheck = (url: URL, registry: string | undefined) => Promise<void>
+
 export interface GuardedFetchOptions {
   fetch: FetchPort
   now: () => number
@@ -83,6 +86,8 @@ export interface GuardedFetchOptions {
   codes: CallCodes
   addresses: AddressPolicy
   findCa?: CaFinder | undefined
+  /** Without it, a public name may resolve to any address. */
+  checkPrivate?: PrivateCheck | undefined
   /** Tries of a call, the first included; `MAX_TRIES` when absent. */
   tries?: number
   /** Timeout of the whole call, including redirects, body, retry and backoff. */
@@ -242,10 +247,12 @@ function send(
   url: URL,
   registry: string | undefined,
   init: FetchInit,
-  options: GuardedFetchOptions,
+  { fetch, findCa, checkPrivate }: GuardedFetchOptions,
 ): Promise<FetchResponse> {
-  const extraCa = options.findCa?.(url, registry)
-  return options.fetch(url.href, extraCa === undefined ? init : { ...init, extraCa })
+  const extraCa = findCa?.(url, registry)
+  if (extraCa) init.extraCa = extraCa
+  if (checkPrivate) init.checkPrivate = () => checkPrivate(url, registry)
+  return fetch(url.href, init)
 }
 
 function initOf(

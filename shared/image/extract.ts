@@ -1,7 +1,7 @@
 import type { AdmissionRequest } from '../admission/types.ts'
 import { CONTAINER_LISTS, findPodKind, POD_KINDS, type PodKind } from '../admission/workloads.ts'
 import { AdmissionError, type Diagnostic } from '../errors.ts'
-import { fieldAt } from '../json/fields.ts'
+import { fieldAt, listAt } from '../json/fields.ts'
 import { getOwn, isJsonObject, type JsonObject, type JsonValue } from '../json.ts'
 import { MAX_ERRORS, MAX_IMAGES, MAX_LISTED_ERRORS } from '../limits/review.ts'
 import { appendRest } from '../listing.ts'
@@ -28,8 +28,8 @@ const EMPTY: Extraction = {
 }
 
 /**
- * The images of a request's object, or of `oldObject` on DELETE. As in Kyverno only containers are
- * read; image volumes (`spec.volumes[].image.reference`) need a policy's extractor.
+ * The images of a request's object, or of `oldObject` on DELETE. Only containers are read,
+ * because not every policy is about image volumes.
  *
  * Scale, Eviction and Binding run no image and get empty lists. Kyverno gives them no lists, so
  * every expression about images denies. We keep that for CONNECT options, which can run anything in
@@ -58,6 +58,14 @@ export function extractImages(request: AdmissionRequest): Extraction {
     throw new AdmissionError('IMAGE_LIST_INVALID', message)
   }
   return { images, map }
+}
+
+/** The images that the volumes of the same object mount. A template may leave a reference out. */
+export function listImageVolumes(request: AdmissionRequest): string[] {
+  const path = podSpecPath(request)
+  return (path ? listAt(reviewedObject(request), ...path, 'volumes') : [])
+    .map((volume) => fieldAt(volume, 'image', 'reference'))
+    .filter((reference) => typeof reference === 'string')
 }
 
 /** Whether the request is about an object that has a Pod template. */

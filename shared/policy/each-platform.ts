@@ -3,7 +3,8 @@ import { CONTENT_CALLS, COUNTS, PLATFORMS_CALL } from './host-functions.ts'
 import type { PlatformList } from './platforms.ts'
 
 /** The different platforms of one object's images. Each costs an evaluation, and Go has about 50. */
-const MAX_PLATFORM_NAMES = 64
+export const MAX_PLATFORM_NAMES = 64
+export const TOO_MANY_PLATFORMS = `the images have more than ${MAX_PLATFORM_NAMES} different platforms`
 
 /**
  * Evaluates a policy once for each platform that any of its images has, since a Pod's images run on
@@ -34,8 +35,7 @@ export function evaluateEachPlatform<Result extends { status: string }>(
       if (!list.some(({ name }) => name === names[at])) results = mixed
       return host({ ...call, platform: names[at] ?? '' })
     })
-    if (names.length > MAX_PLATFORM_NAMES)
-      return fail(`the images have more than ${MAX_PLATFORM_NAMES} different platforms`)
+    if (names.length > MAX_PLATFORM_NAMES) return fail(TOO_MANY_PLATFORMS)
     const isBad = result.status === 'fail' || result.status === 'error'
     results.push(isBad ? { ...result, platform: names[at] } : result)
   }

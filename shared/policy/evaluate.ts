@@ -57,7 +57,12 @@ export function evaluate(
   exemption?: PartialExemption,
   options?: CaseOptions,
 ): EvaluationResult {
-  if (!isImagePolicy(prepared.policy)) return evaluateValidating(prepared, view, host, exemption)
+  if (!isImagePolicy(prepared.policy)) {
+    const create = () => createValidationEvaluator(prepared, view, {}, exemption)
+    return evaluateEachConfig(prepared, view, create, (evaluator) =>
+      evaluateValidating(prepared, evaluator, host),
+    )
+  }
   const matched = getImages(prepared, view)
   if (matched.status === 'error') return failure(matched)
   const images = exemption === undefined ? matched : exemption.removeExempt(matched, host)
@@ -67,11 +72,12 @@ export function evaluate(
   const digests = isChecked ? missingDigest(prepared, view, images.all) : undefined
   if (digests !== undefined) return digests
   const about = { images: images.all, ...(images.exempted && { exempted: images.exempted }) }
-  const runWith = (own: Host) => {
-    const evaluator = createValidationEvaluator(prepared, view, images.map, exemption)
-    const run = new ValidationPass(prepared, evaluator, matchedOnly(prepared, view, own), options)
-    return decide(run, about)
-  }
+  const create = () => createValidationEvaluator(prepared, view, images.map, exemption)
+  const runWith = (own: Host) =>
+    evaluateEachConfig(prepared, view, create, (evaluator) => {
+      const run = new ValidationPass(prepared, evaluator, matchedOnly(prepared, view, own), options)
+      return decide(run, about)
+    })
   const { evaluateEachPlatform, policy } = prepared
   if (!policy.isPerPlatform) return runWith(host)
   if (!evaluateEachPlatform) return failure({ message: 'the runtime for platforms is not loaded' })
@@ -81,6 +87,16 @@ export function evaluate(
     auditAnnotations: {},
     ...about,
   }))
+}
+
+/** Calls `run` once, or once for each platform if the policy has a rule about an image's config. */
+export function evaluateEachConfig<Result extends { status: string }>(
+  { eachConfig }: PreparedPolicy,
+  view: RequestView,
+  create: () => Evaluator,
+  run: (evaluator: Evaluator) => Result,
+): Result {
+  return eachConfig ? eachConfig.evaluate(view, create, run) : run(create())
 }
 
 /** Runs the validations and the audit annotations of an image policy. */
@@ -108,11 +124,9 @@ function decide(
 /** Evaluates a ValidatingPolicy: the same without the steps about images, and with its own words for errors. */
 function evaluateValidating(
   prepared: PreparedPolicy,
-  view: RequestView,
+  evaluator: Evaluator,
   host: Host,
-  exemption: PartialExemption | undefined,
 ): EvaluationResult {
-  const evaluator = createValidationEvaluator(prepared, view, {}, exemption)
   const run = new ValidationPass(prepared, evaluator, host)
   const verdict = run.validations()
   if (verdict.status === 'pending' || verdict.status === 'error') return verdict

@@ -29,5 +29,8 @@ export const COUNTS = selectReading('signatures', 'attestations')
 /** The functions whose second argument names an attestation. */
 export const ATTESTATION_CALLS = selectReading('attestations', 'payload')
 
+/** The functions that read an image's config. */
+export const CONFIG_CALLS = selectReading('manifest')
+
 /** The functions that read more of an image than who signed what. */
 export const CONTENT_CALLS = selectReading('payload', 'manifest')

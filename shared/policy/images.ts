@@ -1,7 +1,7 @@
 import { Program } from '../cel/run/program.ts'
 import type { Budget } from '../cel/types.ts'
 import { AdmissionError } from '../errors.ts'
-import { getPodTemplate } from '../image/extract.ts'
+import { getPodTemplate, listImageVolumes } from '../image/extract.ts'
 import { withoutDigest } from '../image/pin.ts'
 import { parseReference } from '../image/reference.ts'
 import { plainSpellings, spellings } from '../image/spelling.ts'
@@ -70,7 +70,12 @@ function collect(prepared: PreparedPolicy, view: RequestView): ImagesResult {
   if (view.extraction.status === 'error') return view.extraction
   const found: Record<string, readonly string[]> = { ...view.extraction.found.map }
   const budget = budgetOf(prepared, view)
-  for (const { name, program } of prepared.extractors) {
+  for (const { name, program, isBuiltIn } of prepared.extractors) {
+    if (isBuiltIn) {
+      // The list exists where those of the containers do. In another kind, `volumes` may mean anything.
+      if ('containers' in view.extraction.found.map) found[name] = listImageVolumes(view.request)
+      continue
+    }
     const result = extract(program, view, budget)
     if (result.kind === 'error') {
       const message = `failed to evaluate images.${name}: ${result.message}`

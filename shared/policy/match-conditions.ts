@@ -2,7 +2,7 @@ import { type Faulted, nestFaults } from '../cel/fault.ts'
 import type { Budget, Host } from '../cel/types.ts'
 import { CEL_MATCH_CONDITIONS_COST } from '../limits/cel.ts'
 import { failsOpen } from './decide.ts'
-import { activationOf, CONTEXT_ERROR, POLICY_ERROR } from './evaluate.ts'
+import { activationOf, CONTEXT_ERROR, evaluateEachConfig, POLICY_ERROR } from './evaluate.ts'
 import type { PartialExemption } from './exemption.ts'
 import { holdsForOtherName } from './generated-name.ts'
 import type { PreparedPolicy } from './prepare.ts'
@@ -14,7 +14,7 @@ import {
   isValidatingKind,
   type PlannedExpression,
 } from './types.ts'
-import { createEvaluator, type Scope } from './written-names.ts'
+import { createEvaluator, type Evaluator, type Scope } from './written-names.ts'
 
 /** The result of a policy's namespace selector and match conditions. */
 export type ConditionsResult =
@@ -46,7 +46,19 @@ export function matchConditions(
     exceptions: exemption?.variable,
     activate: (seen) => (isImages ? seen.activation : activationOf(prepared, seen, {}, exemption)),
   }
-  const evaluate = createEvaluator(view, scope)
+  return evaluateEachConfig(
+    prepared,
+    view,
+    () => createEvaluator(view, scope),
+    (evaluate) => evaluateConditions(prepared, view, { evaluate, scope, host }),
+  )
+}
+
+function evaluateConditions(
+  prepared: PreparedPolicy,
+  view: RequestView,
+  { evaluate, scope, host }: { evaluate: Evaluator; scope: Scope; host: Host },
+): ConditionsResult {
   const budget: Budget = { limit: CEL_MATCH_CONDITIONS_COST, spent: 0 }
   const errors: (Faulted & { message: string })[] = []
   for (const { name, program } of prepared.matchConditions) {

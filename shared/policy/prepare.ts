@@ -13,11 +13,13 @@ import type { CheckedExpression, RegexEngine } from '../cel/types.ts'
 import { AdmissionError } from '../errors.ts'
 import type { Attestation } from '../signature/types.ts'
 import { attestorValues } from './attestor-values.ts'
+import type { EachConfig, prepareEachConfig } from './each-config.ts'
 import type { evaluateEachPlatform } from './each-platform.ts'
 import { describeError } from './error-wording.ts'
 import type { PreparedCondition } from './exception-conditions.ts'
 import type { Exceptions, prepareExceptions } from './exemption.ts'
 import { compileGlob, type Glob } from './glob.ts'
+import { CONFIG_CALLS } from './host-functions.ts'
 import { AttestorValue, IMAGE_LIBRARY } from './image-library.ts'
 import type { RequestView } from './request-view.ts'
 import type { WithholdSecrets } from './secrets.ts'
@@ -38,7 +40,7 @@ export interface PreparedPolicy {
   readonly matchConditions: readonly PreparedCondition[]
   /** `matchImageReferences`: an image matches if any does, or if there are none. */
   readonly references: readonly (Glob | Program)[]
-  readonly extractors: readonly { name: string; program: PlannedExpression }[]
+  readonly extractors: readonly { name: string; program: PlannedExpression; isBuiltIn?: true }[]
   readonly variables: readonly { name: string; program: Program }[]
   readonly validations: readonly {
     program: PlannedExpression
@@ -62,6 +64,8 @@ export interface PreparedPolicy {
   readonly exceptions?: Exceptions
   /** Present if the policy is evaluated for each platform. */
   readonly evaluateEachPlatform?: Runtime['evaluateEachPlatform']
+  /** Present if a rule about an image's config has to hold for several platforms of an index. */
+  readonly eachConfig?: EachConfig | undefined
   /** Set in a copy that is evaluated as if it had no `verifyDigest`. */
   readonly acceptsTags?: boolean
   /**
@@ -96,21 +100,29 @@ export interface Runtime {
   prepareExceptions?: typeof prepareExceptions
   withholdSecrets?: WithholdSecrets
   evaluateEachPlatform?: typeof evaluateEachPlatform
+  prepareEachConfig?: typeof prepareEachConfig
 }
 
 /** Loads the optional parts of the runtime that a policy needs. */
 export async function loadRuntime(policy: CompiledPolicy): Promise<Runtime> {
-  const runtime = await createRuntime(everyExpression(policy))
+  const expressions = everyExpression(policy)
+  const runtime = await createRuntime(expressions)
   if (policy.exceptions.length > 0) {
     const { prepareExceptions } = await import('./exemption.ts')
     runtime.prepareExceptions = prepareExceptions
   }
   if (policy.isPerPlatform)
     runtime.evaluateEachPlatform = (await import('./each-platform.ts')).evaluateEachPlatform
+  if (expressions.some(readsConfig))
+    runtime.prepareEachConfig = (await import('./each-config.ts')).prepareEachConfig
   if (maySeeSecrets(policy)) {
     runtime.withholdSecrets = (await import('./secrets.ts')).createSecretFilter(policy)
   }
   return runtime
+}
+
+function readsConfig({ needs }: CheckedExpression): boolean {
+  return needs.some((need) => CONFIG_CALLS.has(need))
 }
 
 function maySeeSecrets(policy: CompiledPolicy): boolean {
@@ -180,8 +192,8 @@ export function preparePolicy(policy: CompiledPolicy, runtime: Runtime = {}): Pr
     references: policy.matchImageReferences.map((reference) =>
       'glob' in reference ? compileGlob(reference.glob) : program(reference.expression),
     ),
-    extractors: policy.images.map(({ name, expression }) => ({
-      name,
+    extractors: policy.images.map(({ expression, ...extractor }) => ({
+      ...extractor,
       program: filtered(expression),
     })),
     variables: policy.variables.map(({ name, expression }) => ({
@@ -200,6 +212,7 @@ export function preparePolicy(policy: CompiledPolicy, runtime: Runtime = {}): Pr
     })),
     withholdSecrets,
     evaluateEachPlatform: runtime.evaluateEachPlatform,
+    eachConfig: runtime.prepareEachConfig?.(policy),
     auditAnnotations: policy.auditAnnotations.map(({ key, valueExpression }) => ({
       key,
       program: withholdSecrets(program(valueExpression), null),

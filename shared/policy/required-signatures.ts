@@ -1,7 +1,7 @@
 import type { Host } from '../cel/types.ts'
 import { CEL_POLICY_COST } from '../limits/cel.ts'
 import { namesMaker } from './default-deny.ts'
-import { createValidationEvaluator } from './evaluate.ts'
+import { createValidationEvaluator, evaluateEachConfig } from './evaluate.ts'
 import { COUNTS } from './host-functions.ts'
 import { AttestorValue } from './image-library.ts'
 import { getImages } from './images.ts'
@@ -224,14 +224,16 @@ function assumeSignatures(
       const signing = attestors.filter((attestor) => includes(has, { attestor, attestation }))
       return { kind: 'value', value: signing.length }
     }
-    const evaluate = createValidationEvaluator(prepared, view, images, undefined)
-    const result = evaluate(validation.program, {
-      host,
-      budget: { limit: CEL_POLICY_COST, spent: 0 },
+    const create = () => createValidationEvaluator(prepared, view, images, undefined)
+    const { status } = evaluateEachConfig(prepared, view, create, (evaluate) => {
+      const budget = { limit: CEL_POLICY_COST, spent: 0 }
+      const result = evaluate(validation.program, { host, budget })
+      if (result.kind !== 'value') return { status: 'error' }
+      return { status: result.value === true ? 'pass' : 'fail' }
     })
     if (readsPayload) readingPayload.add(validation)
     // What an attestation says does not change that the policy requires it.
-    return result.kind === 'value' ? result.value === true : readsPayload || undefined
+    return status === 'error' ? readsPayload || undefined : status === 'pass'
   }
   return { holds, allImages: found.map, askingForSignature, readingPayload }
 }

@@ -24,6 +24,8 @@ export interface ResourceRule {
   resources: string[]
   resourceNames?: string[]
   scope?: 'Cluster' | 'Namespaced' | '*'
+  /** The loader has added this rule for `kubectl debug`. */
+  isAdded?: boolean
 }
 
 export interface MatchConstraints {
@@ -150,8 +152,17 @@ export interface CompiledPolicy {
   matchConstraints: MatchConstraints
   matchConditions: readonly CompiledCondition[]
   matchImageReferences: readonly ({ glob: string } | { expression: CheckedExpression })[]
-  /** Custom extractors (`spec.images`): name → expression giving a list of strings. */
-  images: readonly { name: string; expression: CheckedExpression }[]
+  /**
+   * The extractors of `spec.images`, which give lists of strings, and then the built-in list of image
+   * volumes if the policy has it. The expression of that list tells the analyses what it reads.
+   */
+  images: readonly {
+    name: string
+    expression: CheckedExpression
+    isBuiltIn?: true
+    /** The policy asks for the built-in list by its name. */
+    isNamed?: true
+  }[]
   variables: readonly { name: string; expression: CheckedExpression }[]
   attestors: readonly PolicyAttestor[]
   attestations: readonly Attestation[]
@@ -165,6 +176,11 @@ export interface CompiledPolicy {
     expression: CheckedExpression
     message?: string
     messageExpression?: CheckedExpression
+    /**
+     * What a ValidatingPolicy does when `kubectl debug` adds a container: it skips this validation,
+     * or hides any container that may have failed before. Otherwise it sees the whole Pod.
+     */
+    onDebug?: 'skipped' | 'alone'
   }[]
   auditAnnotations: readonly { key: string; valueExpression: CheckedExpression }[]
   /** Set for the mutating kinds only. A variant has the same expressions, and sees a template as a Pod. */

@@ -1,6 +1,6 @@
 import { AdmissionError } from '../errors.ts'
 import { type AddressOptions, createAddressPolicy } from '../http/address.ts'
-import { type CaFinder, createGuardedFetch } from '../http/fetch.ts'
+import { type CaFinder, createGuardedFetch, type PrivateCheck } from '../http/fetch.ts'
 import { MAX_ATTESTATION_BYTES, MAX_TRIES, REGISTRY_CALL_TIMEOUT_MS } from '../limits/registry.ts'
 import type { CredentialsPort, FetchPort } from '../ports.ts'
 import { shareQuestions } from '../sharing.ts'
@@ -33,6 +33,8 @@ export interface RegistryClientOptions extends AddressOptions {
   tokenHosts?: Readonly<Record<string, readonly string[]>>
   /** They reach `fetch` as `extraCa`. */
   privateCas?: readonly RegistryCa[] | undefined
+  /** See `GuardedFetchOptions`. */
+  checkPrivate?: PrivateCheck | undefined
   /** The registries whose referrers API is not asked. */
   noReferrersApi?: readonly string[] | undefined
   /** Default `REGISTRY_CALL_TIMEOUT_MS`. */
@@ -56,6 +58,7 @@ export function createRegistryClient(options: RegistryClientOptions): RegistryCl
     random: options.random ?? Math.random,
     addresses,
     findCa: options.privateCas && createCaFinder(options.privateCas),
+    checkPrivate: options.checkPrivate,
     callTimeoutMs: options.callTimeoutMs ?? REGISTRY_CALL_TIMEOUT_MS,
   })
   const tokenHosts = options.tokenHosts ?? {}

@@ -109,6 +109,8 @@ export interface NotaryAttestor {
   trustedIdentities?: readonly string[]
   /** Whether OCSP and CRLs, or for signing profiles AWS Signer, are asked. Defaults to `skip`. */
   revocation?: RevocationMode
+  /** Set at run time if a missing signature can pass the policy. A revoked one is then inconclusive. */
+  isAbsenceTrusted?: true
   /** SHA-256 hex of everything above but the name: part of cache keys. */
   hash: string
 }

@@ -110,7 +110,7 @@ describeCluster('changes to a running installation', () => {
     await underLoad(
       project.deploy,
       apply,
-      () => project.countersign('tokens revoke --cluster prod-eu'),
+      () => project.countersign('tokens revoke --cluster prod-eu --yes'),
       project.deploy,
     )
     await stage.apply(stale)

@@ -5,6 +5,7 @@ import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { CLUSTERS_SAYS } from '#test/sentences/clusters.ts'
 import { testAdding } from './parts/clusters/adding.ts'
+import { testBreakGlass } from './parts/clusters/break-glass.ts'
 import { testReplacements } from './parts/clusters/replacements.ts'
 import {
   ARN,
@@ -42,6 +43,7 @@ spec:
 describe.skipIf(MISSING.length > 0 || isMissing('moto_server'))('clusters add and remove', () => {
   useClusters()
 
+  testBreakGlass()
   testAdding()
 
   test('--with makes accounts with the least rights, and remove takes everything out, the webhooks first', async () => {
@@ -99,9 +101,11 @@ describe.skipIf(MISSING.length > 0 || isMissing('moto_server'))('clusters add an
       .slice(known)
       .filter(({ verb }) => verb === 'delete')
       .map(({ objectRef }) => objectRef?.resource)
-    expect(deleted.slice(0, 3)).toEqual([
+    expect(deleted.slice(0, 5)).toEqual([
       'validatingwebhookconfigurations',
       'mutatingwebhookconfigurations',
+      'validatingadmissionpolicybindings',
+      'validatingadmissionpolicies',
       'clusterrolebindings',
     ])
     expect([await listOurs(), await kubectl('get reports -o name')]).toEqual([

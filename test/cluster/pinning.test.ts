@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { NOT_ROOT } from '#test/fakes/multi-arch.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
 import { describeVariants, testVariants } from '#test/runner/variants.ts'
 import { ADMISSION_SAYS, PINNING_SAYS } from '#test/sentences/admission.ts'
@@ -12,7 +13,7 @@ import {
   undoDigest,
 } from './parts/moving-tags.ts'
 import { type KubeObject, type Workload, workload } from './parts/objects.ts'
-import { DENIED, exception, matching, UNSIGNED } from './parts/policies.ts'
+import { DEFAULT_DENY, DENIED, exception, matching, UNSIGNED } from './parts/policies.ts'
 import { describeCluster, images, installed, ns, PINNING_WORKLOADS, stage } from './parts/suite.ts'
 
 const WITH_VOLUMES = {
@@ -79,6 +80,47 @@ describeCluster('pinning', () => {
 
     test('an unsigned volume is denied', async () => {
       expect(await ns.refuseCreation(mounting('Pod', images.unsigned.tag))).toContain(DENIED)
+    })
+  })
+
+  describe('with policies that have no extractor', FULL_ONLY, () => {
+    const verifying = (lists: string) => ({
+      matchImageReferences: [{ glob: images.signed.tag }, { glob: images.alsoSigned.tag }],
+      validations: [
+        { expression: `(${lists}).all(i, verifyImageSignatures(i, [attestors.team]) > 0)` },
+      ],
+    })
+
+    test('a signed volume is pinned, and default deny refuses a stranger', async () => {
+      const signer = stage.policy('signed', verifying('images.containers + images.imageVolumes'))
+      await stage.install({ policies: [signer, DEFAULT_DENY] })
+      await ns.create(mounting('Deployment', images.alsoSigned.tag))
+      await expect.poll(() => ns.list('Pod')).toHaveLength(1)
+      const [pod] = await ns.list('Pod')
+      expect(pod?.spec).toHaveProperty('volumes.0.image.reference', images.alsoSigned.pinned)
+      for (const kind of ['Pod', 'Job'] as const) {
+        const denial = await ns.refuseCreation(mounting(kind, images.unsigned.tag))
+        expect(denial).toContain('Policy default-deny failed')
+      }
+    })
+
+    test("a rule about an image's config holds for the platforms that the Pod can get", async () => {
+      const { pinned } = await stage.registry.pushIndex(ns.name, [
+        'linux/amd64',
+        'linux/arm64 root',
+      ])
+      const rule = stage.policy('not-root', {
+        validations: [{ expression: `images.containers.all(i, ${NOT_ROOT})` }],
+        validationConfigurations: { required: false },
+      })
+      await stage.install({ policies: [rule] })
+      const on = (architecture?: string) => {
+        const nodeSelector = architecture && { 'kubernetes.io/arch': architecture }
+        return workload('Pod', pinned, {}, { nodeSelector })
+      }
+      for (const architecture of [undefined, 'arm64'])
+        expect(await ns.refuseCreation(on(architecture))).toContain('(platform "linux/arm64")')
+      await ns.create(on('amd64'))
     })
   })
 

@@ -9,7 +9,7 @@ async function simulated(manifest: object) {
   const kinds = 'mutatingwebhookconfigurations,validatingwebhookconfigurations,namespaces'
   stage.workspace.write('manifest.json', manifest)
   const { code, stdout, stderr } = await stage.project.shell(
-    `kubectl get ${kinds} -o yaml | countersign simulate -f manifest.json -n ${ns.name} --kubernetes ${SERVER_VERSION} - -o json`,
+    `kubectl get ${kinds} -o yaml | countersign simulate -f manifest.json -n ${ns.name} --kubernetes ${SERVER_VERSION} --call-host 127.0.0.1 - -o json`,
   )
   expect(stderr).toBe('')
   return { code, ...JSON.parse(stdout).requests.at(-1) }

@@ -11,7 +11,7 @@ import { type Outage, TOO_OLD } from './parts/functions.ts'
 import { readBlocks } from './parts/guide.ts'
 import { pod } from './parts/objects.ts'
 import { MISSING } from './parts/programs.ts'
-import { waitForRbac } from './parts/rbac.ts'
+import { guardBreakGlass, waitForRbac } from './parts/rbac.ts'
 import {
   addWorkspace,
   GUARD,
@@ -55,6 +55,7 @@ describe.skipIf(MISSING.length > 0 || SERVER_MINOR < 37)('static webhooks', () =
     project = await openStaticProject(workspace)
     plane = await project.startServer(workspace)
     await vi.waitFor(() => plane.api('GET', '/api/v1/namespaces/default'), 60_000)
+    await guardBreakGlass(plane.api)
   })
   afterEach(() => project.restoreConfig())
   afterAll(() => workspace.close())

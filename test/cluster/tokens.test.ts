@@ -211,16 +211,14 @@ describe.skipIf(MISSING.length > 0)('the tokens of a cluster', () => {
     ['does not let the user list webhooks', { context: 'guest' }, TOKEN_SAYS.webhooksUnread],
     ['has no webhooks', {}, TOKEN_SAYS.noWebhooks],
     ['has image reviews', { imageReview: true }, TOKEN_SAYS.inApiServerFile],
-  ])(
-    'revoke warns and revokes for a cluster that %s, and --unused refuses',
-    async (_, more, why) => {
-      list([OLD, NEW], more)
-      const said = expect.stringMatching(why)
-      expect(await run('tokens revoke --unused')).toMatchObject({ code: 2, said })
-      expect(await run('tokens revoke')).toMatchObject({ code: 0, said })
-      expect(listed()).toEqual([hashOf(NEW)])
-    },
-  )
+  ])('revoke needs --yes for a cluster that %s, and --unused refuses', async (_, more, why) => {
+    list([OLD, NEW], more)
+    const said = expect.stringMatching(why)
+    expect(await run('tokens revoke --unused')).toMatchObject({ code: 2, said })
+    expect(await run('tokens revoke')).toMatchObject({ code: 2, said })
+    expect(await run('tokens revoke --yes')).toMatchObject({ code: 0, said })
+    expect(listed()).toEqual([hashOf(NEW)])
+  })
 
   test('revoke --all does not stop a script', async () => {
     await apply(OLD)

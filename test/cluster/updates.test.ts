@@ -1,11 +1,19 @@
+import { readFileSync } from 'node:fs'
+import path from 'node:path'
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
+import { parse } from 'yaml'
+import { valueAt } from '#shared/json/fields.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
 import { scale } from '#test/runner/random.ts'
 import { testVariants } from '#test/runner/variants.ts'
 import { imagesOf, type KubeObject, ownedBy, pod, workload } from './parts/objects.ts'
-import { DENIED, matching } from './parts/policies.ts'
+import { readValidatingLibrary } from './parts/passing/samples.ts'
+import { DENIED } from './parts/policies.ts'
 import { describeCluster, images, installed, ns, PINNING_WORKLOADS, stage } from './parts/suite.ts'
+import { validatingPolicy } from './parts/validating.ts'
+
+const CASES = process.env.COUNTERSIGN_CASES ?? ''
 
 const deployment = (image: string) => workload('Deployment', image)
 const template = (spec: object) => JSON.stringify({ spec: { template: { spec } } })
@@ -42,13 +50,54 @@ const old = (object: KubeObject) => stage.beforeWebhooks(() => ns.create(object)
 
 describeCluster('updates', () => {
   describe('by kubectl debug', () => {
+    // This API server refuses `privileged` by itself, so a capability is the privilege here.
+    const PRIVILEGED = 'is privileged'
+    const unprivileged = (name: string, resources: string[]) =>
+      validatingPolicy(
+        { name },
+        [
+          '(object.spec.containers + object.spec.?ephemeralContainers.orValue([])).all(c, !("NET_ADMIN" in c.?securityContext.capabilities.add.orValue([])))',
+          PRIVILEGED,
+        ],
+        {},
+        { resources },
+      )
+
+    // The first two policies name only pods.
     installed(() => ({
       policies: [
-        stage.policy('signed', {
-          matchConstraints: matching(['pods', 'pods/ephemeralcontainers']),
-        }),
+        stage.policy('signed'),
+        unprivileged('implied', ['pods']),
+        unprivileged('written', ['pods', 'pods/ephemeralcontainers']),
       ],
     }))
+
+    const privileged = () => ({
+      containers: [
+        {
+          name: 'app',
+          image: images.signed.tag,
+          securityContext: { capabilities: { add: ['NET_ADMIN'] } },
+        },
+      ],
+    })
+
+    test('a privileged container is denied, and so is a Deployment with one', async () => {
+      await ns.create(pod(images.signed.tag))
+      expect(
+        await ns.refusal(`debug web --profile=netadmin --image=${images.signed.tag}`),
+      ).toContain(`Policy implied failed: ${PRIVILEGED}`)
+      const bad = deployment(images.signed.tag)
+      Object.assign(bad.spec.template!, { spec: privileged() })
+      expect(await ns.refuseCreation(bad)).toContain(`Policy written failed: ${PRIVILEGED}`)
+    })
+
+    test('a privileged Pod neither stops nor excuses a debug container', FULL_ONLY, async () => {
+      const debug = `debug web --image=${images.signed.tag} --profile=`
+      await old({ ...pod(images.signed.tag), spec: privileged() })
+      await ns.kubectl(`${debug}general`)
+      expect(await ns.refusal(`${debug}netadmin`)).toContain(PRIVILEGED)
+    })
 
     testVariants([
       ['an ephemeral container', 'debug web', {}],
@@ -83,6 +132,45 @@ describeCluster('updates', () => {
       ).toContain(DENIED)
     })
   })
+
+  // CI counts a skipped test as a failure, and says by itself that it has no public cases.
+  if (CASES !== '')
+    test("by kubectl debug under all of Kyverno's library", FULL_ONLY, async () => {
+      const { workspace, registry, functions } = stage
+      // One policy of the library allows only this name, and another reads the cluster.
+      const shell = await registry.push('myknownimage', { key: 'team' })
+      const kubeconfig = parse(readFileSync(path.join(workspace.folder, '.kube/config'), 'utf8'))
+      const api = {
+        server: kubeconfig.clusters[0].cluster.server,
+        tokenEnv: 'API_TOKEN',
+        caFile: 'ca.pem',
+      }
+      functions.env.API_TOKEN = (await ns.kubectl('create token default')).stdout.trim()
+      await old(pod(images.unsigned.tag))
+      const policies = [stage.policy('signed'), ...readValidatingLibrary(CASES).flat()]
+      const refuse = async (flags: string) => {
+        const refusal = await ns.refusal(`debug web --image=${shell.tag} ${flags}`)
+        return [...refusal.matchAll(/Policy (\S+) (?:failed|error)/g)].map(([, name]) => name)
+      }
+      workspace.write(
+        'read-only.json',
+        JSON.stringify({ securityContext: { readOnlyRootFilesystem: true } }),
+      )
+      const restricted = `--profile=restricted --custom=${path.join(workspace.folder, 'read-only.json')}`
+
+      // One policy forbids every debug container, and one wants a field that no profile sets.
+      const FORBIDS = 'block-ephemeral-containers'
+      await stage.install({ policies, cluster: { api } })
+      expect(await refuse('--profile=restricted')).toEqual([FORBIDS, 'require-ro-rootfs'])
+      expect(await refuse('--profile=netadmin')).toContain('disallow-capabilities')
+
+      await stage.install({
+        policies: policies.filter((each) => valueAt(each, 'metadata', 'name') !== FORBIDS),
+        cluster: { api },
+      })
+      await ns.kubectl(`debug web --image=${shell.tag} ${restricted}`)
+      expect(await ns.images('Pod')).toEqual([images.unsigned.tag, shell.pinned])
+    })
 
   describe('of a Deployment', () => {
     installed(() => PINNING_WORKLOADS)

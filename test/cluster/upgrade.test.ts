@@ -27,6 +27,7 @@ const PREVIOUS = '0.10.0'
 
 const LINT = 'countersign lint'
 const SYNC = 'countersign sync'
+const GUARD_BREAK_GLASS = 'countersign clusters add prod-eu --yes'
 const APPLY_MAP_POLICY = 'countersign clusters add prod-eu --with replacements --yes'
 
 const UPGRADE = listUpgradeSteps()
@@ -121,7 +122,11 @@ tellStory(
     [
       'the new version is installed and deployed, and names no change',
       underLoadAndOutages(async (story) => {
-        const printed = await follow(story, [...listBefore(DEPLOY, UPGRADE), DEPLOY])
+        const printed = await follow(story, [
+          ...listBefore(DEPLOY, UPGRADE),
+          GUARD_BREAK_GLASS,
+          DEPLOY,
+        ])
         expect.soft(printed).not.toContain(WHAT_CHANGES)
       }, PAUSED),
     ],
@@ -170,7 +175,12 @@ tellStory(
     [
       'the new version is deployed, and says what changes',
       underLoad(async (story) => {
-        const commands = [LINT, ...listBefore(DEPLOY, listAfter(LINT, UPGRADE)), DEPLOY]
+        const commands = [
+          LINT,
+          ...listBefore(DEPLOY, listAfter(LINT, UPGRADE)),
+          GUARD_BREAK_GLASS,
+          DEPLOY,
+        ]
         expect.soft(await follow(story, commands)).toContain(WHAT_CHANGES)
       }),
     ],

@@ -58,7 +58,8 @@ export async function translate(
 ): Promise<Translation> {
   const out = await mkdtemp(path.join(tmpdir(), 'countersign-'))
   try {
-    const flags = ['--validate', '--kyverno-version=1.17', '--namespace=default', '-o', 'json']
+    const kyverno = ['--kyverno-version=1.17', '--exception-namespace=*']
+    const flags = ['--validate', ...kyverno, '--namespace=default', '-o', 'json']
     const ran = await countersign(['migrate', ...files, '--out', out, ...flags])
     if (ran.code === 2) throw new Error(`migrate ended with 2: ${ran.err}${ran.out}`)
     const report: Report = JSON.parse(ran.out)

@@ -38,6 +38,10 @@ const DEVIATIONS: ReadonlyMap<string, string> = new Map([
     'fine-grained/match-conditions',
     'fine-grained/match-constraints',
   ].map((name): [string, string] => [`${GROUP}/${name}: ${MUTATING}.reinvocationPolicy`, AGAIN]),
+  ...[MUTATING, 'ValidatingWebhookConfiguration webhooks[0]'].map((webhook): [string, string] => [
+    `${GROUP}/ephemeral-containers/single: ${webhook}.rules`,
+    'The workloads too: since 1.20, which is newer than this case, Kyverno keeps autogen for such a rule',
+  ]),
   [
     `${GROUP}/fine-grained/match-constraints: ${MUTATING}.matchPolicy`,
     'Exact, as the policy says: Kyverno loses it on its way to the mutating webhook',

@@ -45,8 +45,8 @@ export function openTerminal(workspace: Workspace, variables: Variables) {
     async startDev({ text }: Block): Promise<() => string> {
       const log = workspace.write('dev.log', '')
       const printed = () => readFileSync(log, 'utf8')
-      // With exec, ending the shell ends the server. The manual's command would listen on every interface.
-      const script = text.replace(/^countersign dev.*/m, 'exec $& --listen 127.0.0.1 > ~/dev.log')
+      // With exec, ending the shell ends the server.
+      const script = text.replace(/^countersign dev.*/m, 'exec $& > ~/dev.log')
       await workspace.serve('bash', bashArguments(script), async () => printed().includes('Ctrl-C'))
       return printed
     },

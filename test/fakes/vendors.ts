@@ -71,7 +71,7 @@ export const byAddress = (email: string, issuer = GOOGLE): Signing => ({
   signer: keylessSigner(sigstore, { leaf: { names: { email: [email] }, issuer } }),
 })
 
-function byEmployee(email: string, issuer = company): Signing {
+export function byEmployee(email: string, issuer = company): Signing {
   const extra = [extension('2.5.29.17', der.sequence(der.contextPrimitive(1, utf8(email))))]
   const leaf = mint({ keyName: email, issuer, validity, extra })
   return { signer: certified(localSigner(leaf.keys.privateKey), [leaf.der]) }

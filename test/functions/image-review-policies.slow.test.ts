@@ -235,6 +235,7 @@ describe('what lets something in', () => {
       text
         .replace('operations: [CREATE, UPDATE]', 'operations: [CREATE]')
         .replace('pods, pods/ephemeralcontainers', 'pods')
+        .replace(' + images.ephemeralContainers', '')
     const spec = `  failurePolicy: Ignore
   matchConditions: [{name: t, expression: "object.spec.containers.filter(c, 100 / (c.image.contains('/scanner') ? 0 : 1) > 0).size() > 0"}]`
     const { ask } = await backend({ policies: [created(policy({ spec }))] })

@@ -16,6 +16,7 @@ export interface Evidence {
   by: Key
   claim?: Claim
   hasFailed?: true
+  isRevoked?: true
   /** Hours since the history has begun, as every time here. */
   time: number
 }
@@ -41,6 +42,7 @@ export interface Request {
   /** A generated name is given only up to its first `-`. */
   name: string
   isStrict: boolean
+  isOnAmd64?: true
   owner?: Workload['kind'] | undefined
   /** The workload's annotation `countersign.dev/pin`. */
   pin?: Workload['pin'] | undefined

@@ -61,7 +61,6 @@ const NEVER_TOGETHER: [why: string, ...names: Name[]][] = [
   ['they are different requests', 'an update or a restart', 'debugging', 'a forged Pod'],
   ['they are different requests', 'a new label', 'debugging', 'a forged Pod'],
   ['a forged Pod has one container', 'a forged Pod', 'a sidecar'],
-  ['they are only about Pods and workloads', 'debugging', 'a ValidatingPolicy'],
   ['they are only about Pods and workloads', 'debugging', 'a rewrite'],
 ]
 

@@ -1,13 +1,14 @@
 // A history says what people do, in their own terms. `rules.ts` says what has to come of it, and
 // `play/` has the product do it.
 
-export type Key = 'release' | 'second' | 'builder' | 'scanner' | 'thief'
+/** `vendor` signs with Notation, and has a certificate for each build. The others are keys of cosign. */
+export type Key = 'release' | 'second' | 'builder' | 'scanner' | 'thief' | 'vendor'
 
 /** It stands for a digest, as in `shop.example.com/app:1.0@b1`. */
 export type Build = 'b1' | 'b2' | 'b3' | 'index' | 'index-amd64' | 'index-arm64'
 
 /** What an attestation is about. A `test` has no date, so only the order of pushing tells the newest. */
-export type Claim = 'provenance' | 'scan' | 'review' | 'test'
+export type Claim = 'provenance' | 'scan' | 'review' | 'result' | 'test'
 
 /** Only `shop` has the label `zone`. */
 export type Namespace = 'shop' | 'lab'
@@ -50,12 +51,14 @@ export interface Config {
   selectsApps?: true
   /** So many more vendors have a policy, and run nothing. */
   vendors?: number
-  /** No policy has the match condition of `init`, as policies that were written for Kyverno have not. */
+  /** No policy has the match condition or the extractor of `init`, as policies that were written for Kyverno have not. */
   isPlain?: true
   /** The functions load their policies from a bundle. */
   hasBundle?: true
   /** The cluster has `imageReview`, for all of its policies or for these. */
   reviews?: 'all' | string[]
+  /** Nobody asks whether a certificate is revoked. */
+  skipsRevocation?: true
   /** The registries are caches of such a kind. */
   cache?: 'fetches on the first pull' | 'changes content types'
 }
@@ -94,8 +97,9 @@ export interface Scope {
   /** It is only for objects in which some container passes this test. */
   ifAny?: NameTest
   ifNamed?: ObjectNameTest
-  leavesOut?: 'debug' | 'workloads'
-  /** It has neither the match condition of `init` nor its image volumes, which no ImageReview has. */
+  /** It names only Pods, or has no autogen, or names Pods and debugging and leaves the rest to autogen. */
+  leavesOut?: 'debug' | 'workloads' | 'rules for workloads'
+  /** It has neither the match condition of `init` nor its extractor, which read what no ImageReview has. */
   isForReviews?: true
 }
 
@@ -115,6 +119,8 @@ export interface ImagePolicy extends Scope {
   /** The annotation `countersign.dev/signer` lists the provenance. */
   namesSigner?: true
   eachPlatform?: true
+  /** A further validation reads each image's config. `b2` and `index-arm64` run as root. */
+  forbidsRoot?: true
   /** Its checks are only for the containers that an extractor selects by this test. */
   extracts?: NameTest
   /** Its validations check only the images that pass this test. */
@@ -142,6 +148,8 @@ export interface Block extends Scope {
 export interface Rule extends Scope {
   kind: 'rule'
   every?: NameTest
+  /** The test is for ephemeral containers too, although its rule names only Pods. */
+  readsDebug?: true
   /** It also reads the time, so the API server cannot evaluate it by itself. */
   needsFunctions?: true
   /** It is about the subresource `scale` of Deployments, and refuses every use of it. */
@@ -196,6 +204,8 @@ export interface Workload {
   sidecar?: string
   /** That webhook runs after Countersign's, which the API server then calls again. */
   isInjectedLate?: true
+  /** Its `nodeSelector` asks for that architecture. */
+  isOnAmd64?: true
   inLab?: true
   isStrict?: true
   /** The annotation `countersign.dev/pin`. */
@@ -207,6 +217,8 @@ export type RegistryStep =
   | { do: 'tag'; image: string; build?: Build; isHasty?: true }
   | { do: 'sign' | 'unsign'; image: string; by: Key }
   | { do: 'attest'; image: string; claim: Claim; by: Key; hasFailed?: true; daysOld?: number }
+  /** The vendor's CA revokes the certificate for this build, in every repository. */
+  | { do: 'revoke'; image: string }
   /** It copies a tag of `shop.example.com` to `cache.example.com`. */
   | { do: 'copy'; image: string; withSignatures?: true }
 

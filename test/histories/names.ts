@@ -4,6 +4,9 @@ import type { Build, NameTest, ObjectNameTest } from './history.ts'
 
 export const [ORIGIN, CACHE] = ['shop.example.com/', 'cache.example.com/']
 
+/** The vendor's CA has its CRL there. It can be down as a registry can. */
+export const CA_HOST = 'ca.example.com'
+
 /** Several spellings name one repository. */
 export function parseName(name: string) {
   const [tagged = '', digest] = name.split('@') as [string, Build | undefined]

@@ -74,13 +74,20 @@ function holds(test: NameTest, image: Running, isValidation = false): boolean {
   return passesTest(test, isShown ? `${sent}@${image.build}` : sent)
 }
 
+/** A policy that reads ephemeral containers is asked when one is added, whatever its rules name. */
+function isForDebug(policy: Policy): boolean {
+  if (policy.kind === 'rule') return policy.readsDebug === true && policy.every !== undefined
+  if (policy.kind === 'default deny') return true
+  if (policy.kind === 'image policy' && (!policy.extracts || policy.every)) return true
+  return isImagePolicy(policy) && policy.leavesOut !== 'debug'
+}
+
 export function applies(policy: Policy, question: Question): boolean {
   const { kind, namespace, isStrict } = question.request
   const { inShop, ifStrict, ifAny, ifNamed, leavesOut } = policy
-  const isForDebug = leavesOut !== 'debug' && isImagePolicy(policy)
   return (
     question.files.config.excludes !== namespace &&
-    (kind !== 'debug' || isForDebug) &&
+    (kind !== 'debug' || isForDebug(policy)) &&
     (kind === 'scale') === 'forbidsScaling' in policy &&
     (kind !== 'workload' || leavesOut !== 'workloads') &&
     (!inShop || namespace === 'shop') &&
@@ -105,8 +112,7 @@ function matches(pattern: string, image: Running, registry: Registry): boolean {
 }
 
 export function covers(policy: Policy, image: Running): boolean {
-  const { name, place, build, isPinned, getsDigest } = image
-  if (policy.isForReviews && place === 'volume') return false
+  const { name, build, isPinned, getsDigest } = image
   if (policy.kind === 'image policy') return policy.images.some((glob) => matchesGlob(glob, name))
   if (policy.kind !== 'block') return true
   return (
@@ -162,10 +168,16 @@ export function listEvidence(name: string, build: Build | undefined, question: Q
   )
 }
 
-function passesCheck(check: Check, evidence: readonly Evidence[], now: number): boolean {
-  const signers = evidence.filter(({ claim }) => !claim).map(({ by }) => by)
-  if ('signedBy' in check) return check.signedBy.some((key) => signers.includes(key))
-  if ('notSignedBy' in check) return !signers.includes(check.notSignedBy)
+/** A revoked signature counts neither as valid nor as absent. */
+function passesCheck(
+  check: Check,
+  evidence: readonly Evidence[],
+  { files, now }: Question,
+): boolean {
+  const signatures = evidence.filter(({ claim }) => !claim)
+  const valid = signatures.filter(({ isRevoked }) => !isRevoked || files.config.skipsRevocation)
+  if ('signedBy' in check) return valid.some(({ by }) => check.signedBy.includes(by))
+  if ('notSignedBy' in check) return !signatures.some(({ by }) => by === check.notSignedBy)
   if ('maybeSignedBy' in check) return true
   const attestor = check.passed === 'provenance' ? 'builder' : 'scanner'
   const newest = evidence
@@ -198,11 +210,18 @@ function isChecked(policy: ImagePolicy, image: Running, question: Question): boo
   )
 }
 
+/** A node may run any platform of an index, unless the Pod chooses one. A review does not show that choice. */
+function mayRunAsRoot({ eachPlatform }: ImagePolicy, { build }: Running, { request }: Question) {
+  const isOnlyAmd64 = request.isOnAmd64 && !request.isReview && !eachPlatform
+  return build === 'b2' || build === 'index-arm64' || (build === 'index' && !isOnlyAmd64)
+}
+
 const passes = (policy: ImagePolicy, image: Running, question: Question) =>
   (!policy.every || holds(policy.every, image, true)) &&
+  !(policy.forbidsRoot && mayRunAsRoot(policy, image, question)) &&
   (!isChecked(policy, image, question) ||
     holdsFor(policy, image, question, (evidence) =>
-      policy.checks.every((check) => passesCheck(check, evidence, question.now)),
+      policy.checks.every((check) => passesCheck(check, evidence, question)),
     ))
 
 /** A signer's policy is cluster-wide, and requires a signature or else provenance that names the signer. */
@@ -230,7 +249,7 @@ function isSignerOf(policy: Policy, image: Running, question: Question): boolean
     listNaming(policy).some((check) =>
       'passed' in check
         ? evidence.some(({ claim, by }) => claim === 'provenance' && by === 'builder')
-        : passesCheck(check, evidence, question.now),
+        : passesCheck(check, evidence, question),
     )
   // An exempt tag gets its digest only in the Pods.
   const mayMove = question.request.kind !== 'workload' && lacksDigest(policy, image)
@@ -255,7 +274,9 @@ function findFault(policy: Policy, image: Running, question: Question): Objectio
     case 'rule':
       if (!policy.every) return !question.request.isStrict && 'fails'
       return (
-        listContainers(question).includes(image) && !holds(policy.every, image, true) && 'fails'
+        (listContainers(question).includes(image) || image.place === 'debug') &&
+        !holds(policy.every, image, true) &&
+        'fails'
       )
     case 'rewrite':
       return false
@@ -538,7 +559,7 @@ function checkWorkload(attempt: Attempt): Broken | undefined {
   if (!admitted || !validate || request.kind !== 'workload' || !isSettled(attempt)) return undefined
   // As in Kyverno, a policy about Pods that has an objectSelector gets no autogen.
   const isOnlyForPods = (policy: Policy) =>
-    policy.ifStrict === 'by selector' && (!isImagePolicy(policy) || policy.leavesOut === 'debug')
+    policy.ifStrict === 'by selector' && (!isImagePolicy(policy) || policy.leavesOut !== undefined)
   const objections = [true, false].map((keepsStored) =>
     objectToRequest(ask(validate, attempt, keepsStored)).filter(
       ({ image, policy }) => image.build && !image.isRunning && !isOnlyForPods(policy),

@@ -1,5 +1,6 @@
 import { gunzipSync, gzipSync } from 'node:zlib'
 import type { AdmissionRequest } from '#shared/admission/types.ts'
+import { VOLUME_LIST } from '#shared/admission/workloads.ts'
 import { fromBase64, fromUtf8, toBase64, utf8 } from '#shared/bytes.ts'
 import { ADMISSION_VARIABLES } from '#shared/cel/compile/declare/admission.ts'
 import {
@@ -27,7 +28,7 @@ import type {
 } from '#shared/cel/types.ts'
 import { CelError, type CelResult } from '#shared/cel/values.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { extractImages } from '#shared/image/extract.ts'
+import { extractImages, listImageVolumes } from '#shared/image/extract.ts'
 import { stringAt } from '#shared/json/fields.ts'
 import { isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
 import { CEL_MAX_UNPACKED_BYTES } from '#shared/limits/cel.ts'
@@ -142,8 +143,10 @@ function unpacked(data: string): string {
 /** The CEL variable `images`: the Pod template's images, from `object` or else `oldObject`. */
 export function findImages({ object, oldObject }: Input): CelResult {
   try {
-    const { map } = extractImages(requestAbout(toObject(object), toObject(oldObject)))
-    return Object.fromEntries(Object.entries(map).map(([name, images]) => [name, [...images]]))
+    const request = requestAbout(toObject(object), toObject(oldObject))
+    const { map } = extractImages(request)
+    const all = 'containers' in map ? { ...map, [VOLUME_LIST]: listImageVolumes(request) } : map
+    return Object.fromEntries(Object.entries(all).map(([name, images]) => [name, [...images]]))
   } catch (thrown) {
     if (thrown instanceof AdmissionError) return new CelError(thrown.message)
     throw thrown

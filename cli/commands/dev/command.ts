@@ -46,6 +46,9 @@ interface DevOptions {
 
 /** Host names of the local machine, including the one that its containers use. */
 const HOSTS = ['localhost', '127.0.0.1', '::1', 'host.docker.internal']
+const LOOPBACK = '127.0.0.1'
+const ONLY_LOCAL =
+  'Only this machine can connect. For a cluster in a container or a VM, pass --listen with an address that it can reach.'
 const SEAL_SECRET = 'COUNTERSIGN_DEV_SEAL'
 
 /** `countersign dev` serves the webhooks over TLS and reloads the policies when they change. */
@@ -56,7 +59,7 @@ export function devCommand(cli: Cli): Command {
     .option('--port <number>', 'port to listen on', '8443')
     .option(
       '--listen <address>',
-      'address to listen on, such as 127.0.0.1 (default: every interface)',
+      `address to listen on, or 0.0.0.0 for every interface (default: ${LOOPBACK})`,
     )
     .option('--host <name...>', 'additional host names and IP addresses for the certificate')
     .option('--state <folder>', 'folder for the certificate and token', '.countersign')
@@ -75,9 +78,9 @@ async function dev(terminal: Io, options: DevOptions): Promise<ExitCode> {
   const io = isJson ? { ...terminal, out: terminal.err } : terminal
   const log = isJson ? createJsonLog((line) => terminal.out(`${line}\n`)) : undefined
   const port = parsePort('--port', options.port)
-  const host = parseHost('--listen', options.listen)
+  const host = parseHost('--listen', options.listen) ?? LOOPBACK
   // The printed URLs use the listen address, so the certificate must include it.
-  const bound = host === undefined || ['0.0.0.0', '::', ...HOSTS].includes(host) ? [] : [host]
+  const bound = ['0.0.0.0', '::', ...HOSTS].includes(host) ? [] : [host]
   const files = await readDeployment(options.config)
   const identity = await loadIdentity(options.state, [...HOSTS, ...bound, ...(options.host ?? [])])
   const server = new DevServer(io, identity, log)
@@ -89,6 +92,7 @@ async function dev(terminal: Io, options: DevOptions): Promise<ExitCode> {
   )
   const [name = 'localhost'] = bound
   const origin = `https://${name.includes(':') ? `[${name}]` : name}:${listening.port}`
+  if (options.listen === undefined) io.out(`${io.colors.dim(ONLY_LOCAL)}\n`)
   io.out(formatBanner(io, files, identity, origin))
   const watched = [options.config, ...files.trustedRoots, files.policies]
   try {
@@ -228,6 +232,6 @@ invalid, dev prints the errors and keeps serving the previous version.
 
 Examples:
   $ countersign dev
-  $ countersign dev --listen 127.0.0.1
-  $ countersign dev --config infra/countersign.yaml --port 9443 --host 192.168.1.20
+  $ countersign dev --listen 192.168.1.20
+  $ countersign dev --config infra/countersign.yaml --port 9443 --listen 0.0.0.0 --host laptop.test
 `

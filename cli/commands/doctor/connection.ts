@@ -1,6 +1,7 @@
 import { lookup } from 'node:dns/promises'
 import { type Diagnosis, fail, ok, skip, warn } from '#cli/common/webhooks/diagnosis.ts'
 import { getHost } from '#cli/common/webhooks/tls-check.ts'
+import { isPrivateAddress } from '#functions/adapters/http/private-address.ts'
 import {
   createProxyFinder,
   formatAddress,
@@ -51,7 +52,7 @@ export async function checkDns(
         'a loopback address is reachable only from this machine: set endpoint to a public host name'
       return warn('dns', found, fix)
     }
-    return addresses.every(isPrivate)
+    return addresses.every(isPrivateAddress)
       ? warn('dns', found, 'a private address: make sure that the control plane has a route to it')
       : ok('dns', found)
   } catch (thrown) {
@@ -67,12 +68,6 @@ export async function checkDns(
 
 function isLoopback(address: string): boolean {
   return address === '::1' || address.startsWith('127.')
-}
-
-function isPrivate(address: string): boolean {
-  return /^(10\.|192\.168\.|172\.(1[6-9]|2\d|3[01])\.|169\.254\.|f[cd][0-9a-f]{2}:|fe80:)/i.test(
-    address,
-  )
 }
 
 /** Advice on control plane egress. Always `skip`: it cannot be tested from outside the cluster. */

@@ -44,7 +44,7 @@ export function migrateCommand(cli: Cli): Command {
     .option('--out <folder>', 'where policies/ and tests/ are written', 'migrated')
     .option('--overwrite', 'overwrite existing files')
     .option('--dry-run', 'write nothing')
-    .option('--validate', "also translate Kyverno's validate rules and their exceptions")
+    .option('--validate', "also translate Kyverno's validate rules")
     .option('-n, --namespace <name>', 'namespace for a Kyverno Policy that has none')
     .option(
       '--kyverno-version <version>',
@@ -54,7 +54,7 @@ export function migrateCommand(cli: Cli): Command {
     .addOption(
       new Option(
         '--exception-namespace <name>',
-        "Kyverno's --exceptionNamespace, or '*': other exceptions are not written",
+        "write the exceptions of Kyverno's --exceptionNamespace, or of '*'",
       )
         .argParser(parseExceptionNamespace)
         .conflicts('ignoreExceptions'),

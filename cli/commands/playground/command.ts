@@ -38,6 +38,9 @@ async function readPanes(io: Io, files: PlaygroundFiles) {
   return { state, notes: reader.notes, inputs: [...reader.inputs] }
 }
 
+const PLACEHOLDERS =
+  'the page has placeholders for cluster tokens and the values of Secrets, so a policy that reads such a value may give another verdict there'
+
 type Options = PlaygroundFiles & { out: string }
 
 export function playgroundCommand(cli: Cli): Command {
@@ -59,15 +62,18 @@ async function writePlayground(io: Io, { out, ...files }: Options): Promise<Exit
   const { state, notes, inputs } = await readPanes(io, files)
   await refuseOverwrite([path.resolve(out)], inputs)
   for (const note of notes) io.err(`note: ${note}\n`)
+  const { hideSecrets } = await import('#cli/pages/playground/hide-secrets.ts')
   const { renderPlaygroundPage } = await import('./playground-page.ts')
-  await writeWhole([{ file: out, content: await renderPlaygroundPage(state) }])
+  const shown = hideSecrets(state)
+  if (PANES.some(([, pane]) => shown[pane] !== state[pane])) io.err(`note: ${PLACEHOLDERS}\n`)
+  await writeWhole([{ file: out, content: await renderPlaygroundPage(shown) }])
   io.out(`Wrote ${out}. Open it in a browser:\n${pathToFileURL(path.resolve(out))}\n`)
   return 0
 }
 
 const HELP = `
 The page is one file that needs no server and makes no request. It starts with an example, or with
-the files, folders or - that you name. Those are copied into it as they are, including any secrets.
+the files, folders or - that you name. Cluster tokens and the values of Secrets get placeholders.
 
 Examples:
   $ countersign playground

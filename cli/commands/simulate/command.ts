@@ -95,6 +95,12 @@ function addAnswerOptions(command: Command): void {
     )
     .option('--answers <file>', 'scripted or recorded answers, by webhook name')
     .addOption(
+      repeatable(
+        '--call-host <host>',
+        'call the webhooks whose url has this host; they get the whole object',
+      ).conflicts('offline'),
+    )
+    .addOption(
       repeatable('--forward <ns/name=url>', 'call this Service at a URL, such as a port-forward'),
     )
     .option('--ca <file>', "PEM CA certificates for --forward (default: the webhook's caBundle)")
@@ -105,7 +111,7 @@ function addAnswerOptions(command: Command): void {
 const HELP = `
 Give the cluster's webhook configurations, admission policies, bindings, params, Namespaces and CRDs
 as manifests or as kubectl get prints them. In a project, its own webhooks are added and answered in
-this process. Any other webhook with a url is really called, and gets the object; unless it declares
+this process. Any other webhook is called only with --call-host or --forward; unless it declares
 sideEffects None, the request is marked as a dry run. See docs/guides/simulate.md.
 
 Exit codes: 0 admitted, 1 denied, 2 bad input or undecided (a webhook could not be called, say).

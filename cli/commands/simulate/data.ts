@@ -1,13 +1,5 @@
 import { escapeForTerminal } from '#cli/common/output/terminal.ts'
 import { JsonDouble, stringifyJson } from '#shared/json.ts'
-import { mapScalars } from '#shared/tools/apiserver/display/data.ts'
-import { kubernetesYaml } from '#shared/tools/kubernetes-yaml.ts'
-
-export function formatYaml(data: unknown): string {
-  return kubernetesYaml(
-    mapScalars(data, (each) => (each instanceof JsonDouble ? each.value : each)),
-  )
-}
 
 /** Indented JSON that keeps 64-bit integers and `1.0`, which `JSON.stringify` alone cannot. */
 export function jsonText(data: unknown): string {

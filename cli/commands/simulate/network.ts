@@ -33,7 +33,12 @@ export async function createWebhookNetwork(
     const forward = forwardTo(call.url)
     const { service } = parseServiceUrl(call.url) ?? {}
     if (!forward && (call.isService || service)) return serviceReply(service, cluster)
-    if (options.offline && !forward) return createUncalledReply('--offline forbids calling its URL')
+    // Whoever writes an input chooses its URLs, and a call carries the object with any Secret data.
+    const host = URL.parse(call.url)?.hostname
+    if (!forward && !options.callHost?.some((each) => each.toLowerCase() === host))
+      return createUncalledReply(
+        `it is called only if --call-host names the host of its URL${host ? `, ${host}` : ''}`,
+      )
     const sent = withoutSideEffects(call)
     if (sent === undefined)
       return createUncalledReply(

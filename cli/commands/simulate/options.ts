@@ -32,6 +32,7 @@ export interface SimulateOptions {
 
   answer?: string[]
   answers?: string
+  callHost?: string[]
   forward?: string[]
   ca?: string
   offline?: boolean

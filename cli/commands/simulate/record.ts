@@ -3,10 +3,10 @@ import { fromBase64 } from '#shared/bytes.ts'
 import { objectAt, stringAt, withFields } from '#shared/json/fields.ts'
 import { isJsonObject, type JsonObject } from '#shared/json.ts'
 import type { ScriptedAnswer } from '#shared/tools/apiserver/answers/scripted.ts'
+import { formatYaml } from '#shared/tools/apiserver/display/yaml.ts'
 import type { Simulation } from '#shared/tools/apiserver/types.ts'
 import type { HookCall, HookReply } from '#shared/tools/apiserver/webhook-client.ts'
 import { parseLeniently, withoutByteOrderMark } from '#shared/tools/apiserver/webhooks/go-json.ts'
-import { formatYaml } from './data.ts'
 import type { SecretMasker } from './secret-masker.ts'
 
 type Answered = Extract<HookReply, { type: 'response' }>

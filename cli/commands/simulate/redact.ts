@@ -1,5 +1,6 @@
 import { fieldAt, objectAt, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
+import { HIDDEN, type Mask } from '#shared/tools/apiserver/display/mask.ts'
 import { admittedAs } from '#shared/tools/apiserver/input/request.ts'
 import type {
   ExpressionTrace,
@@ -9,7 +10,6 @@ import type {
 } from '#shared/tools/apiserver/trace.ts'
 import type { Simulation } from '#shared/tools/apiserver/types.ts'
 import type { HookCall, HookReply } from '#shared/tools/apiserver/webhook-client.ts'
-import { HIDDEN, type Mask } from './mask.ts'
 import type { SecretMasker } from './secret-masker.ts'
 
 /** With any other outcome, a step's reason quotes a message or an error. */

@@ -1,11 +1,16 @@
 import { getName, objectsAt, stringAt } from '#shared/json/fields.ts'
 import { isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
+import {
+  isSecretPath,
+  Mask,
+  mapSecretValues,
+  type PublicTexts,
+} from '#shared/tools/apiserver/display/mask.ts'
 import { lastApplied } from '#shared/tools/apiserver/merge/last-applied.ts'
 import type { InputObject } from '#shared/tools/apiserver/source.ts'
 import type { TraceStep } from '#shared/tools/apiserver/trace.ts'
 import type { Simulation } from '#shared/tools/apiserver/types.ts'
 import { findHooks } from './hooks.ts'
-import { isSecretPath, Mask, mapSecretValues, type PublicTexts } from './mask.ts'
 
 /** Anything shorter is a placeholder, and may be an ordinary word. */
 const MIN_TOKEN_CHARS = 16

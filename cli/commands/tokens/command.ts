@@ -36,7 +36,7 @@ export function tokensCommand(cli: Cli): Command {
             .createOption('--unused', "remove the token that the cluster's webhooks do not have")
             .conflicts('all'),
         )
-        .option('-y, --yes', 'do not ask before removing a token that the webhooks have')
+        .option('-y, --yes', 'do not ask before removing a token that the cluster may use')
         .option(...KUBECONFIG_OPTION)
     }
     command.action(
@@ -66,8 +66,8 @@ const NOTES = {
   new: `${SAVED} If all other clusters have the same webhooks.caFile, a new\ncluster gets it too.`,
   rotate: `${SAVED} The token that was saved there is kept beside it.`,
   revoke: `The older token is the one that the config lists first. If the cluster's webhooks still use that
-token, revoke asks for confirmation, or needs --yes without a terminal. If the webhooks cannot be
-read, it prints a warning and revokes the token. --all asks for confirmation only on a terminal.`,
+token, revoke asks for confirmation, or needs --yes without a terminal. It does the same if it cannot
+see which token the cluster uses. --all asks for confirmation only on a terminal.`,
 } as const
 
 const EXAMPLES = {

@@ -29,7 +29,6 @@ import {
 } from './entry.ts'
 import { formatSteps, listNewTokenSteps } from './steps.ts'
 
-const NEITHER = 'its webhooks have neither token'
 const ONLY_NEWER = 'Deploy: from then on only the newer token is accepted.\n'
 
 interface Job {
@@ -102,14 +101,21 @@ async function dropAll(job: Job): Promise<Outcome> {
 }
 
 async function dropOlder(job: Job): Promise<Outcome> {
-  const { io, cluster, hashes } = job
+  const { io, options, cluster, hashes } = job
   const kept = hashes.slice(-1)
   const { used, unknown, tool } = await readUsedHashes(job)
   if (hashes.some((hash) => used.includes(hash) && !kept.includes(hash)))
     return dropApplied(job, tool)
-  const why = unknown ?? (kept.some((hash) => used.includes(hash)) ? undefined : NEITHER)
-  if (why === undefined) return { kept, next: ONLY_NEWER }
-  warnOnStderr(io, 'tokens revoke')(`cannot tell which token ${cluster.name} uses, because ${why}`)
+  if (unknown === undefined && kept.some((hash) => used.includes(hash)))
+    return { kept, next: ONLY_NEWER }
+  const found = `cannot tell which token ${cluster.name} uses, because ${unknown ?? 'its webhooks have neither token'}`
+  // Webhooks that have neither token lose nothing.
+  if (options.yes || unknown === undefined) warnOnStderr(io, 'tokens revoke')(found)
+  else if (!(await confirm(io, `Warning: ${found}. Revoke the older one?`))) {
+    throw new CommandError(
+      `nothing was revoked: ${found}. If it still uses the older one, the next deployment would lock it out. Once you know that it has the newer one, pass --yes`,
+    )
+  }
   const intro = 'If the cluster does not have the newer token yet, deploying now locks it out.'
   return { kept, next: `${intro} ${await formatLateSteps(job)}` }
 }

@@ -93,7 +93,7 @@ function isAddressInDomain(text: string): boolean {
 }
 
 /** A pattern matches anywhere in a text, so an end without an anchor is open. */
-function toWholeText(choice: string): string {
+export function toWholeText(choice: string): string {
   const start = choice.startsWith('^') ? choice.slice(1) : OPEN + choice
   return start.endsWith('$') ? start.slice(0, -1) : start + OPEN
 }

@@ -3,6 +3,7 @@ import { compileRegex } from '#shared/cel/regex/engine.ts'
 import { parse } from '#shared/cel/regex/parse.ts'
 import { listOutlines, mayMatchForm, OPEN } from '#shared/tools/pattern-outlines.ts'
 import { leavesDomainOpen, leavesOwnerOpen, listChoices } from './accounts.ts'
+import { listOpenClouds, listOpenServices } from './issuers.ts'
 
 // The mistakes in a keyless identity, which `init` refuses and `lint` warns of. Each function
 // returns what is wrong and what to do, or undefined. A pattern must be valid RE2.
@@ -150,6 +151,17 @@ export function explainWideIssuer(pattern: string): string | undefined {
     : undefined
 }
 
+/** A cluster vouches for these names, which anybody can create in a cluster of their own. */
+const SERVICE_ACCOUNT = 'https://kubernetes.io/namespaces/?%/serviceaccounts/%?'
+
+/** Explains a pattern for issuers that takes a service account of anybody's cluster. */
+export function explainOpenClusters(pattern: string, subjectPattern: string): string | undefined {
+  if (!mayMatchForm(parse(subjectPattern).node, SERVICE_ACCOUNT)) return undefined
+  const clouds = listOpenClouds(pattern)
+  if (clouds.length === 0) return undefined
+  return `this pattern would trust strangers, because it also matches their clusters of ${clouds.join(' and ')}, in which they can create the same service account. Write one identity for each of your clusters, with issuer and the exact URL`
+}
+
 /** Explains a pattern that matches more than it spells out. One that ends in a slash means a prefix. */
 export function explainMissingAnchor(pattern: string): string | undefined {
   const outlines = listOutlines(parse(pattern).node)
@@ -167,10 +179,11 @@ export function isAnchored(pattern: string): boolean {
   return /^\^[^|]*\$$/.test(outermost)
 }
 
-/** The public issuers that a pattern matches. */
+/** The public issuers that a pattern matches, or whose every account's own issuer it matches. */
 export function listPublicIssuers(pattern: string): string[] {
   const regex = compileRegex(pattern)
-  return [...PUBLIC_ISSUERS.keys()].filter((each) => regex.test(each))
+  const open = listOpenServices(pattern)
+  return [...PUBLIC_ISSUERS.keys()].filter((each) => regex.test(each) || open.includes(each))
 }
 
 /** Returns a sentence to append to a message, or an empty string for another issuer than GitHub's. */

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { readFile } from 'node:fs/promises'
 import path from 'node:path'
 import { CommandError } from '#cli/common/errors.ts'
+import { readToEnd } from '#cli/files/read.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { FetchInit, FetchPort } from '#shared/ports.ts'
 import { OCI_INDEX } from '#shared/registry/manifest.ts'
@@ -137,7 +137,7 @@ class Layout {
   async #blob(digest: string): Promise<Buffer | undefined> {
     const [, hex] = /^sha256:([0-9a-f]{64})$/.exec(digest) ?? []
     if (hex === undefined) return undefined
-    const bytes = await readFile(path.join(this.#root, 'blobs', 'sha256', hex)).catch(
+    const bytes = await readToEnd(path.join(this.#root, 'blobs', 'sha256', hex)).catch(
       () => undefined,
     )
     if (bytes === undefined || createHash('sha256').update(bytes).digest('hex') === hex)
@@ -150,7 +150,7 @@ class Layout {
 }
 
 async function readLayout(root: string): Promise<Layout> {
-  const index = parseManifest(await readFile(path.join(root, 'index.json')))
+  const index = parseManifest(await readToEnd(path.join(root, 'index.json')))
   if (Array.isArray(index?.manifests)) return new Layout(root, index.manifests)
   throw new CommandError(`${path.join(root, 'index.json')} is not a valid OCI layout index`)
 }

@@ -7,7 +7,7 @@ import { oneLineYaml } from '#shared/tools/kubernetes-yaml.ts'
 
 /** The lines of a `spec` that match Pods and workloads whenever something new would run. */
 export const WORKLOAD_MATCH = `  matchConstraints:
-    # Workloads are listed because Kyverno's autogen skips a policy that names pods/ephemeralcontainers.
+    # Workloads are listed because Kyverno before 1.20 has no autogen for pods/ephemeralcontainers.
     resourceRules:
       - apiGroups: [""]
         apiVersions: [v1]
@@ -31,7 +31,7 @@ export const WORKLOAD_MATCH = `  matchConstraints:
 ${indent(SOMETHING_NEW_RUNS, 8)}`
 
 /** The lines of a `spec` that add the images of volumes to those of the containers. */
-export const VOLUME_IMAGES = `  # Containers of every kind are found automatically. Image volumes must be listed.
+export const VOLUME_IMAGES = `  # Countersign finds image volumes by itself. Kyverno 1.19 needs this list.
   images:
     - name: volumes
       expression: >-

@@ -122,7 +122,7 @@ export const CONFIG = z
       'Sigstore trusted roots, which policies select by TUF mirror. The public-good root is included; an entry without mirror replaces it.',
     ),
     revocation: REVOCATION.exactOptional().describe(
-      'Revocation checks (OCSP and CRL) for Notary Project certificates. Without this section they are skipped.',
+      'Revocation checks (OCSP and CRL) for Notary Project certificates. Without this section they are strict.',
     ),
     events: EVENTS.prefault({}).describe(
       'One event for each policy applied to a request, sent to the log and to sinks. Events never change a verdict.',

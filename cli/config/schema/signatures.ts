@@ -41,6 +41,7 @@ function checkMirrors(entries: unknown[]): Issue[] {
 export const REVOCATION = z.strictObject({
   mode: z
     .enum(['skip', 'softfail', 'strict'])
+    .default('strict')
     .describe(
       'skip: no check. softfail: reject revoked certificates. strict: also fail if the status is unknown. The policy annotation countersign.dev/notary-revocation overrides it.',
     ),

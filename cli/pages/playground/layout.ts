@@ -23,7 +23,7 @@ const HINTS: Record<PaneName, string> = {
 
 const SHARING = html`<dialog id="sharing" aria-labelledby="sharing-title">
   <h2 id="sharing-title">Share</h2>
-  <p class="muted">The link itself holds all of the input, including any secrets in it. Nothing is uploaded.</p>
+  <p class="muted">The link itself holds the input, with placeholders for cluster tokens and the values of Secrets. Nothing is uploaded.</p>
   <div class="entry">
     <label>Link to this input <input id="link" readonly></label>
     <button id="copy" class="button primary" autofocus>Copy</button>

@@ -1,6 +1,7 @@
 import { type Bytes, concat, fromBase64Url, fromUtf8, toBase64Url, utf8 } from '#shared/bytes.ts'
 import { MAX_PLAYGROUND_BYTES } from '#shared/limits/pages.ts'
 import { KIB } from '#shared/limits/units.ts'
+import { hideSecrets } from './hide-secrets.ts'
 import { isState, type PlaygroundState } from './state.ts'
 
 /** The fragment of a link, characters: Firefox opens no URL of more than 1 MiB. */
@@ -14,9 +15,12 @@ const DAMAGED = { problem: 'This link is damaged. Check that it was copied to it
 const TOO_LARGE = { problem: 'This link holds more than the playground can open.' }
 const OTHER_VERSION = { problem: 'This link was made by another version of the playground.' }
 
-/** The URL fragment that holds a state; undefined if no browser could be trusted to open it. */
+/**
+ * The URL fragment that holds a state without its secrets; undefined if no browser could be trusted
+ * to open it.
+ */
 export async function toFragment(state: PlaygroundState): Promise<string | undefined> {
-  const json = utf8(JSON.stringify(state))
+  const json = utf8(JSON.stringify(hideSecrets(state)))
   if (json.length > MAX_PLAYGROUND_BYTES) return undefined
   const packed = await piped(json, new CompressionStream('deflate'))
   const fragment = packed && PREFIX + toBase64Url(packed)

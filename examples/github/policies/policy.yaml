@@ -14,9 +14,16 @@ spec:
         apiVersions: [v1]
         operations: [CREATE, UPDATE]
         resources: [pods, pods/ephemeralcontainers]
+  matchConditions:
+    # Skip updates that do not change the Pod spec or template, so that workloads scale in an outage.
+    - name: something-new-runs
+      expression: >-
+        oldObject == null || !has(oldObject.spec) ||
+        object.spec.?template.or(object.spec.?jobTemplate).orValue(object.spec)
+        != oldObject.spec.?template.or(oldObject.spec.?jobTemplate).orValue(oldObject.spec)
   matchImageReferences:
     - glob: "*"
-  # Containers are found automatically. Image volumes must be listed.
+  # Countersign finds image volumes by itself. Kyverno 1.19 needs this list.
   images:
     - name: volumes
       expression: object.spec.?volumes.orValue([]).filter(v, v.?image.reference.hasValue()).map(v, v.image.reference)

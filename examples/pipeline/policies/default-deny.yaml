@@ -10,7 +10,7 @@ spec:
   failurePolicy: Fail
   # A signer's policy counts only in the requests that it matches. To add a resource here, add it there too.
   matchConstraints:
-    # Workloads are listed because Kyverno's autogen skips a policy that names pods/ephemeralcontainers.
+    # Workloads are listed because Kyverno before 1.20 has no autogen for pods/ephemeralcontainers.
     resourceRules:
       - apiGroups: [""]
         apiVersions: [v1]
@@ -36,7 +36,7 @@ spec:
         != oldObject.spec.?template.or(oldObject.spec.?jobTemplate).orValue(oldObject.spec)
   matchImageReferences:
     - glob: "*"
-  # Containers of every kind are found automatically. Image volumes must be listed.
+  # Countersign finds image volumes by itself. Kyverno 1.19 needs this list.
   images:
     - name: volumes
       expression: >-

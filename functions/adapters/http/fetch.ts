@@ -2,13 +2,13 @@ import type { Agent, ClientRequest, RequestOptions } from 'node:http'
 import type { Duplex } from 'node:stream'
 import type { ConnectionOptions } from 'node:tls'
 import { Cache } from '#shared/cache.ts'
+import { AdmissionError } from '#shared/errors.ts'
 import { IDLE_CONNECTION_MS } from '#shared/limits/registry.ts'
 import type { FetchInit, FetchPort, FetchResponse } from '#shared/ports.ts'
 import type { EnvVars } from '../variables.ts'
 import { ReceivedBody } from './body.ts'
 import { hasProxy } from './has-proxy.ts'
 import { getRawHeader } from './headers.ts'
-import { shareLookups } from './lookup.ts'
 import type { ProxiedRequest, ProxyRouter } from './proxy.ts'
 
 export interface NodeResponse extends FetchResponse {
@@ -17,8 +17,6 @@ export interface NodeResponse extends FetchResponse {
 }
 
 type Trust = Pick<ConnectionOptions, 'ca' | 'secureContext'>
-
-const lookup = shareLookups((...call) => process.getBuiltinModule('node:dns').lookup(...call))
 
 /** The kept-alive connections of one scheme and one set of CAs. */
 class Connections {
@@ -33,7 +31,7 @@ class Connections {
       ? process.getBuiltinModule('node:https')
       : process.getBuiltinModule('node:http')
     // NODE_USE_ENV_PROXY concerns Node's global agents only, so no call passes a proxy twice.
-    this.#agent = new Agent({ keepAlive: true, timeout: IDLE_CONNECTION_MS, lookup, ...trust })
+    this.#agent = new Agent({ keepAlive: true, timeout: IDLE_CONNECTION_MS, ...trust })
     router?.attach(this.#agent, isTls)
     this.#agent.on('free', (socket: Duplex) => this.#idleSince.set(socket, now()))
     this.#request = request
@@ -116,15 +114,17 @@ export function createNodeFetch(
       const router = routing && (await routing)
       const extraCa = isTls ? init.extraCa : undefined
       const extend = extraCa && (await import('./trust.ts')).createExtendedTrust
-      const key = extraCa || url.protocol
+      // An address is checked once per connection too.
+      const key = `${!init.checkPrivate}${extraCa || url.protocol}`
       let pool = pools.get(key, 0)
       if (pool === undefined) {
         // A client certificate, which `amend` may add, has to be part of a connection's own context.
-        const trust = extend
-          ? { secureContext: extend(key) }
-          : isTls && !amend
-            ? createSharedTrust(ca)
-            : { ca }
+        const trust =
+          extraCa && extend
+            ? { secureContext: extend(extraCa) }
+            : isTls && !amend
+              ? createSharedTrust(ca)
+              : { ca }
         pool = new Connections(isTls, trust, router, now)
         pools.set(key, pool, Number.POSITIVE_INFINITY)
       }
@@ -141,6 +141,7 @@ export function createNodeFetch(
       await response.body?.cancel()
       throw refusal
     } catch (cause) {
+      if (cause instanceof AdmissionError) throw cause
       throw init.signal?.aborted ? init.signal.reason : new TypeError('fetch failed', { cause })
     }
   }
@@ -169,7 +170,7 @@ export function fetchTrusting(ca: string): FetchPort {
 
 function toRequestOptions(
   url: URL,
-  { method = 'GET', headers: given, body }: FetchInit,
+  { method = 'GET', headers: given, body, checkPrivate }: FetchInit,
 ): ProxiedRequest {
   const headers: Record<string, string> = { accept: '*/*', 'user-agent': 'countersign' }
   if (typeof body === 'string') headers['content-type'] = 'text/plain;charset=UTF-8'
@@ -188,6 +189,11 @@ function toRequestOptions(
     port: port || (protocol === 'http:' ? 80 : 443),
     path: url.pathname + url.search,
     headers,
+    lookup: (name, options, callback) =>
+      import('./lookup.ts').then(
+        ({ createLookup }) => createLookup(checkPrivate)(name, options, callback),
+        (error) => callback(error, []),
+      ),
   }
 }
 

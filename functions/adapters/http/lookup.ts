@@ -1,22 +1,26 @@
-import type { LookupFunction } from 'node:net'
-
-type Callback = Parameters<LookupFunction>[2]
+import { isIP, type LookupFunction } from 'node:net'
+import type { FetchInit } from '#shared/ports.ts'
+import { resolveName } from './names.ts'
+import { isPrivateAddress } from './private-address.ts'
 
 /**
- * Lets the connections to one host share the lookup that is under way. Node looks up two names at a
- * time, so the calls to one host whose name server hangs would hold up every new connection.
+ * Returns the `lookup` of a connection, none of which asks for one family of addresses. It checks the
+ * very addresses that are connected to, so a name server cannot give others to the check.
  */
-export function shareLookups(lookup: LookupFunction): LookupFunction {
-  const open = new Map<string, Callback[]>()
-  return (hostname, options, callback) => {
-    const key = JSON.stringify([hostname, options])
-    const waiting = open.get(key)
-    if (waiting !== undefined) return void waiting.push(callback)
-    const callbacks = [callback]
-    lookup(hostname, options, (...answer) => {
-      open.delete(key)
-      for (const each of callbacks) each(...answer)
-    })
-    open.set(key, callbacks)
+export function createLookup(checkPrivate?: FetchInit['checkPrivate']): LookupFunction {
+  const resolve = async (hostname: string) => {
+    const addresses = await resolveName(hostname)
+    if (checkPrivate && addresses.some(isPrivateAddress)) await checkPrivate()
+    return addresses
+  }
+  return (hostname, { all }, callback) => {
+    resolve(hostname).then(
+      (addresses) => {
+        const [first = ''] = addresses
+        const found = addresses.map((address) => ({ address, family: isIP(address) }))
+        callback(null, all ? found : first, isIP(first))
+      },
+      (error) => callback(error, []),
+    )
   }
 }

@@ -4,6 +4,7 @@ import { connect, isIP, type Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { readNetworkError } from '#shared/http/errors.ts'
 import type { EnvVars } from '../variables.ts'
+import { createLookup } from './lookup.ts'
 import {
   createProxyFinder,
   type Destination,
@@ -131,10 +132,11 @@ async function finishHandshake(socket: Duplex, signal: AbortSignal | undefined):
 
 function dial({ protocol, host, port }: ProxyServer): Socket {
   const servername = isIP(host) === 0 ? host : ''
+  const lookup = createLookup()
   const socket =
     protocol === 'https:'
-      ? process.getBuiltinModule('node:tls').connect({ host, port, servername })
-      : connect({ host, port })
+      ? process.getBuiltinModule('node:tls').connect({ host, port, servername, lookup })
+      : connect({ host, port, lookup })
   const giveUp = () => {
     if (socket.connecting) socket.destroy(Object.assign(new Error(), { code: 'ETIMEDOUT' }))
   }

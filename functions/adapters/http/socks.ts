@@ -1,5 +1,6 @@
 import type { Duplex } from 'node:stream'
 import { SocksClient } from 'socks'
+import { createLookup } from './lookup.ts'
 import type { Destination, ProxyServer } from './proxy-settings.ts'
 
 /** Opens a connection through a SOCKS 5 proxy. */
@@ -13,6 +14,7 @@ export async function openSocksTunnel(
   const opening = SocksClient.createConnection({
     command: 'connect',
     proxy: { type: 5, host: proxy.host, port: proxy.port, ...login },
+    socket_options: { port: proxy.port, lookup: createLookup() },
     // The proxy resolves the server's name, as it does for Go's programs.
     destination: { host, port },
   })

@@ -10,6 +10,7 @@ import {
 } from '#shared/policy/types.ts'
 import { withHash } from '#shared/signature/attestor.ts'
 import { resolveKeyReference } from '#shared/signature/keys/kms-reference.ts'
+import { asksAwsSigner } from '#shared/signature/notary/asks-aws-signer.ts'
 import type { RevocationMode } from '#shared/signature/revocation/types.ts'
 import type { AttestorDraft } from '#shared/signature/types.ts'
 
@@ -64,6 +65,10 @@ function inferFromConfig(
   const isFollowing = own?.fromConfig?.revocation ?? own?.fromConfig?.mirror
   if (own !== undefined && isFollowing && describe(own) === describe(attestor))
     return own.fromConfig
+  // `skip` was the default when such bundles were written, and the config can only be stricter. For
+  // AWS Signer, it has always been the policy's own choice.
+  if (had === 'skip')
+    return asksAwsSigner(getDraft(withSetting(attestor, 'strict'))) ? {} : { revocation: true }
   const isOfConfig =
     had === getMode(config) || config.policyBundle?.roots?.some(({ text }) => text === had)
   return isOfConfig ? {} : undefined
@@ -76,7 +81,7 @@ export function outlineAttestor({ hash: _, fromConfig: __, ...attestor }: Policy
 }
 
 function getMode({ revocation }: Config): RevocationMode {
-  return revocation?.mode ?? 'skip'
+  return revocation?.mode ?? 'strict'
 }
 
 function getSetting(attestor: PolicyAttestor): string | undefined {

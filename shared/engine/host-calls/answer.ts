@@ -103,7 +103,7 @@ function answerAbout(
   calls: KnownCalls,
   read: Exclude<Read, 'platforms'>,
   about: CallTarget,
-  { name, args: [, second, third] }: HostCall,
+  { name, args: [, second, third], node }: HostCall,
   pass: Pass,
 ): HostAnswer {
   const { policy, image } = about
@@ -115,7 +115,7 @@ function answerAbout(
     case 'payload':
       return answerPayload(calls, about, second, pass)
     case 'manifest':
-      return calls.readValue({ kind: 'data', ...about }, 'failed to get image data: ')
+      return calls.readValue({ kind: 'data', ...about, node }, 'failed to get image data: ')
     case 'tag': {
       if (calls.tag(policy, image) !== undefined) return { kind: 'value', value: true }
       const context = `could not check whether the tag of image ${image} points to its digest: `

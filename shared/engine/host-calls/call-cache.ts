@@ -59,6 +59,7 @@ export class CallCache implements KnownCalls {
   readonly #inputs = new Map<string, AttestorInputs>()
   readonly #values = new Map<string, JsonValue | AdmissionError>()
   readonly #payloadErrors: [VerificationQuery, AdmissionError][] = []
+  readonly #dataErrors: [Question & { kind: 'data' }, AdmissionError][] = []
   readonly #pending = new Map<string, Question>()
   /** Tenants write namespaced policies, whose evidence must not satisfy a cluster-wide one. */
   readonly #clusterEvidence: Evidence = new Map()
@@ -151,6 +152,8 @@ export class CallCache implements KnownCalls {
     this.#values.set(valueKey(question), result)
     if (question.kind === 'payload' && result instanceof Error)
       this.#payloadErrors.push([question, result])
+    if (question.kind === 'data' && result instanceof Error)
+      this.#dataErrors.push([question, result])
   }
 
   /** How it is known that an image's tag resolves to its digest; undefined if unknown or false. */
@@ -224,11 +227,11 @@ export class CallCache implements KnownCalls {
     const payloads = this.#payloadErrors.filter(
       ([question]) => question.policy.hash === policy.hash && question.image === image,
     )
-    const list = this.platforms(policy, image)?.list
-    const data = [undefined, ...(Array.isArray(list) ? list : [])].map((platform) =>
-      this.#values.get(valueKey({ kind: 'data', policy, image, platform })),
+    // Policies with the same logins share the data, so another one may have asked.
+    const data = this.#dataErrors.filter(
+      ([question]) => valueKey(question) === valueKey({ ...question, policy, image }),
     )
-    return [...data.filter((each) => each instanceof Error), ...payloads.map(([, error]) => error)]
+    return [...data, ...payloads].map(([, error]) => error)
   }
 
   #evidenceOf({ namespace }: CompiledPolicy): Evidence {

@@ -120,7 +120,7 @@ export function valueKey(question: ValueQuestion): string {
   const subject =
     kind === 'payload'
       ? [findAttestation(policy, question.attestation), question.blob.digest]
-      : [question.image, kind === 'data' && question.platform?.digest]
+      : [question.image, kind === 'data' && (question.platform?.digest ?? question.node)]
   return JSON.stringify([kind, policy.credentials ?? null, subject])
 }
 

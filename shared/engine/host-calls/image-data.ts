@@ -1,10 +1,27 @@
 import { isDigest } from '../../bytes.ts'
+import type { NodePlatform } from '../../cel/types.ts'
 import { AdmissionError } from '../../errors.ts'
 import { fieldAt } from '../../json/fields.ts'
 import { decodeJson, getOwn, type JsonValue } from '../../json.ts'
 import { MAX_BLOB_BYTES } from '../../limits/registry.ts'
+import type { PlatformData } from '../../policy/each-config.ts'
 import { getMaxValues } from '../../registry/json-object.ts'
 import type { Descriptor, Manifest, RegistrySession, ResolvedImage } from '../../registry/types.ts'
+import {
+  type IndexEntry,
+  keepMalformed,
+  numberPlatforms,
+  readEntries,
+} from '../../signature/attestation/platforms.ts'
+import { selectRunnable } from './runnable.ts'
+
+type ImageData = { [key: string]: JsonValue }
+
+/** Runtimes start only a manifest with such a config. */
+const IMAGE_CONFIGS: readonly string[] = [
+  'application/vnd.oci.image.config.v1+json',
+  'application/vnd.docker.container.image.v1+json',
+]
 
 /**
  * The value of Kyverno's `getImageData` and `image.GetMetadata`: the resolved reference, the image
@@ -15,11 +32,53 @@ export async function readImageData(
   image: ResolvedImage,
   registry: RegistrySession,
   chosen?: string,
-): Promise<{ [key: string]: JsonValue }> {
-  const { reference, repository, descriptor } = image
-  const root = await required(registry, image, descriptor.digest)
+): Promise<ImageData> {
+  const root = await required(registry, image, image.descriptor.digest)
   const platform = chosen ?? platformDigest(root)
   const manifest = platform === undefined ? root : await required(registry, image, platform)
+  return describe(image, registry, root, manifest)
+}
+
+/**
+ * The same for each image of an index that such a node may run, or for the image itself if it is no
+ * index. A mirror often has only some platforms, and no node can pull the others.
+ */
+export async function readRunnableData(
+  image: ResolvedImage,
+  registry: RegistrySession,
+  node: NodePlatform,
+): Promise<ImageData | PlatformData[]> {
+  const root = await required(registry, image, image.descriptor.digest)
+  const entries = listEntries(root)
+  if (entries === undefined) return describe(image, registry, root, root)
+  const read = async ({ name, digest, os }: IndexEntry) => {
+    const manifest = await registry.manifest(image.repository, digest)
+    if (manifest === undefined) return []
+    // An attestation may also be listed without a platform.
+    if (os === '' && !IMAGE_CONFIGS.includes(configDescriptor(manifest).mediaType)) return []
+    return [{ name, data: await describe(image, registry, root, manifest) }]
+  }
+  const runnable = numberPlatforms(selectRunnable(entries, node))
+  const found = (await Promise.all(runnable.map(read))).flat()
+  if (found.length > 0) return found
+  const message = `${image.reference.text}: the registry has no image of index ${root.descriptor.digest} that the Pod could run`
+  throw new AdmissionError('REGISTRY_NOT_FOUND', message)
+}
+
+function listEntries(root: Manifest): IndexEntry[] | undefined {
+  try {
+    return readEntries(root)
+  } catch (thrown) {
+    throw invalid(`image index ${root.descriptor.digest}: ${keepMalformed(thrown).message}`)
+  }
+}
+
+async function describe(
+  { reference, repository, descriptor }: ResolvedImage,
+  registry: RegistrySession,
+  root: Manifest,
+  manifest: Manifest,
+): Promise<ImageData> {
   const config = await registry.blob(repository, configDescriptor(manifest), MAX_BLOB_BYTES)
   const tag = reference.tag === undefined ? '' : `:${reference.tag}`
   return {
@@ -30,7 +89,7 @@ export async function readImageData(
     identifier: reference.digest ?? reference.tag ?? '',
     tag: reference.tag ?? '',
     digest: descriptor.digest,
-    imageIndex: platform === undefined ? null : root.json,
+    imageIndex: manifest === root ? null : root.json,
     manifest: manifest.json,
     config: decodeJson(config, { maxValues: getMaxValues(config) }),
   }

@@ -199,13 +199,15 @@ export class Resolver {
     image,
     policy,
     platform,
+    node,
   }: Question & { kind: 'data' }): Promise<JsonValue | AdmissionError> {
     try {
       const { imageData } = await this.#live()
       if (imageData !== undefined) return imageData(image)
-      const { readImageData } = await import('./image-data.ts')
+      const { readImageData, readRunnableData } = await import('./image-data.ts')
       const session = await this.#open(policy)
       const resolved = await session.resolve(parseReference(image))
+      if (node !== undefined) return await readRunnableData(resolved, session, node)
       return await readImageData(resolved, session, platform?.digest)
     } catch (thrown) {
       return toAdmissionError(thrown, `reading the data of ${image}`)

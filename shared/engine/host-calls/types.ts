@@ -87,7 +87,10 @@ export type Question =
       blob: AttestedBlob
       bytes?: Uint8Array | undefined
     } & VerificationQuery)
-  | ({ kind: 'data' } & Pick<VerificationQuery, 'policy' | 'image' | 'platform'>)
+  | ({ kind: 'data'; node?: HostCall['node'] } & Pick<
+      VerificationQuery,
+      'policy' | 'image' | 'platform'
+    >)
   | { kind: 'platforms'; policy: CompiledPolicy; image: string }
   | { kind: 'tag'; policy: CompiledPolicy; image: string }
   | { kind: 'context'; policy: CompiledPolicy; call: HostCall }

@@ -185,11 +185,17 @@ export class Verifications {
   async #loadAttestor({ policy, attestor: name, inputs }: VerificationQuery): Promise<Attestor> {
     const known = policy.attestors.find((attestor) => attestor.name === name)
     if (known === undefined) throw new TypeError(`policy ${policy.name} has no attestor ${name}`)
-    if (known.kind !== 'unresolved') return known
+    if (known.kind !== 'unresolved') return adaptToPolicy(known, policy)
     if (inputs === undefined) throw new TypeError(`attestor ${name} without its texts`)
     const { resolved } = await loadAttestors()
-    return resolved(policy, known, inputs, this.#options.resolved)
+    return adaptToPolicy(await resolved(policy, known, inputs, this.#options.resolved), policy)
   }
+}
+
+/** Revoking a signature must not take its image off a block list. The hash keeps such verdicts apart. */
+function adaptToPolicy(attestor: Attestor, policy: CompiledPolicy): Attestor {
+  if (attestor.kind !== 'notary' || policy.moreNeverHurts) return attestor
+  return { ...attestor, isAbsenceTrusted: true, hash: `${attestor.hash}!` }
 }
 
 /** The attestation that a question names, if it names one. */

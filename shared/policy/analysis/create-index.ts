@@ -56,7 +56,7 @@ async function findPlace(
   const readsNamespace = images.some(({ expression }) => expression.needs.includes(NAMESPACE_NEED))
   if (policy.kind !== 'ImageValidatingPolicy' || readsNamespace || repositories === undefined)
     return undefined
-  const checks = toText([images.map((each) => each.name), variables, validations, auditAnnotations])
+  const checks = toText([images, variables, validations, auditAnnotations])
   const proof = proofs.get(checks) ?? (await proveWithoutImages(policy))
   proofs.set(checks, proof)
   if (proof === 'unproved') return undefined

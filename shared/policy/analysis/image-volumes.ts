@@ -1,10 +1,11 @@
-import { CONTAINER_LISTS } from '../../admission/workloads.ts'
+import { CONTAINER_LISTS, VOLUME_LIST } from '../../admission/workloads.ts'
 import type { Node } from '../../cel/ast.ts'
 import { findAllChains } from '../../cel/chains.ts'
 import { walk } from '../../cel/tree.ts'
 import type { CheckedExpression } from '../../cel/types.ts'
 import { remember } from '../../remember.ts'
 import { COUNTS } from '../host-functions.ts'
+import { everyExpression } from '../prepare.ts'
 import type { CompiledPolicy } from '../types.ts'
 import { listLogic } from './evidence.ts'
 
@@ -26,8 +27,39 @@ const POD_IMAGE_VOLUMES = ['has(v.image)', 'v.?image.reference.hasValue()'].flat
 
 /** True for an extractor that is known to list a Pod's image volumes, and to read nothing else. */
 export function listsImageVolumes({ source }: CheckedExpression): boolean {
-  const compact = (text: string) => text.replaceAll(/\s/g, '')
   return [IMAGE_VOLUMES, ...POD_IMAGE_VOLUMES].some((each) => compact(each) === compact(source))
+}
+
+/** True for such an extractor that also finds the volumes of workloads without autogen. */
+export function listsVolumesOfEveryKind({ source }: CheckedExpression): boolean {
+  return compact(source) === compact(IMAGE_VOLUMES)
+}
+
+function compact(text: string): string {
+  return text.replaceAll(/\s/g, '')
+}
+
+/** True if the policy selects `imageVolumes` from anything, or has that name as a text. */
+export function namesVolumeList(policy: CompiledPolicy): boolean {
+  let isNamed = false
+  for (const { source, ast } of everyExpression(policy)) {
+    if (!source.includes(VOLUME_LIST)) continue
+    walk(ast, (node) => {
+      if (node.k === 'select') isNamed ||= node.field === VOLUME_LIST && !isVariables(node.operand)
+      if (node.k === 'const')
+        isNamed ||= 'string' in node.value && node.value.string === VOLUME_LIST
+    })
+  }
+  return isNamed
+}
+
+function isVariables(node: Node): boolean {
+  return node.k === 'ident' && node.name === 'variables'
+}
+
+/** True if the validations loop over the lists of `images`, as `images.map(name, images[name])` does. */
+export function readsEveryList(policy: CompiledPolicy): boolean {
+  return findImageReads(policy).loopsOverLists
 }
 
 /** The fields that a policy's validations read, directly or through variables and extractors. */
@@ -35,7 +67,7 @@ export interface VolumeCoverage {
   /** They read the images of volumes, or test whether a volume is an image. */
   readsVolumes: boolean
   readsContainers: boolean
-  /** The names of the extractors that list image volumes, whether read or not. */
+  /** The names of the policy's own extractors that list image volumes, whether read or not. */
   extractors: readonly string[]
 }
 
@@ -46,6 +78,7 @@ export function findVolumeCoverage(policy: CompiledPolicy): VolumeCoverage {
     readsVolumes: namesImageVolumes(fields),
     readsContainers: readsList('containers'),
     extractors: policy.images
+      .filter(({ isBuiltIn }) => !isBuiltIn)
       .filter(({ expression }) => namesImageVolumes(findFields([expression.ast])))
       .map(({ name }) => name),
   }
@@ -87,12 +120,15 @@ function followImageReads(policy: CompiledPolicy) {
   const fields = findFields([...reached])
   const readsList = (name: string) => lists.has(undefined) || lists.has(name) || fields.has(name)
   let verifies = false
+  let loopsOverLists = false
   for (const ast of reached) {
     walk(ast, (node) => {
       verifies ||= node.k === 'call' && COUNTS.has(node.fn)
+      loopsOverLists ||=
+        node.k === 'fold' && node.range.k === 'ident' && node.range.name === 'images'
     })
   }
-  return { fields, readsList, verifies }
+  return { fields, readsList, verifies, loopsOverLists }
 }
 
 /** True for an extractor that reads nothing of the object but its volumes. */

@@ -62,10 +62,14 @@ export function reviewNeeds(policy: ReviewedPolicy, enabled?: ReadonlySet<string
     const varies = needs.conditions(`exception ${name}: spec`, matchConditions, 'increasing')
     if (varies) needs.names.set('exceptions', { ...CONSTANT, direction: 'unknown' })
   }
-  const extractors = policy.images.map(({ name, expression }, index): [string, Group] => [
-    name,
-    needs.separable(`spec.images[${index}].expression`, expression, 'decreasing'),
-  ])
+  const extractors = policy.images.map(
+    ({ name, expression, isBuiltIn }, index): [string, Group] => [
+      name,
+      isBuiltIn
+        ? 'workload'
+        : needs.separable(`spec.images[${index}].expression`, expression, 'decreasing'),
+    ],
+  )
   needs.names.set('images', imagesInput(extractors))
   for (const [index, attestor] of policy.attestors.entries()) {
     if (attestor.kind !== 'unresolved') continue
@@ -83,6 +87,9 @@ export function reviewNeeds(policy: ReviewedPolicy, enabled?: ReadonlySet<string
     needs.carried(`spec.auditAnnotations[${index}].valueExpression`, valueExpression)
   }
   const all = [...ofConstraints, ...needs.found.values()]
+  // A policy that does not ask for volumes by name leaves them to its webhooks.
+  if (policy.images.some(({ isNamed }) => isNamed))
+    all.push({ path: 'spec', what: 'images.imageVolumes' })
   return { isAsked: true, needs: all, ...(isAskedByImages && { isAskedByImages }) }
 }
 

@@ -18,7 +18,8 @@ export async function proveWithoutImages(policy: CompiledPolicy): Promise<Passes
   const prepared = preparePolicy(policy, await loadRuntime(policy))
   const own = policy.images.map(({ name }) => name)
   if (!passesWithEmpty(prepared, [...CONTAINER_LISTS, ...own])) return 'unproved'
-  return passesWithEmpty(prepared, own) ? 'any object' : 'with containers'
+  const ofAnyObject = policy.images.filter(({ isBuiltIn }) => !isBuiltIn).map(({ name }) => name)
+  return passesWithEmpty(prepared, ofAnyObject) ? 'any object' : 'with containers'
 }
 
 function passesWithEmpty(prepared: PreparedPolicy, lists: readonly string[]): boolean {

@@ -38,19 +38,6 @@ export interface WriteRequest {
   condition?: string
 }
 
-/** The fields of a container that the API server refuses in an ephemeral one. */
-export const NOT_EPHEMERAL = [
-  'ports',
-  'resources',
-  'resizePolicy',
-  'restartPolicy',
-  'restartPolicyRules',
-  'livenessProbe',
-  'readinessProbe',
-  'startupProbe',
-  'lifecycle',
-]
-
 const PODS = [{ group: '', resource: 'pods' }]
 const REPLICAS = ['spec', 'replicas']
 const SCALED = [
@@ -122,18 +109,9 @@ const RESIZED = ['containers', 'initContainers'].flatMap((list) =>
   parsePaths('resources resizePolicy', `spec.${list}.*.`),
 )
 
-/** Every request that changes fields of a stored object. */
+/** Every request that changes fields of a stored object, but `kubectl debug`, which the loader covers. */
 export const WRITE_REQUESTS: readonly WriteRequest[] = [
   { subresource: '', sender: 'kubectl edit', mayHave: () => true, findChanged: findUpdated },
-  {
-    subresource: 'ephemeralcontainers',
-    sender: 'kubectl debug',
-    parents: PODS,
-    findChanged: (read) =>
-      NOT_EPHEMERAL.includes(read.path[3] ?? '')
-        ? undefined
-        : findAffected(read, [['spec', 'ephemeralContainers']]),
-  },
   {
     subresource: 'resize',
     sender: 'a resize',

@@ -173,7 +173,7 @@ export function notaryDraft(
   const forProfiles = annotated === 'skip' ? 'skip' : 'strict'
   const revocation = hasSigningProfiles(trusted)
     ? forProfiles
-    : (annotated ?? options.notaryRevocation ?? 'skip')
+    : (annotated ?? options.notaryRevocation ?? 'strict')
   return {
     kind: 'notary',
     name,

@@ -67,7 +67,15 @@ export function autogenVariants(spec: unknown, macros: MacroTable): readonly Aut
   })
 }
 
-/** The operations of a policy whose only rule is about Pods; undefined for any other. */
+/** True if a policy with these rules applies to Pod controllers too, unless it says otherwise. */
+export function getsAutogen(resourceRules: readonly object[]): boolean {
+  return podOperations({ matchConstraints: { resourceRules } }) !== undefined
+}
+
+/**
+ * The operations of a policy whose only rule is about Pods, with or without their ephemeral
+ * containers. Undefined for any other policy.
+ */
 function podOperations(spec: unknown): unknown {
   const constraints = isRecord(spec) ? own(spec, 'matchConstraints') : undefined
   if (!isRecord(constraints)) return undefined
@@ -77,10 +85,13 @@ function podOperations(spec: unknown): unknown {
   const rules = own(constraints, 'resourceRules')
   const [rule, ...others] = Array.isArray(rules) ? rules : []
   if (!isRecord(rule) || others.length > 0 || isFilled(own(rule, 'resourceNames'))) return undefined
+  const resources = own(rule, 'resources')
   const isPods =
     isOnly(own(rule, 'apiGroups'), '') &&
     isOnly(own(rule, 'apiVersions'), 'v1') &&
-    isOnly(own(rule, 'resources'), 'pods')
+    Array.isArray(resources) &&
+    resources.includes('pods') &&
+    resources.every((each) => each === 'pods' || each === 'pods/ephemeralcontainers')
   return isPods ? (own(rule, 'operations') ?? undefined) : undefined
 }
 

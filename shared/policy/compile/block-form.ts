@@ -73,8 +73,11 @@ function findEdited(policy: CompiledPolicy): string | undefined {
       digests.every(isDigest) &&
       globs.every((glob) => glob.startsWith(ANY_NAME) || REPOSITORY_GLOB.test(glob)),
     'spec.images':
-      images.length === 1 &&
-      images.every(({ name, expression }) => name === 'volumes' && listsImageVolumes(expression)),
+      images.length > 0 &&
+      images.every(
+        ({ name, expression, isBuiltIn }) =>
+          isBuiltIn || (name === 'volumes' && listsImageVolumes(expression)),
+      ),
     'spec.attestors': policy.attestors.length === 0,
     'spec.attestations': policy.attestations.length === 0,
     'spec.validationConfigurations': policy.mutateDigest && policy.verifyDigest && !policy.required,

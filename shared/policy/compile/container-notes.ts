@@ -3,12 +3,9 @@ import { listVerifiedContainers } from '../analysis/image-volumes.ts'
 import { denies } from '../decide.ts'
 import { addNote, type Diagnostics, type Path } from '../document/shape.ts'
 import { compileGlob } from '../glob.ts'
-import { POD_CREATION } from '../match.ts'
 import { type CompiledPolicy, isImagePolicy } from '../types.ts'
+import { DEBUG } from './debug-rule.ts'
 import { matchesPodSpecs } from './notes.ts'
-
-/** What a rule is compared with when `kubectl debug` adds a container. */
-export const DEBUG = { ...POD_CREATION, subresource: 'ephemeralcontainers', operation: 'UPDATE' }
 
 /**
  * Warns of a denying policy that verifies containers, but not the init or debug containers that it

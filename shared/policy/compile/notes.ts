@@ -3,8 +3,9 @@ import { WORKLOADS } from '../../admission/workloads.ts'
 import type { Node } from '../../cel/ast.ts'
 import { walk } from '../../cel/tree.ts'
 import type { CheckedExpression } from '../../cel/types.ts'
-import { findVolumeCoverage, IMAGE_VOLUMES } from '../analysis/image-volumes.ts'
+import { findVolumeCoverage } from '../analysis/image-volumes.ts'
 import { denies } from '../decide.ts'
+import { isDefaultDeny } from '../default-deny.ts'
 import { aliasWithScheme } from '../document/attestations.ts'
 import type { LoadOptions } from '../document/options.ts'
 import type { PolicySpec } from '../document/schema.ts'
@@ -56,7 +57,7 @@ export function addAutogenNotes(
   addNote(
     notes,
     at,
-    'no rules are generated for Pod controllers: autogen needs a single resource rule for v1 pods only, without names, excluded rules or an object selector',
+    'no rules are generated for Pod controllers: autogen needs a single resource rule for v1 pods and at most pods/ephemeralcontainers, without names, excluded rules or an object selector',
   )
 }
 
@@ -121,18 +122,17 @@ export function addVolumeNotes(
   path: Path,
   notes: Diagnostics,
 ): void {
-  if (!denies(policy) || !matchesPodSpecs(policy)) return
+  if (!denies(policy) || !matchesPodSpecs(policy) || isDefaultDeny(policy)) return
   const { readsVolumes, readsContainers, extractors } = findVolumeCoverage(policy)
   if (readsVolumes || !readsContainers) return
   const [name] = extractors
   if (name === undefined) {
-    // An ImageReview carries no volumes, so the extractor would make such a policy fail to build.
+    // An ImageReview carries no volumes, so reading them would make such a policy fail to build.
     if (isForImageReviews?.(policyKey(policy))) return
-    const extractor = `{name: volumes, expression: "${IMAGE_VOLUMES.replaceAll(/\n */g, '')}"}`
     addNote(
       notes,
       [...path, 'validations'],
-      `image volumes are not checked, so a Pod can mount any image and run its files: add ${extractor} to spec.images, and check images.volumes wherever images.containers is checked`,
+      'image volumes are not checked, so this policy lets a Pod mount any image and run its files: check images.imageVolumes wherever the containers are checked',
     )
   } else {
     const effect = policy.required

@@ -12,14 +12,10 @@ import {
   isImagePolicy,
   isValidatingKind,
   type LabelSelector,
-  policyId,
   policyKey,
   type ResourceRule,
 } from '../types.ts'
-import { DEBUG } from './container-notes.ts'
-
-const OF_ITS_OWN =
-  '; match it in a separate policy, because adding it here turns off autogen for Pod controllers'
+import { DEBUG, excludesDebugging } from './debug-rule.ts'
 
 /** Warns of requests that bring a new image into a running Pod, past a denying image policy. */
 export function addPodNotes(
@@ -32,15 +28,16 @@ export function addPodNotes(
   if (!isImagePolicy(policy) || policy.autogen || !denies(policy)) return
   const note = (message: string) =>
     addNote(notes, [...path, 'matchConstraints', 'resourceRules'], message)
-  if (covers(policy, 'pods') && !covers(policy, 'pods/ephemeralcontainers')) {
+  const isDecided =
+    covers(policy, 'pods/ephemeralcontainers') || excludesDebugging(policy.matchConstraints)
+  if (covers(policy, 'pods') && !isDecided) {
     const others = all.filter((each) => checksDebugFor(each, policy)).map(policyKey)
     const lacksOthers = policyLists.some(
       (list) => list.includes(policyKey(policy)) && !others.some((key) => list.includes(key)),
     )
-    const isGenerated = all.some((each) => each.autogen && policyId(each) === policyId(policy))
     const gap =
       'pods/ephemeralcontainers is not among the resources: containers added by kubectl debug are not checked'
-    if (others.length === 0) note(`${gap}${isGenerated ? OF_ITS_OWN : ''}`)
+    if (others.length === 0) note(gap)
     else if (lacksOthers)
       note(
         `${gap} in every cluster; add ${others[0]} to each list in clusters[].policies that has this policy`,

@@ -33,6 +33,7 @@ import { type AttestorContext, compileAttestors, policyHash } from './attestors.
 import { AUTOGEN_TEMPLATES, type AutogenVariant, autogenVariants } from './autogen.ts'
 import { markBlock } from './block-form.ts'
 import { addCertificateNotes } from './certificate-notes.ts'
+import { coverDebugging } from './debug-rule.ts'
 import { requestEnvironment } from './environment.ts'
 import { compileExpressions } from './expressions.ts'
 import { addFieldNotes, listWritten } from './field-notes.ts'
@@ -50,6 +51,7 @@ import type { ExpressionOptions } from './policy-environments.ts'
 import { addSignerAttestations, readSignerAttestations } from './signer-annotation.ts'
 import { addValidatingNotes } from './validating-notes.ts'
 import { addVersionErrors } from './version-errors.ts'
+import { addVolumeList } from './volume-list.ts'
 
 const POD_FIELDS = /(object|oldObject)\.(spec|metadata)(?!\.namespace(?!\w))/g
 
@@ -104,7 +106,8 @@ export async function compilePolicy(
     const at = [...specPath, 'evaluation', 'admission', 'enabled']
     if (policy.background !== false && !isMutatingKind(kind) && !isJsonMode(value)) {
       addNote(notes, at, 'the policy is switched off at admission, so only an audit evaluates it')
-      return annotate(await compileForBackground(policy, value, document, builder))
+      const covering = coverDebugging(policy, specPath, notes)
+      return annotate(await compileForBackground(covering, value, document, builder))
     }
     const more = spec.evaluation.mutateExisting?.enabled
       ? ', and existing objects are not mutated'
@@ -147,7 +150,9 @@ export async function compilePolicy(
   addCloudLoginNotes(spec, options.cloudsWithoutLogin ?? [], specPath, notes)
   addRevocationNotes(policy, shared.revocation, specPath, notes)
   addMisspelledIdentityNotes(value, path, notes)
-  const policies = [await markBlock(policy, { value, path }, notes)]
+  const policies = [
+    coverDebugging(await markBlock(policy, { value, path }, notes), specPath, notes),
+  ]
   for (const variant of variants) {
     const compiledVariant = await compileVariant(value, variant, document, builder)
     if (compiledVariant !== undefined) policies.push(compiledVariant)
@@ -221,7 +226,9 @@ async function build(
   const attestors = await compileAttestors(spec, specPath, { ...shared, compiled }, options, errors)
   if (errors.count > 0) return undefined
   const hash = await policyHash(spec, attestors, options)
-  const policy = assemble(document, { source, hash, attestors, compiled, specPath })
+  const written = assemble(document, { source, hash, attestors, compiled, specPath })
+  const hasPods = isImagePolicy(written) && written.mode !== 'JSON'
+  const policy = hasPods ? await addVolumeList(written) : written
   if (!isPerPlatform) return policy
   // The annotation is outside the spec, so it is added to the hash here.
   return { ...policy, isPerPlatform, hash: toHex(await sha256(utf8(`${hash} each platform`))) }

@@ -38,7 +38,7 @@ export interface LoadOptions {
    * operator named none. A policy that names another root must not load.
    */
   tufRootHashes?: (mirror: string | undefined) => readonly string[] | undefined
-  /** The revocation mode of notary attestors whose policy sets none. Default: `skip`. */
+  /** The revocation mode of notary attestors whose policy sets none. Default: `strict`. */
   notaryRevocation?: RevocationMode
   /**
    * Which exceptions are accepted. By default, one is refused if it may apply outside its own

@@ -39,6 +39,7 @@ export function changesVerdict(prepared: PreparedPolicy, view: RequestView): boo
   return (
     changesExtracted(prepared, view) ||
     changes(readsOf(prepared).deciding, view) ||
+    changes(prepared.eachConfig?.fields ?? [], view) ||
     changesExceptions(prepared.policy, view)
   )
 }

@@ -34,7 +34,11 @@ export function limitToAddedContainers(
 }
 
 /** The names of the added ephemeral containers. There are none if the request changes anything else. */
-function findAddedContainers({ kind, object, oldObject }: AdmissionRequest): ReadonlySet<string> {
+export function findAddedContainers({
+  kind,
+  object,
+  oldObject,
+}: AdmissionRequest): ReadonlySet<string> {
   if (kind.group !== '' || kind.kind !== 'Pod' || object === null || oldObject === null)
     return new Set()
   const before = listAt(oldObject, 'spec', EPHEMERAL)

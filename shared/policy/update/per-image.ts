@@ -1,14 +1,19 @@
+import { CONTAINER_LISTS } from '../../admission/workloads.ts'
 import type { CallNode, FoldNode, Node } from '../../cel/ast.ts'
 import { macroShape } from '../../cel/macro-shape.ts'
-import { getChildren } from '../../cel/tree.ts'
+import { getChildren, getText } from '../../cel/tree.ts'
+import type { CheckedExpression } from '../../cel/types.ts'
 import type { CompiledPolicy } from '../types.ts'
 
-/** How a value depends on the CEL variable `images`. */
+/** How a value depends on the CEL variable `images`, or in the same way on a Pod's containers. */
 type Use =
   /** It does not depend on the images. */
   | 'none'
   /** It is `images` itself, whose keys do not depend on the images. */
   | 'images'
+  /** It is the Pod, or its spec, whose other fields do not depend on the containers. */
+  | 'pod'
+  | 'spec'
   /** It is a list, and each of its items comes from one image at most. */
   | 'list'
   /** It is a fixed number of such lists. */
@@ -17,6 +22,8 @@ type Use =
   | 'size'
   /** It is true if a test holds for each image by itself. */
   | 'all'
+  /** It combines such tests with `||`, so fewer images cannot make it false. */
+  | 'either'
   /** It is true if a test holds for any image by itself. */
   | 'any'
   /** It is a text that names or counts images, and that fewer images cannot turn into an error. */
@@ -33,9 +40,7 @@ type Scope = ReadonlyMap<string, Use>
  * `images.containers.exists(…) || images.ephemeralContainers.all(…)` needs all of them.
  */
 export function checksEachImage(policy: CompiledPolicy): boolean {
-  const scope = new Map<string, Use>([['images', 'images']])
-  for (const { name, expression } of policy.variables)
-    scope.set(`variables.${name}`, findUse(expression.ast, scope))
+  const scope = createScope(['images', 'images'], policy.variables)
   const useOf = ({ expression }: { expression: { ast: Node } }) => findUse(expression.ast, scope)
   const ofAttestors = policy.attestors.flatMap((each) =>
     each.kind === 'unresolved' ? each.expressions : [],
@@ -48,6 +53,35 @@ export function checksEachImage(policy: CompiledPolicy): boolean {
       'text',
     )
   )
+}
+
+/**
+ * True if a validation asks something of each container, and so has a meaning for one by itself. One
+ * that counts or compares containers, or looks for a sidecar, needs the whole Pod.
+ */
+export function checksEachContainer(
+  { ast }: CheckedExpression,
+  variables: CompiledPolicy['variables'],
+): boolean {
+  return isOfAll(findUse(ast, createScope(['object', 'pod'], variables)))
+}
+
+function isOfAll(use: Use): boolean {
+  return use === 'all' || use === 'either'
+}
+
+function createScope(root: [string, Use], variables: CompiledPolicy['variables']): Scope {
+  const scope = new Map([root])
+  for (const { name, expression } of variables)
+    scope.set(`variables.${name}`, findUse(expression.ast, scope))
+  return scope
+}
+
+/** The use of a field of the Pod or of its spec. */
+function findUseOfField(owner: 'pod' | 'spec', field: string | undefined): Use {
+  if (field === undefined) return 'joint'
+  if (owner === 'pod') return field === 'spec' ? 'spec' : 'none'
+  return CONTAINER_LISTS.some((list) => list === field) ? 'list' : 'none'
 }
 
 /** True if each value has this use, or does not depend on the images. */
@@ -72,6 +106,8 @@ function findUse(node: Node, scope: Scope): Use {
       if (node.operand.k === 'ident' && node.operand.name === 'variables')
         if (!scope.has('variables')) return scope.get(`variables.${node.field}`) ?? 'joint'
       const use = findUse(node.operand, scope)
+      if (use === 'pod' || use === 'spec')
+        return node.test ? 'none' : findUseOfField(use, node.field)
       if (use !== 'images') return keep([use])
       return node.test ? 'none' : 'list'
     }
@@ -99,13 +135,15 @@ function findUseOfCall(node: CallNode, scope: Scope): Use {
     case '_[_]':
     case '_[?_]':
     case '_?._':
+      if (first === 'pod' || first === 'spec') return findUseOfField(first, getText(node.args[1]))
       return first === 'images' && second === 'none' ? 'list' : 'joint'
     case '_+_':
       return keep(uses, 'list', 'lists', 'text')
     case 'orValue':
+    case 'dyn':
+      return keep(uses, 'list', 'pod', 'spec')
     case 'distinct':
     case 'sort':
-    case 'dyn':
       return keep(uses, 'list')
     case 'flatten':
       return uses.length === 1 && (first === 'lists' || first === 'list') ? 'list' : 'joint'
@@ -121,11 +159,16 @@ function findUseOfCall(node: CallNode, scope: Scope): Use {
     case '!_':
       return first === 'all' ? 'any' : first === 'any' ? 'all' : 'joint'
     case '_&&_':
+      if (uses.includes('either') && uses.every((use) => use === 'none' || isOfAll(use)))
+        return 'either'
       return uses.includes('none') ? keep(uses, 'all', 'any') : keep(uses, 'all')
     case '_||_':
-      return uses.includes('none') ? keep(uses, 'all', 'any') : keep(uses, 'any')
+      if (uses.every(isOfAll)) return 'either'
+      return uses.includes('none') ? keep(uses, 'all', 'any', 'either') : keep(uses, 'any')
     case '_?_:_':
-      return first === 'none' ? keep(uses, 'list', 'all', 'any', 'text') : 'joint'
+      return first === 'none'
+        ? keep(uses, 'list', 'all', 'any', 'either', 'text', 'pod', 'spec')
+        : 'joint'
     default:
       return findUseOfComparison(node, first)
   }

@@ -5,7 +5,12 @@ import { fieldAt, stringAt } from '../../json/fields.ts'
 import { isJsonObject, type JsonValue } from '../../json.ts'
 import { notFound } from '../../registry/api.ts'
 import { isIndexType } from '../../registry/manifest.ts'
-import type { LocatedImage, RegistrySession, ResolvedImage } from '../../registry/types.ts'
+import type {
+  LocatedImage,
+  Manifest,
+  RegistrySession,
+  ResolvedImage,
+} from '../../registry/types.ts'
 import type { AttestationVerification, AttestedBlob, Verification } from '../types.ts'
 import { malformed, quote, readDescriptor } from '../untrusted.ts'
 
@@ -34,6 +39,13 @@ export interface Platform {
   digest: string
 }
 
+/** The same with the platform as the index spells it. A part that it leaves out is empty. */
+export interface IndexEntry extends Platform {
+  os: string
+  architecture: string
+  variant: string
+}
+
 /**
  * The images of an index that a node may run. Undefined for an image that is no index. Throws
  * `SIGNATURE_MALFORMED` for an index that a runtime could read differently, and registry errors.
@@ -46,6 +58,13 @@ export async function readPlatforms(
   if ('mediaType' in descriptor && IMAGE_TYPES.has(descriptor.mediaType)) return undefined
   const index = await registry.manifest(repository, digest)
   if (index === undefined) throw notFound(repository, `digest ${digest} not found`)
+  const platforms = readEntries(index)?.map(({ name, digest }) => ({ name, digest }))
+  return platforms && { blob: { digest, size: index.descriptor.size }, platforms }
+}
+
+/** The same for a manifest that has been read. */
+export function readEntries(index: Manifest): IndexEntry[] | undefined {
+  const { digest } = index.descriptor
   const entries = fieldAt(index.json, 'manifests')
   if (!Array.isArray(entries)) return undefined
   assertMembers(index.json, MEMBERS.index)
@@ -54,7 +73,15 @@ export async function readPlatforms(
     const message = `the index ${digest} has ${platforms.length} images, and at most ${MAX_PLATFORMS} are checked`
     throw new AdmissionError('REGISTRY_TOO_LARGE', message)
   }
-  return { blob: { digest, size: index.descriptor.size }, platforms }
+  return platforms
+}
+
+/** Images for several versions of Windows have the same name, so the later ones get a number. */
+export function numberPlatforms<T extends Platform>(platforms: readonly T[]): T[] {
+  return platforms.map((platform, at) => {
+    const before = platforms.slice(0, at).filter(({ name }) => name === platform.name).length
+    return before === 0 ? platform : { ...platform, name: `${platform.name} no. ${before + 1}` }
+  })
 }
 
 /**
@@ -70,7 +97,7 @@ export async function resolvePlatforms(
   if (platforms === undefined && !isIndexType(index.descriptor.mediaType)) return []
   if (!platforms?.length) throw malformed('its index lists no platform that a node can run')
   return Promise.all(
-    platforms.map(async ({ name, digest }, at) => {
+    numberPlatforms(platforms).map(async ({ name, digest }) => {
       const reference = parseReference(replaceDigest(index.reference.text, digest))
       const image = await registry.resolve(reference).catch((thrown: unknown) => {
         throw toAdmissionError(thrown, 'resolving').append([`that is about its platform ${name}`])
@@ -78,9 +105,7 @@ export async function resolvePlatforms(
       // Nobody has signed the index, so the type that it gives for an entry proves nothing.
       if (!IMAGE_TYPES.has(image.descriptor.mediaType))
         throw malformed(`its index lists another index or an artifact as platform ${name}`)
-      // Images for several versions of Windows have the same name.
-      const before = platforms.slice(0, at).filter((each) => each.name === name).length
-      return { name: before === 0 ? name : `${name} no. ${before + 1}`, digest, image }
+      return { name, digest, image }
     }),
   )
 }
@@ -105,17 +130,17 @@ export function nameVerdict<T extends Verification | AttestationVerification>(
   return { ...verdict, candidates, reason: name(reason), summary: name(summary) }
 }
 
-function readPlatform(entry: JsonValue): Platform[] {
+function readPlatform(entry: JsonValue): IndexEntry[] {
   const platform = fieldAt(entry, 'platform')
   assertMembers(entry, MEMBERS.entry)
   assertMembers(platform, MEMBERS.platform)
-  const [os, architecture, variant] = ['os', 'architecture', 'variant'].map((member) =>
-    stringAt(platform, member),
+  const [os = '', architecture = '', variant = ''] = ['os', 'architecture', 'variant'].map(
+    (member) => stringAt(platform, member),
   )
   // BuildKit lists its own attestations like this, and no node runs them.
   if (os === 'unknown' && architecture === 'unknown') return []
   const name = quote([os, architecture, variant].filter(Boolean).join('/'))
-  return [{ name, digest: readDescriptor(entry).digest }]
+  return [{ name, digest: readDescriptor(entry).digest, os, architecture, variant }]
 }
 
 function assertMembers(value: JsonValue | undefined, known: readonly string[]): void {

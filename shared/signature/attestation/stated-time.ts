@@ -21,6 +21,7 @@ const TIMES: Readonly<Record<string, readonly (string | TimeReader)[]>> = {
     'scanMetadata.scanFinishedOn',
     'scanMetadata.scanStartedOn',
   ],
+  'in-toto.io/attestation/svr/': ['timeCreated'],
   'slsa.dev/provenance/v0.': ['metadata.buildFinishedOn', 'metadata.buildStartedOn'],
   'slsa.dev/provenance/v1': ['runDetails.metadata.finishedOn', 'runDetails.metadata.startedOn'],
   // A summary that has the old type and the spelling of version 1 keeps its date.

@@ -214,7 +214,7 @@ async function checkWithAwsSigner(
   return { failure: `AWS Signer has revoked ${[...new Set(revoked.map(describe))].join(' and ')}` }
 }
 
-/** A failing source gives `unknown` under `softfail`; under `strict` its error propagates. */
+/** Under `softfail`, a failing source gives `unknown`, unless the config is at fault. */
 async function statusOf(
   { mode, source }: Extract<RevocationPolicy, { source: unknown }>,
   chain: readonly Certificate[],
@@ -224,6 +224,7 @@ async function statusOf(
     return await source.status(chain, signedAt)
   } catch (thrown) {
     if (mode === 'strict' || !(thrown instanceof AdmissionError)) throw thrown
+    if (thrown.code === 'CONFIG_INVALID') throw thrown
     return { status: 'unknown', detail: thrown.message }
   }
 }

@@ -13,6 +13,8 @@ import {
   unlisted,
 } from '../layouts/referrer.ts'
 import type { RevocationLoader } from '../revocation/load.ts'
+import { hasRevocationInfo, NOTHING_TO_ASK } from '../revocation/status.ts'
+import type { RevocationSource } from '../revocation/types.ts'
 import type { NotaryAttestor, Verification } from '../types.ts'
 import { UnsupportedForm } from '../unsupported.ts'
 import { readDescriptor } from '../untrusted.ts'
@@ -44,7 +46,7 @@ export interface NotaryImage {
   labels?: OpenLabels | undefined
   /** Epoch milliseconds. */
   now: number
-  /** Without it, attestors that check revocation are inconclusive. */
+  /** Without it, a signature whose revocation has to be looked up is inconclusive. */
   revocation?: RevocationLoader | undefined
 }
 
@@ -63,8 +65,10 @@ export function notaryLayout(
     maxAttempts: MAX_NOTARY_ATTEMPTS,
     find: () => findNotarySignatures(artifact, subject, registry, labels),
     check: async (signature) => {
-      const asked = await revocationOf(attestor, registry, revocation)
-      return check(signature, policyOf(attestor, asked), now)
+      const asked = revocationOf(attestor, registry, revocation)
+      const verdict = await check(signature, policyOf(attestor, asked), now)
+      if (attestor.isAbsenceTrusted) refuseRevoked(verdict)
+      return verdict
     },
     fitsAttestor: (claim) =>
       couldBeTrusted(claim, policyOf(attestor, { mode: 'skip' }), artifact.digest),
@@ -96,22 +100,39 @@ export async function verifyNotaryImage(
   }
 }
 
-async function revocationOf(
+/** It throws to let the search go on, since another signature may be valid. */
+function refuseRevoked(verdict: SignatureVerdict): void {
+  if (verdict.kind !== 'rejected' || verdict.steps?.at(-1)?.check !== 'revocation') return
+  throw new AdmissionError(
+    'SIGNATURE_REVOKED',
+    `${verdict.detail}, and a revoked signature counts neither as valid nor as absent; if it no longer applies, delete it from the registry`,
+  )
+}
+
+function revocationOf(
   attestor: NotaryAttestor,
   { context }: RegistrySession,
   load: RevocationLoader | undefined,
-): Promise<RevocationPolicy> {
+): RevocationPolicy {
   const { revocation: mode = 'skip' } = attestor
   if (mode === 'skip') return { mode }
-  const awsSigner = load?.awsSigner
-  if (!hasSigningProfiles(attestor)) {
-    if (load !== undefined) return { mode, source: await load(context) }
-  } else if (awsSigner !== undefined) {
+  if (hasSigningProfiles(attestor)) {
+    const awsSigner = load?.awsSigner ?? refuseLookup()
     return {
       mode: 'aws-signer',
       listRevoked: (query) => context.limit(() => awsSigner(query, context.signal)),
     }
   }
+  // The code for OCSP and CRLs is loaded only for a chain that names a responder.
+  const status: RevocationSource['status'] = async (chain, signedAt) => {
+    if (!chain.slice(0, -1).some(hasRevocationInfo)) return NOTHING_TO_ASK
+    const source = await (load ?? refuseLookup())(context)
+    return source.status(chain, signedAt)
+  }
+  return { mode, source: { status } }
+}
+
+function refuseLookup(): never {
   throw new AdmissionError('CONFIG_INVALID', 'revocation checking is not available here')
 }
 

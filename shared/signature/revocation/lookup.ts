@@ -19,7 +19,7 @@ import type { Certificate } from '../x509/certificate.ts'
 import { printName } from '../x509/name.ts'
 import { readCrl } from './crl.ts'
 import { encodeRequest, readOcsp } from './ocsp.ts'
-import { asUnknown, isHeld, unknown } from './status.ts'
+import { asUnknown, hasRevocationInfo, isHeld, NOTHING_TO_ASK, unknown } from './status.ts'
 import type { CertificateStatus, RevocationSource, RevocationStatus } from './types.ts'
 
 /** OCSP responders, and CRLs, asked about one certificate: real ones name one of each. */
@@ -29,7 +29,7 @@ const MAX_REVOCATION_URLS = 2
  * Longest time a revocation status is cached, milliseconds, however long it is valid: a revocation
  * should take effect soon.
  */
-export const MAX_REVOCATION_TTL_MS = 3_600_000
+export const MAX_REVOCATION_TTL_MS = 300_000
 
 export interface RevocationOptions {
   fetch: FetchPort
@@ -42,8 +42,8 @@ export interface RevocationOptions {
 }
 
 /**
- * An instance's factory of per-review sources. A status is cached until its `nextUpdate`, for an
- * hour at most. A review looks each certificate up once, within its own budget. Throws
+ * An instance's factory of per-review sources. A status is cached until its `nextUpdate`, for five
+ * minutes at most. A review looks each certificate up once, within its own budget. Throws
  * `CONFIG_INVALID` when a host is not `host` or `host:port`.
  *
  * Requests go to public or allowed hosts, and may use plain HTTP because responses are signed. Pass
@@ -113,9 +113,8 @@ class ReviewSource implements RevocationSource {
       return { status: 'revoked', detail: `${name} is revoked (${reason})` }
     }
     if (firstUnknown !== undefined) return firstUnknown
-    const detail =
-      named.length === 0 ? 'no certificate has an OCSP or CRL URL' : 'no certificate is revoked'
-    return { status: 'good', detail }
+    if (named.length === 0) return NOTHING_TO_ASK
+    return { status: 'good', detail: 'no certificate is revoked' }
   }
 
   /** The cache key includes the issuer's key, since two issuers may share a name. */
@@ -224,14 +223,6 @@ function maxTtlOf(result: CertificateStatus): number {
   return isHeld(result) ? REJECTION_TTL_MS : MAX_REVOCATION_TTL_MS
 }
 
-/**
- * False for a certificate whose issuer offers neither OCSP nor CRLs: it is treated as good, as the
- * Notary Project specifies.
- */
-function hasRevocationInfo({ ocspUrls = [], crlUrls }: Certificate): boolean {
-  return ocspUrls.length > 0 || crlUrls !== undefined
-}
-
 /** The first few HTTP(S) URLs. LDAP and FTP are not supported. */
 function httpUrls(urls: readonly string[] = []): readonly URL[] {
   return urls
@@ -256,7 +247,13 @@ function addressesOf(allowed: readonly string[]): AddressPolicy {
         same.protocol = 'https:'
         same.port = url.port || '80'
       }
-      policy.check(same)
+      try {
+        policy.check(same)
+      } catch (cause) {
+        if (same.protocol !== 'https:' || same.username || same.password) throw cause
+        const message = `${JSON.stringify(same.host)} is not a public host name: if you trust it, add it to revocation.allow`
+        throw new AdmissionError('REVOCATION_UNKNOWN', message, { cause })
+      }
     },
   }
 }

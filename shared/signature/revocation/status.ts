@@ -3,10 +3,11 @@ import { AdmissionError } from '../../errors.ts'
 import { TAG } from '../der.ts'
 import { malformed } from '../untrusted.ts'
 import { readSignatureAlgorithm } from '../x509/algorithm.ts'
+import type { Certificate } from '../x509/certificate.ts'
 import { verifyUnder } from '../x509/chain.ts'
 import type { Extension } from '../x509/extensions.ts'
 import { DerReader, readTime, smallInteger } from '../x509/reader.ts'
-import type { CertificateStatus } from './types.ts'
+import type { CertificateStatus, RevocationStatus } from './types.ts'
 
 /** How far the beginning of an OCSP response or a CRL may lie ahead, milliseconds: the difference between two clocks. */
 const REVOCATION_SKEW_MS = 5000
@@ -31,6 +32,20 @@ const REASONS = [
 ] as const
 
 export const ENUMERATED = 0x0a
+
+/**
+ * False for a certificate whose issuer offers neither OCSP nor CRLs: it is treated as good, as the
+ * Notary Project specifies.
+ */
+export function hasRevocationInfo({ ocspUrls = [], crlUrls }: Certificate): boolean {
+  return ocspUrls.length > 0 || crlUrls !== undefined
+}
+
+/** The status of a chain in which no certificate below the root names a responder. */
+export const NOTHING_TO_ASK: RevocationStatus = {
+  status: 'good',
+  detail: 'no certificate has an OCSP or CRL URL',
+}
 
 /** An unknown status and why. */
 export function unknown(detail: string): CertificateStatus {

@@ -13,6 +13,7 @@ import { getName, stringAt } from '../../json/fields.ts'
 import type { JsonObject } from '../../json.ts'
 import { counted } from '../../numbers.ts'
 import { LIBRARY_LABEL } from '../controls/control.ts'
+import { listBreakGlassPolicy } from './inspect/cluster/break-glass.ts'
 import { listMapObjects } from './inspect/cluster/digest-map.ts'
 import { BINDING, getCollection } from './inspect/cluster/objects.ts'
 import { MANAGED_BY, type Manifest, OWN_NAMESPACE } from './rbac/account.ts'
@@ -46,23 +47,27 @@ export interface Leftovers {
   kept: string[]
 }
 
-/** Finds the leftovers. `others` has the names under which other deployments know this cluster. */
+/**
+ * Finds the leftovers. `others` has the names under which other deployments know this cluster, and
+ * `admission` has all of its admission objects.
+ */
 export async function findLeftovers(
   client: KubeClient,
   cluster: ClusterConfig,
   others: readonly string[],
+  admission: readonly JsonObject[],
 ): Promise<Leftovers> {
   const own = others.includes(cluster.name) ? [] : await listLabelled(client, cluster)
   if (others.length > 0) {
     const what =
       own.length === 0 ? 'accounts, roles and reports' : `reports and namespace ${OWN_NAMESPACE}`
     const kept = [
-      `another deployment of Countersign has webhooks in this cluster, so the ${what} stay`,
+      `another deployment of Countersign has webhooks in this cluster, so the break-glass policy, ${what} stay`,
     ]
     return { objects: own, reports: 0, isShared: true, kept }
   }
-  const all = [...own, ...(await listUnlabelled(client))]
-  // The kinds of the digest map's policy are not among these, so they stay first.
+  const all = [...listBreakGlassPolicy(admission), ...own, ...(await listUnlabelled(client))]
+  // The kinds of admission policies are not among these, so they stay first.
   const objects = all.toSorted(
     (a, b) => ACCOUNT_KINDS.indexOf(a.kind) - ACCOUNT_KINDS.indexOf(b.kind),
   )

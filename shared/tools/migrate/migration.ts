@@ -81,15 +81,18 @@ export async function migrate(
     trustRoots,
     secret,
     definitions: origins.map(({ object }) => object.value).filter(isDefinition),
+    // Without Kyverno's flags, an exception that it ignores could start to apply.
     exceptions: origins.filter(
-      (each) => isLegacyException(each.object.value) && mayApply(each, options),
+      (each) =>
+        options.exceptionNamespace !== undefined &&
+        isLegacyException(each.object.value) &&
+        mayApply(each, options),
     ),
   }
   const plans = createPlans(origins, settings)
   const planned = options.validate ? await planValidations(origins, settings, onProgress) : []
   const validating = planned.flatMap((each) => each.plans)
-  const exempting = validating.flatMap(({ exemptions }) => exemptions.map(({ origin }) => origin))
-  reportLegacyExceptions(origins, new Set(exempting), options)
+  reportLegacyExceptions(origins, options)
   const remotes = [...trustRoots.values()].filter((each) => 'mirror' in each)
   const names = new FileNames()
   const images = await writeImagePolicies(plans, names, load, onProgress)

@@ -1,5 +1,6 @@
 import { CONTAINER_LISTS } from '#shared/admission/workloads.ts'
 import { IMAGE_VOLUMES } from '#shared/policy/analysis/image-volumes.ts'
+import { getsAutogen } from '#shared/policy/compile/autogen.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import { UNFINISHED_MIGRATION } from '#shared/policy/compile/notes.ts'
 import { annotateProvenance } from '#shared/policy/compile/signer-annotation.ts'
@@ -95,6 +96,7 @@ function toDocument(plan: PolicyPlan, writer: DemandWriter): object {
   // Default deny counts no namespaced policy, and no attestation beside a required signature.
   const mayCount = namespace === undefined && !checks.some(({ demand }) => needsSignature(demand))
   const signer = mayCount && annotateProvenance(attestations)
+  const rules = resourceRules(plan.kinds)
   return {
     apiVersion: 'policies.kyverno.io/v1',
     kind: `${namespace === undefined ? '' : 'Namespaced'}ImageValidatingPolicy`,
@@ -102,9 +104,10 @@ function toDocument(plan: PolicyPlan, writer: DemandWriter): object {
     spec: given({
       validationActions: plan.actions,
       failurePolicy: plan.failurePolicy,
+      autogen: getsAutogen(rules) ? { podControllers: { controllers: [] } } : undefined,
       matchConstraints: given({
         namespaceSelector: plan.namespaceSelector,
-        resourceRules: resourceRules(plan.kinds),
+        resourceRules: rules,
       }),
       matchConditions: filled(conditions.map(([name, { cel }]) => ({ name, expression: cel }))),
       matchImageReferences: plan.references,

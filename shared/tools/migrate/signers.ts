@@ -60,5 +60,5 @@ export function privateSigstore(url: string | undefined): string {
   return `${url} is not Sigstore's public instance, and its keys are not in this file: write the attestor with trustedRoot or tuf.mirror`
 }
 
-/** Notation checks revocation by default, which Countersign does only when it is configured. */
+/** Notation checks revocation, so a migrated policy does too, whatever the config says. */
 export const STRICT_REVOCATION = { 'countersign.dev/notary-revocation': 'strict' }

@@ -8,10 +8,7 @@ export function selectPod(object: string): string {
   return `${object}.spec.?jobTemplate.spec.template.orValue(${object}.spec.?template.orValue(${object}))`
 }
 
-/**
- * Controllers are listed instead of left to autogen, which would not go together with
- * `pods/ephemeralcontainers`.
- */
+/** Controllers are listed, since autogen leaves out ReplicationControllers and rewrites expressions. */
 export function resourceRules(kinds: readonly string[]): object[] {
   const selected = WORKLOADS.filter(({ kind }) => kinds.includes(kind))
   return [...new Set(selected.map(({ group }) => group))].map((group) => ({

@@ -16,7 +16,11 @@ export function autogenForms({ base, variants }: PolicySource, index: number): W
   const name = base.matchConditions[index]?.name
   const expression = formatCondition(base, index)
   if (name === undefined || expression === undefined) return []
-  const groups = autogenVariants({ matchConstraints: base.matchConstraints }, NO_MACROS)
+  // A policy with variants has one written rule. The loader may have added one for `kubectl debug`.
+  const all = base.matchConstraints.resourceRules
+  const resourceRules = variants.length > 0 ? all.slice(0, 1) : all
+  const matchConstraints = { ...base.matchConstraints, resourceRules }
+  const groups = autogenVariants({ matchConstraints }, NO_MACROS)
   if (groups.length === 0) return [{ name, expression }]
   const hasDelete = mayDelete(base)
   const pods = {

@@ -1,4 +1,5 @@
 import { loadRegex } from '../../cel/regex/load.ts'
+import { mayPin } from '../../policy/may-pin.ts'
 import { isOnTrial } from '../../policy/trial.ts'
 import { type CompiledPolicy, compareTexts } from '../../policy/types.ts'
 import { markTrial } from '../../policy/url-hashes.ts'
@@ -223,7 +224,9 @@ async function buildConfiguration(
     .filter(({ webhook }) => webhook.rules.length > 0)
     .sort((a, b) => compareTexts(a.webhook.name, b.webhook.name))
   const webhooks = built.map(({ webhook }) => webhook)
-  const hasExtractors = policies.some(({ source }) => source.base.images.length > 0)
+  const hasExtractors = policies.some(({ source: { base } }) =>
+    base.images.some(({ isBuiltIn }) => !isBuiltIn || mayPin(base)),
+  )
   const pinning = phase === 'mutate' ? built : []
   const further = await Promise.all([
     ...pinning.map(({ webhook }) => keepDigestsWebhooks(webhook, baseName, { hasExtractors })),

@@ -26,8 +26,8 @@ const WITH_VOLUMES = `${CONTAINER_LOSES_DIGEST} || ${VOLUME_LOSES_DIGEST}`
 /**
  * An extra webhook for a mutating webhook that pins workloads on CREATE but may miss their updates.
  * It matches only updates that remove a digest. Without it, applying the same manifest twice
- * restarts Pods, and is rejected for a Job. It fails open, since it enforces nothing. Only an
- * extractor can pin an image volume.
+ * restarts Pods, and is rejected for a Job. It fails open, since it enforces nothing. Only a
+ * policy with an extractor or the list `imageVolumes` can pin an image volume.
  */
 export async function keepDigestsWebhooks(
   webhook: Webhook,

@@ -10,10 +10,10 @@ import {
 import type { CompiledPolicy, LabelSelector } from '../../policy/types.ts'
 import { PLATFORMS, type PlatformName } from './platforms.ts'
 
-/**
- * This label exempts a namespace from verification, so anyone who can label namespaces can opt out.
- */
+/** This label exempts a namespace from verification. An admission policy limits who may add it. */
 export const BREAK_GLASS_LABEL = 'countersign.dev/break-glass'
+/** The name of that policy, and of its binding. */
+export const BREAK_GLASS_POLICY = 'countersign-break-glass'
 export const UNVERIFIED_NAMESPACES = ['kube-node-lease', 'kube-system']
 
 /** Excludes the namespaces that must keep working while the functions are down. */

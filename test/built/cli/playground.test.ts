@@ -14,3 +14,12 @@ test('the playground starts with folders, standard input and UTF-16', async () =
   expect([code, said]).toEqual([0, expect.stringContaining('not manifests: held/values.yaml')])
   expect(read('page').match(/name: from-\w+/g)).toEqual(['name: from-pipe', 'name: from-folder'])
 })
+
+test("the playground's file has no value of a Secret, and the command says so", async () => {
+  const secret = { ...manifest('v1', 'Secret', 'db'), stringData: { password: 'made-up-7f3a' } }
+  const { run, read } = scratch({ secret: [secret] })
+  const { code, said } = await run('playground -f @secret --out @page')
+  expect([code, said]).toEqual([0, expect.stringContaining('the page has placeholders')])
+  expect(read('page')).toContain('password: (hidden-1)')
+  expect(read('page')).not.toContain('made-up-7f3a')
+})

@@ -7,6 +7,7 @@ import { startLambda } from '#test/contract/runtimes/lambda.ts'
 import { node24 } from '#test/contract/runtimes/node24.ts'
 import { startWorker } from '#test/contract/runtimes/workerd.ts'
 import { FAULTS, sendSlowly, type Trouble } from '#test/fakes/faulty-registry.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { type Cluster, create, ENV, type Functions, startProject, startServe } from './project.ts'
 
@@ -132,11 +133,13 @@ function testBadBodies(pods: number, chunksDenial: RegExp, ...more: BadBody[]): 
       ...more,
     ],
     oneIn(3),
-  )('%s denies only its own Pod', async (_, trouble, denial) => {
-    const expectHealthy = await prepareHealthy([0.3 * MB])
-    await Promise.all([createFaulty(pods, trouble).expectDenied(denial), expectHealthy('lab')])
-    await expectHealthy('edge')
-  })
+  )('%s denies only its own Pod', (_, trouble, denial) => expectOwnDenied(pods, trouble, denial))
+}
+
+async function expectOwnDenied(pods: number, trouble: Trouble, denial: RegExp): Promise<void> {
+  const expectHealthy = await prepareHealthy([0.3 * MB])
+  await Promise.all([createFaulty(pods, trouble).expectDenied(denial), expectHealthy('lab')])
+  await expectHealthy('edge')
 }
 
 /** The faulty SBOMs of a row need more than the budget for large responses. */
@@ -240,6 +243,9 @@ describe('the Worker in workerd', () => {
   useRuntime(startWorkerd)
   // workerd takes seconds to read as many chunks as the limit allows, so the timeout may come first.
   testBadBodies(1, /too many chunks|no answer in \d+ ms/)
+  test('a manifest in tiny chunks that unpack to nothing ends in a timeout', FULL_ONLY, () =>
+    expectOwnDenied(1, { fault: FAULTS.tinyChunksOfGzip }, /no answer in \d+ ms/),
+  )
   testHeld([
     ['SBOMs that hang before their body', 10, { fault: FAULTS.hangs, bytes: 8 * MB }, 2 * MB],
     ['whole SBOMs left open', 10, { fault: FAULTS.hangsAfterLastByte, bytes: 8 * MB }, 2 * MB],

@@ -42,8 +42,6 @@ spec:
       message: the name ${name} is taken
 `
 
-const LOOPBACK = ['--listen', '127.0.0.1']
-
 let folder: string
 let output: string
 let waiting: { text: RegExp; resolve: () => void }[]
@@ -83,7 +81,7 @@ async function start(...args: string[]): Promise<void> {
   const file = path.join(folder, 'countersign.yaml')
   const state = path.join(folder, 'state')
   const { io } = recorder({ out: print, err: print, signal: stop.signal })
-  ended = run(['dev', '--config', file, ...LOOPBACK, '--port', '0', '--state', state, ...args], io)
+  ended = run(['dev', '--config', file, '--port', '0', '--state', state, ...args], io)
   await Promise.race([said(/Stop with Ctrl-C/), ended])
 }
 
@@ -222,10 +220,11 @@ describe('dev', () => {
 
   // Only Linux gives the whole of 127.0.0.0/8 to the loopback interface.
   test.runIf(process.platform === 'linux').each([
-    { address: '127.0.0.1', printed: 'localhost', other: '127.0.0.2' },
-    { address: '127.0.0.2', printed: '127.0.0.2', other: '127.0.0.1' },
-  ])('answers on --listen $address alone', async ({ address, printed, other }) => {
-    await start('--listen', address)
+    { flags: [], printed: 'localhost', other: '127.0.0.2' },
+    { flags: ['--listen', '127.0.0.2'], printed: '127.0.0.2', other: '127.0.0.1' },
+  ])('answers on $printed alone with the flags $flags', async ({ flags, printed, other }) => {
+    await start(...flags)
+    expect(output.includes('Only this machine can connect')).toBe(flags.length === 0)
     const { hostname, port } = new URL(urlOf('validate'))
     expect(hostname).toBe(printed)
     expect(await submit('alpha')).toBe(denial('alpha'))
@@ -433,16 +432,7 @@ describe('dev', () => {
     await start()
     const { port } = new URL(urlOf('mutate'))
     const file = path.join(folder, 'countersign.yaml')
-    const again = [
-      'dev',
-      '--config',
-      file,
-      ...LOOPBACK,
-      '--port',
-      port,
-      '--state',
-      path.join(folder, 'state'),
-    ]
+    const again = ['dev', '--config', file, '--port', port, '--state', path.join(folder, 'state')]
     expect(await countersign(again)).toEqual({
       code: 2,
       out: '',

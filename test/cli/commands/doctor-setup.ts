@@ -28,6 +28,7 @@ spec:
   matchConstraints:
     resourceRules:
       - { apiGroups: [""], apiVersions: [v1], operations: [CREATE, UPDATE], resources: [pods, pods/ephemeralcontainers] }
+  autogen: {podControllers: {controllers: []}}
   validationConfigurations: { mutateDigest: false, verifyDigest: false, required: false }
   attestors: []
   validations:

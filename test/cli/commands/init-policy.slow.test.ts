@@ -81,10 +81,17 @@ describe('the policy of init, set to Deny', () => {
       write('config', JSON.stringify({ ...config, clusters }))
       return (await run('lint --config @config')).said
     }
-    expect(await lint()).toContain('image volumes are not checked')
+    expect(await lint()).toContain('no errors, 0 warnings')
     expect(await lint({ policies: ['reviewed'] })).toContain('no errors, 0 warnings')
     expect(await lint(true)).toMatch(
       /signed-images .* needs object\.spec\.volumes .* not part of an ImageReview/,
+    )
+    const validations = [{ expression: 'images.?imageVolumes.orValue([]).size() == 0' }]
+    write('policies/reviewed.yaml', [
+      { ...starter, metadata: { name: 'reviewed' }, spec: { ...reviewed, validations } },
+    ])
+    expect(await lint({ policies: ['reviewed'] })).toMatch(
+      /needs images\.imageVolumes .* not part of an ImageReview/,
     )
   })
 })

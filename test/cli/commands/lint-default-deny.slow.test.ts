@@ -228,12 +228,12 @@ describeVariants<[string, Advice]>(
       },
     ],
     [
-      'a signer that relies on autogen and misses kubectl debug',
+      'a signer that relies on autogen and misses ReplicationControllers',
       {
         before: {
           policies: [vendor(matching({ resourceRules: [{ ...POD_RULE, resources: ['pods'] }] }))],
         },
-        says: /warning: .*: add rules to vendor .* of .*pods\/ephemeralcontainers, .*deployments.apps, .*jobs.batch$/,
+        says: /warning: .*: add rules to vendor .* of replicationcontrollers, .*deployments.apps, .*jobs.batch$/,
         after: SIGNED,
         harm: 'none yet',
       },

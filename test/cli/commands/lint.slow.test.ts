@@ -290,7 +290,7 @@ clusters: [ { name: prod, tokens: [], colour: red } ]
 
   test('YAML has every policy with the policies for Pod controllers that follow from it', async () => {
     const pods = policy({ name: 'pods' }).replace('pods, pods/ephemeralcontainers', 'pods')
-    const none = policy({ name: 'none' })
+    const none = policy({ name: 'none' }).replace('[pods,', '[replicationcontrollers, pods,')
     const { out, err } = await lint({ 'a.yaml': `${pods}---\n${none}` }, '-o', 'yaml')
     const [first, second] = parseAllDocuments(out).map((each) => parse(String(each)))
     expect(first.metadata.name).toBe('pods')

@@ -10,8 +10,10 @@ import { createJsonLog } from '#functions/adapters/log.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { eventWith } from '#test/fakes/sink.ts'
+import { POD, webhooks } from '#test/shared/tools/apiserver/input/manifests.ts'
 import { countersign, recorder } from '../harness.ts'
 import { streamOf } from './report-logs.ts'
+import { scratch } from './simulate/scratch.ts'
 
 /** The API server accepts this as the name of an image. */
 const TEXT =
@@ -114,6 +116,7 @@ describe('text from outside stays text', () => {
     const lines: string[] = []
     createJsonLog((line) => lines.push(line))({ level: 'info', event: 'decision', message: TEXT })
     expect(lines).toEqual([expect.not.stringMatching(/##(vso)?\[|[\n\r]/)])
+    expectText(lines.join(''))
     expect(JSON.parse(lines.join('')).message).toBe(TEXT)
   })
 
@@ -126,5 +129,16 @@ describe('text from outside stays text', () => {
       })
       expectText(out)
     }
+  })
+
+  test('in the page of simulate', async () => {
+    const { simulate, read } = scratch({
+      hooks: [webhooks('Mutating', { name: 'a.example.com' })],
+      pod: [POD],
+      answers: JSON.stringify({ '*': { allowed: false, status: { message: TEXT } } }),
+    })
+    await simulate('-f @pod @hooks --answers @answers --html @page')
+    expect(read('page')).toContain('\\u009b2J\\u202e')
+    expect(read('page')).not.toMatch(/[^\P{Cc}\t\r\n]|\p{Bidi_Control}/u)
   })
 })

@@ -47,7 +47,11 @@ describe('rbac', () => {
       ],
     ],
   ])('%s', async (_, cluster, flags, names) => {
-    expect((await rbac(cluster, flags)).names).toEqual(names)
+    expect((await rbac(cluster, flags)).names).toEqual([
+      ...names,
+      'ValidatingAdmissionPolicy countersign-break-glass',
+      'ValidatingAdmissionPolicyBinding countersign-break-glass',
+    ])
   })
 
   test.each([
@@ -65,12 +69,17 @@ describe('rbac', () => {
     })
   })
 
-  test("labels everything but an account in somebody else's namespace", async () => {
+  // A pruning apply of the webhooks deletes the admission policies that have this label.
+  test("labels everything but somebody else's account and the break-glass policy", async () => {
     const { objects } = await rbac({}, '--for sync --service-account tools/ci')
     const unlabelled = objects.filter(
       ({ metadata }) => metadata.labels?.['countersign.dev/cluster'] !== 'prod',
     )
-    expect(unlabelled.map(({ kind }) => kind)).toEqual(['ServiceAccount'])
+    expect(unlabelled.map(({ kind }) => kind)).toEqual([
+      'ServiceAccount',
+      'ValidatingAdmissionPolicy',
+      'ValidatingAdmissionPolicyBinding',
+    ])
   })
 
   testRefusals([
@@ -141,7 +150,7 @@ describe('rbac with replacements', () => {
       metadata: { name: 'countersign-controller-replacements' },
       rules: [],
     })
-    expect([await listRights(withTasks({ audit: true })), names.length]).toEqual([[], 4])
+    expect([await listRights(withTasks({ audit: true })), names.length]).toEqual([[], 6])
   })
 
   test('replacements.tags adds the digest map, and no right to write its policy', async () => {

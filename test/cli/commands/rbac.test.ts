@@ -70,7 +70,7 @@ describe('rbac with replacements', () => {
     ])
     const [refresh, audit] = [await rbac(cluster), await rbac(cluster, '--for audit')]
     expect(refresh.roles[0].rules).toEqual(expect.arrayContaining(audit.roles[0].rules))
-    expect(refresh.out).not.toContain('admissionregistration')
+    expect(JSON.stringify(refresh.roles)).not.toContain('admissionregistration')
   })
 
   test('a sync may write the last configuration, and cannot add to the list', async () => {

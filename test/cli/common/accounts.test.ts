@@ -1,7 +1,11 @@
 import { expect, test } from 'vitest'
 import { findFlaw } from '#cli/commands/verify/policy/pattern.ts'
 import { leavesAccountOpen, listChoices } from '#cli/common/identities/accounts.ts'
-import { explainMissingAnchor, explainWideIssuer } from '#cli/common/identities/mistakes.ts'
+import {
+  explainMissingAnchor,
+  explainOpenClusters,
+  explainWideIssuer,
+} from '#cli/common/identities/mistakes.ts'
 import { GITHUB_ISSUER } from '#cli/common/sample-policies/init.ts'
 
 const PIPELINE = 'https://ci.example/acme/release'
@@ -41,4 +45,11 @@ test.each([
 test('a pattern for every issuer, and one without anchors, are mistakes', () => {
   expect(explainWideIssuer('^https://.*$')).toContain('matches every issuer')
   expect(explainMissingAnchor(PIPELINE)).toContain('trusts longer names')
+})
+
+test('a pattern for every cluster of a cloud is a mistake, and one for a project is none', () => {
+  const explain = (project: string) =>
+    explainOpenClusters(`^https://container.googleapis.com/v1/projects/${project}/.+$`, 'builder$')
+  expect(explain('.+')).toContain('their clusters of GKE')
+  expect(explain('shop')).toBeUndefined()
 })

@@ -191,6 +191,12 @@ describe('readConfig', () => {
 })
 
 describe('readText', () => {
+  test.skipIf(process.platform === 'win32')('an endless device is refused', async () => {
+    await expect(readText('/dev/zero', 'CONFIG_INVALID')).rejects.toThrow(
+      `cannot read /dev/zero: it has more than ${MAX_POLICY_BYTES} bytes`,
+    )
+  })
+
   test.each([
     { name: 'is not there', content: undefined, says: 'no such file or folder' },
     { name: 'is not UTF-8', content: Uint8Array.of(0x61, 0xff), says: 'is not UTF-8 text' },

@@ -11,7 +11,7 @@ const CONFIG = {
 const configOf = (revocation: unknown): Config => parseConfig({ ...CONFIG, revocation })
 
 describe('revocation in the config', () => {
-  test('is absent where nothing is said, which means skip', () => {
+  test('is absent where nothing is said, which means strict', () => {
     expect(parseConfig(CONFIG)).not.toHaveProperty('revocation')
   })
 
@@ -19,13 +19,12 @@ describe('revocation in the config', () => {
     expect(configOf({ mode }).revocation).toEqual({ mode })
   })
 
-  test('names the hosts that are no public ones', () => {
-    const revocation = { mode: 'strict', allow: ['ca.internal', '10.0.0.1:8080'] }
-    expect(configOf(revocation).revocation).toEqual(revocation)
+  test('names the hosts that are no public ones, and needs no mode for that', () => {
+    const allow = ['ca.internal', '10.0.0.1:8080']
+    expect(configOf({ allow }).revocation).toEqual({ mode: 'strict', allow })
   })
 
   test.each([
-    { name: 'no mode', revocation: {}, at: 'revocation.mode' },
     { name: 'another mode', revocation: { mode: 'hard' }, at: 'revocation.mode' },
     { name: 'another key', revocation: { mode: 'skip', cache: 1 }, at: 'revocation.cache' },
     { name: 'no host', revocation: { mode: 'skip', allow: [] }, at: 'revocation.allow' },

@@ -52,7 +52,7 @@ async function migrate(file: string): Promise<object[]> {
   const { workspace } = stage
   const out = path.join(workspace.folder, `migrated-${path.parse(file).name}`)
   const inputs = [file, workspace.write('gadgets.json', GADGETS)]
-  const flags = ['--validate', '--kyverno-version=1.17', `--out=${out}`]
+  const flags = ['--validate', '--kyverno-version=1.17', '--exception-namespace=*', `--out=${out}`]
   const ran = await countersign(['migrate', ...flags, ...inputs])
   expect(ran.code, ran.out + ran.err).toBe(0)
   const folder = path.join(out, 'policies')

@@ -1,5 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { vi } from 'vitest'
+import { createBreakGlassPolicy } from '#shared/tools/fleet/rbac/break-glass.ts'
+import { toPlural } from '#shared/tools/plural.ts'
 import type { Api } from './api.ts'
 
 export const RBAC = '/apis/rbac.authorization.k8s.io/v1'
@@ -18,4 +20,10 @@ export async function waitForRbac(api: Api): Promise<void> {
   const review = { spec: { user: name, resourceAttributes } }
   const ask = () => api('POST', '/apis/authorization.k8s.io/v1/subjectaccessreviews', review)
   await vi.waitUntil(async () => JSON.parse(await ask()).status.allowed, 60_000)
+}
+
+/** Creates the break-glass policy, as `clusters add` does. */
+export async function guardBreakGlass(api: Api): Promise<void> {
+  for (const object of createBreakGlassPolicy())
+    await api('POST', `/apis/${object.apiVersion}/${toPlural(object.kind)}`, object)
 }

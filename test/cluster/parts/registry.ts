@@ -4,6 +4,7 @@ import { createServer } from 'node:http'
 import path from 'node:path'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { closeServer, listenLocally } from '#cli/http/loopback.ts'
+import { pushUsersIndex } from '#test/fakes/multi-arch.ts'
 import { freePort } from './ports.ts'
 import { type Running, succeeded, type Workspace } from './workspace.ts'
 
@@ -104,6 +105,10 @@ export async function startRegistry(workspace: Workspace) {
       if (key !== undefined) await sign(image, key, format)
       return image
     },
+
+    /** An unsigned index with such entries as `linux/arm64 root`. */
+    pushIndex: (repository: string, entries: readonly string[]) =>
+      pushUsersIndex({ url, repository }, entries),
 
     /** Deletes an image's manifest, as a lifecycle rule does once its tag has moved. */
     async remove({ pinned }: Image): Promise<void> {

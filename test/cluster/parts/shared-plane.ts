@@ -22,8 +22,12 @@ const KEEP_MS = 10_000
 /** A cleanup that takes longer has met something that it does not know. */
 const CLEAN = { timeout: 20_000, interval: 50 }
 
-/** A write in the audit log whose object has an effect for a while even after it is deleted. */
-const LINGERING = /"resource":"(customresourcedefinitions|(mutating|validating)admissionpolicies)"/
+/**
+ * A write in the audit log whose object has an effect for a while even after it is deleted. The
+ * break-glass policy has none on an administrator.
+ */
+const LINGERING =
+  /"resource":"(customresourcedefinitions|(mutating|validating)admissionpolicies)"(?!,"name":"countersign-break-glass")/
 
 interface Shared {
   workspace: Workspace

@@ -149,7 +149,7 @@ export const TOKENS = {
     const old = readTokens()
     await run(`tokens rotate --cluster prod --config ${file}`)
     const both = readTokens()
-    await run(`tokens revoke --cluster prod --config ${file}`)
+    await run(`tokens revoke --cluster prod --yes --config ${file}`)
     return [
       ...findGone(old, both),
       ...findChanged(

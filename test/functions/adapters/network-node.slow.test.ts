@@ -7,7 +7,6 @@ import { gzipSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
 import { readRequestBody } from '#cli/http/loopback.ts'
 import { createNodeFetch, IDLE_CONNECTION_FOR_WRITES_MS } from '#functions/adapters/http/fetch.ts'
-import { shareLookups } from '#functions/adapters/http/lookup.ts'
 import { nodeFetch, overrideFetch } from '#functions/adapters/network-node.ts'
 import { discard, readResponseBody } from '#shared/http/body.ts'
 import { IDLE_CONNECTION_MS } from '#shared/limits/registry.ts'
@@ -131,20 +130,4 @@ describe('what would cost far more than its length', () => {
     const body = ReadableStream.from(byteByByte(Buffer.alloc(150_000)))
     expect(await describeRefusal(body)).toMatch(TOO_MANY)
   })
-})
-
-test('a name that is being looked up is not looked up again', () => {
-  const asked: { hostname: string; answer: (error: null, address: string) => void }[] = []
-  const lookup = shareLookups((hostname, _, answer) => asked.push({ hostname, answer }))
-  const addresses: unknown[] = []
-  const ask = (hostname: string) => lookup(hostname, {}, (_, address) => addresses.push(address))
-  for (const hostname of ['far.example', 'far.example', 'near.example']) ask(hostname)
-  asked[0]!.answer(null, '192.0.2.1')
-  ask('far.example')
-  expect(addresses).toEqual(['192.0.2.1', '192.0.2.1'])
-  expect(asked.map(({ hostname }) => hostname)).toEqual([
-    'far.example',
-    'near.example',
-    'far.example',
-  ])
 })

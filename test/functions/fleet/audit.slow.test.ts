@@ -303,3 +303,14 @@ test.each<[string, JsonObject[], boolean]>([
     expect(a === b).toBe(isAlike)
   },
 )
+
+test("to a rule about an image's config, Pods for different architectures are not alike", async () => {
+  const validations = `    - expression: images.containers.all(i, has(getImageData(i).config))`
+  const getKey = await createPodKey(await world.load([policyText(world.keys, { validations })]))
+  const keys = ['amd64', 'arm64', 'amd64'].map((architecture, at) => {
+    const nodeSelector = { 'kubernetes.io/arch': architecture }
+    const spec = { nodeSelector, containers: [{ name: 'c0', image: 'a' }] }
+    return getKey(readPod({ ...runningPod(`web-${at}`, []), spec })!)
+  })
+  expect(new Set(keys).size).toBe(2)
+})

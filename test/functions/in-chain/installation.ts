@@ -68,12 +68,7 @@ async function install(
   const second = policyAbout(world, 'pods', 'second', {
     webhookConfiguration: { timeoutSeconds: 20 },
   })
-  const documents = [
-    policyAbout(world, 'pods', 'pods'),
-    // Beside `pods`, the subresource would turn autogen off.
-    policyAbout(world, 'pods/ephemeralcontainers', 'debug'),
-    ...(isSplit ? [second] : []),
-  ]
+  const documents = [policyAbout(world, 'pods', 'pods'), ...(isSplit ? [second] : [])]
   return {
     onMissing,
     isSplit,

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { loadPublicGoodSeed } from '#cli/config/trust/seed.ts'
 import { toBase64 } from '#shared/bytes.ts'
 import { type CompiledPolicy, getDraft } from '#shared/policy/types.ts'
+import { notaryPolicy } from '#test/fakes/aws-signer.ts'
 import { POD_RULE, validatingDocument } from '#test/shared/policy/documents.ts'
 import {
   annotate,
@@ -15,16 +16,19 @@ import {
   waiver,
 } from './config-setup.ts'
 
-const STRICT = { revocation: { mode: 'strict' } }
+const SOFTFAIL = { revocation: { mode: 'softfail' } }
 const TRUSTING = { trust: [{ trustedRoot: 'root.json' }] }
+const UNCHECKED_PROFILE = notaryPolicy({
+  annotations: { 'countersign.dev/notary-revocation': 'skip' },
+})
 const listDrafts = (policies: readonly CompiledPolicy[]) =>
   policies.flatMap(({ attestors }) => attestors.map((each) => ({ ...getDraft(each), hash: '' })))
 const listHashes = (policies: readonly CompiledPolicy[]) =>
   policies.flatMap(({ hash, attestors }) => [hash, ...attestors.map((each) => each.hash)])
 
 const FOLLOWING: [string, object, object][] = [
-  ['a revocation mode', notary(), STRICT],
-  ['the mode of an attestor with an expression', notary({ expression: "'pem'" }), STRICT],
+  ['a revocation mode', notary(), SOFTFAIL],
+  ['the mode of an attestor with an expression', notary({ expression: "'pem'" }), SOFTFAIL],
   ['a trusted root', keyless(), TRUSTING],
 ]
 
@@ -47,7 +51,7 @@ describe('a policy that only the bundle has', () => {
   )
 
   test.each([
-    ['mode', annotate(notary(), 'skip'), STRICT],
+    ['mode', annotate(notary(), 'skip'), SOFTFAIL],
     ['trusted root', keyless({ trustedRoot: { value: OWN_ROOT } }), {}],
   ])('keeps its own %s', async (_, policy, keys) => {
     const signed = await readProject([policy])
@@ -106,8 +110,15 @@ describe('a stored bundle that does not say what the config has supplied', () =>
     },
   )
 
+  test('is checked for revocation if it skips that, and no deployed policy tells why', async () => {
+    const signed = await readProject([notary()], { revocation: { mode: 'skip' } })
+    const loaded = await loadBundle(signed, await readProject([POLICY]), true)
+    expect(listDrafts(loaded)[0]).toMatchObject({ revocation: 'strict' })
+  })
+
   test.each<[string, object, object[] | undefined]>([
-    ["the policy's own mode", annotate(notary(), 'strict'), undefined],
+    ["the policy's own mode", annotate(notary(), 'skip'), undefined],
+    ["the policy's own mode for AWS Signer", UNCHECKED_PROFILE, [POLICY]],
     ["the policy's own root", keyless({ trustedRoot: { value: OWN_ROOT } }), undefined],
     ['the mode of the config', notary(), [POLICY]],
     ['a root of the config', keyless(), [POLICY]],

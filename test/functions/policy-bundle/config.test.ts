@@ -28,7 +28,7 @@ const OPTIONS: Record<
   Exclude<keyof LoadOptions, 'exceptions'> | keyof ExceptionOptions,
   Compiled | 'decides only whether a policy loads' | 'changes no policy' | 'is in no config'
 > = {
-  notaryRevocation: [[notary()], {}, { revocation: { mode: 'strict' } }],
+  notaryRevocation: [[notary()], {}, { revocation: { mode: 'skip' } }],
   trustedRoot: [[keyless()], {}, { trust: [{ trustedRoot: 'root.json' }] }],
   kmsRegion: [
     withKey('awskms:///alias/release'),

@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest'
 import { getUrlHashes } from '#cli/common/webhooks/url-hashes.ts'
-import { denied, instance, useStore } from './refresher-setup.ts'
+import { keyAttestor } from '#test/shared/policy/documents.ts'
+import { denied, instance, OTHER_KEY, useStore } from './refresher-setup.ts'
+import { deploymentOf, forbids } from './setup.ts'
 
 useStore()
 
@@ -22,6 +24,13 @@ test.each([
 ])('an instance that has fallen back on its embedded policies denies %s', async (_, path) => {
   const { ask } = await instance()
   expect((await ask('fine', path)).said).toEqual(UNAVAILABLE)
+})
+
+test('embedded policies do not stand in for those that have only replaced a key', async () => {
+  const { ask, config } = await instance()
+  const attestors = [keyAttestor('release', { data: OTHER_KEY.pem })]
+  const hashes = await getUrlHashes(await deploymentOf([forbids('built', { attestors })], config))
+  expect((await ask('fine', `validate/tags/${hashes}`)).said).toEqual(UNAVAILABLE)
 })
 
 test('embedded policies answer their own webhooks, and those without hashes', async () => {

@@ -237,9 +237,14 @@ export const FEATURES = {
   platforms: {
     draw: change<ImagePolicy>(
       ({ kind }) => kind === 'image policy',
-      () => ({ eachPlatform: true }),
+      (random) =>
+        random.pick<Partial<ImagePolicy>>([
+          { eachPlatform: true },
+          { forbidsRoot: true },
+          { eachPlatform: true, forbidsRoot: true },
+        ]),
     ),
-    appliesTo: hasImagePolicy(({ eachPlatform }) => eachPlatform),
+    appliesTo: hasImagePolicy(({ eachPlatform, forbidsRoot }) => eachPlatform ?? forbidsRoot),
   },
   'a policy that does not pin': {
     draw: change<ImagePolicy>(
@@ -338,7 +343,9 @@ export const FEATURES = {
     appliesTo: hasImagePolicy(({ extracts }) => extracts),
   },
   'other rules': {
-    draw: change(checksImages, (random) => ({ leavesOut: random.pick(['debug', 'workloads']) })),
+    draw: change(checksImages, (random) => ({
+      leavesOut: random.pick(['debug', 'workloads', 'rules for workloads']),
+    })),
     appliesTo: hasPolicy(({ leavesOut }) => leavesOut),
   },
   'an exception for a whole policy': {

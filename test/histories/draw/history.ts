@@ -50,6 +50,10 @@ export function drawHistory(seed: number): History {
   // The images are drawn for what all versions of the files want.
   const edits = events.filter((each) => each === 'release').map(() => project.drawEdit())
   const change = project.drawChange()
+  // A seal holds no config, so under `onMissing: deny` such a rule ends in an error.
+  if (project.versions.some(({ config }) => config.onMissing))
+    for (const each of project.versions.flatMap(listPolicies))
+      if (each.kind === 'image policy') delete each.forbidsRoot
   // A further policy often finds nothing of what it wants.
   const added = change && 'add' in change && random.chance(0.5) && change.add
   const further = added ? [{ config: {}, documents: [added] }] : []

@@ -17,6 +17,7 @@ export class DrawnImages {
   readonly #other: string
   readonly #builds: Build[]
   readonly #checks: Check[]
+  readonly hasConfigRule: boolean
   readonly #hasCache: boolean
   readonly #hasCopies: boolean
   /** Exceptions and block lists show what they do only on images that fail. */
@@ -29,7 +30,9 @@ export class DrawnImages {
     this.#random = random
     this.#focus = focus
     this.#other = random.pick([STRANGER, STRANGER, TOOL])
-    this.#builds = ofImages.some((each) => each.eachPlatform) ? ['index', 'b1', 'b2'] : ['b1', 'b2']
+    this.hasConfigRule = ofImages.some((each) => each.forbidsRoot)
+    const hasIndex = this.hasConfigRule || ofImages.some((each) => each.eachPlatform)
+    this.#builds = hasIndex ? ['index', 'b1', 'b2'] : ['b1', 'b2']
     this.#checks = [
       ...new Map(checks.map((each) => [JSON.stringify({ ...each, maxDays: 0 }), each])).values(),
     ]

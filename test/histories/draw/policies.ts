@@ -77,7 +77,16 @@ export function drawImagePolicy(
 }
 
 export function drawResult(random: Random): Check {
-  const passed = random.pick<Claim>(['scan', 'review', 'test', 'test'])
+  const passed = random.pick<Claim>([
+    'scan',
+    'scan',
+    'review',
+    'result',
+    'test',
+    'test',
+    'test',
+    'test',
+  ])
   return { passed, ...(passed !== 'test' && maybe(random, 0.6, { maxDays: 7 })) }
 }
 
@@ -101,7 +110,7 @@ export function drawRule(name: string, random: Random): Policy {
   return {
     kind: 'rule',
     name,
-    ...(every && { every }),
+    ...(every && { every, ...maybe(random, 0.6, { readsDebug: true }) }),
     ...maybe(random, 0.25, { needsFunctions: true }),
   }
 }

@@ -13,6 +13,7 @@ import type {
   Step,
   Workload,
 } from '../history.ts'
+import { CA_HOST } from '../names.ts'
 import { AGENT, APP, maybe } from './policies.ts'
 
 const RELEASE: Step[] = [{ do: 'deploy' }, { do: 'sync' }]
@@ -183,10 +184,59 @@ function drawEditInOutage(random: Random): History {
   return { files: { config: { list: random.pick(['digests', 'tags']) }, documents }, steps }
 }
 
+/** A certificate is revoked while caches, seals and the list remember it, for a signer or a block list. */
+function drawRevocation(random: Random): History {
+  const checked: Config = {
+    ...maybe(random, 0.6, { list: random.pick(['digests', 'tags'] as const) }),
+    ...maybe(random, 0.3, { pin: 'workloads' }),
+    ...maybe(random, 0.25, { hasBundle: true }),
+  }
+  const skips = random.chance(0.3)
+  const signer = createSigner('signed', 'vendor')
+  const blockList: ImagePolicy = { ...signer, name: 'banned', checks: [{ notSignedBy: 'vendor' }] }
+  const documents = random.pick<Document[]>([
+    [signer, DEFAULT_DENY],
+    [{ ...signer, checks: [{ signedBy: ['vendor', 'second'] }] }],
+    [createSigner('signed', 'release'), blockList],
+    // Both policies have the same attestor, and only one may take a revoked signature for none.
+    [{ ...signer, checks: [{ signedBy: ['vendor', 'release'] }] }, blockList],
+  ])
+  const image = `${APP}@${random.pick(['b2', 'b2', 'b1'])}`
+  const revocation: Step[] = [
+    { do: 'sign', image: `${APP}@b2`, by: 'vendor' },
+    { do: 'revoke', image },
+  ]
+  const steps: Step[] = [
+    ...push(APP, 'b2'),
+    { do: 'sign', image: `${APP}@b1`, by: 'vendor' },
+    // A block list admits the build until the vendor signs it.
+    ...(documents.includes(blockList) ? [] : revocation.slice(0, 1)),
+    { do: 'publish' },
+    ...RELEASE,
+    apply('w1', 'Deployment', `${APP}:1.0`),
+    apply('w2', 'Database', `${APP}:1.0@b2`),
+    apply('w3', 'Pod', `${APP}:latest`),
+    { do: 'refresh' },
+    ...revocation,
+    { do: 'forge', name: 'w1', isBare: true },
+    // Nobody publishes a bundle for the new config.
+    ...(skips ? [{ do: 'edit' as const, config: checked }, ...RELEASE] : []),
+    { do: 'refresh' },
+    { do: 'audit' },
+    ...FUNCTIONS_DOWN,
+    { do: 'outage', of: 'registry', host: CA_HOST, ...maybe(random, 0.5, { how: 'answers 503' }) },
+    { do: 'refresh' },
+    ...FUNCTIONS_DOWN,
+  ]
+  const config: Config = { ...checked, ...(skips && { skipsRevocation: true }) }
+  return { files: { config, documents }, steps }
+}
+
 export const SHORTCUTS = [
   drawSpellings,
   drawSigners,
   drawStaleWebhooks,
   drawEntries,
   drawEditInOutage,
+  drawRevocation,
 ]

@@ -44,6 +44,7 @@ export class DrawnWorkloads {
         sidecar: name(),
         ...maybe(random, this.#injectsLate ? 0.5 : 0, { isInjectedLate: true }),
       }),
+      ...(this.#images.hasConfigRule && maybe(random, 0.5, { isOnAmd64: true })),
       ...maybe(random, 0.2, { inLab: true }),
       ...maybe(random, 0.7, { isStrict: true }),
       ...maybe(random, 0.05, { pin: random.pick(['pods', 'workloads'] as const) }),

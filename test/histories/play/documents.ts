@@ -22,6 +22,7 @@ import { CACHE, ORIGIN } from '../names.ts'
 import { getHome, listPolicies } from '../rules.ts'
 import { HOUR_MS } from './clock.ts'
 import { getDigest, KEYS, withDigests } from './images.ts'
+import { VENDOR_CA } from './notary.ts'
 import { CLAIMS } from './registries.ts'
 
 const SIGNER = parse(renderPolicy({})).spec
@@ -29,6 +30,9 @@ const DEFAULT_DENY = parse(renderDefaultDeny()).spec
 
 const ON_PODS = { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE', 'UPDATE'] }
 const ONLY_PODS = { resourceRules: [{ ...ON_PODS, resources: ['pods'] }] }
+const PODS_AND_DEBUG = {
+  resourceRules: [{ ...ON_PODS, resources: ['pods', 'pods/ephemeralcontainers'] }],
+}
 
 /** A policy that names only Pods gets Kyverno's autogen, which rewrites the first of these. */
 const OF_POD = 'object.spec.containers'
@@ -78,10 +82,13 @@ function listKeys(check: Check): Key[] {
   return Object.values(check).flat()
 }
 
-function writeImagePolicy(policy: ImagePolicy) {
+const NOT_ROOT = "getImageData(image).config.config.User != 'root'"
+
+function writeImagePolicy(policy: ImagePolicy, { isPlain }: Config) {
   const { images, checks, digests, extracts, checksOnly, every, hasVariable } = policy
   const keys = [...new Set(checks.flatMap(listKeys))]
   const attestors = keys.map((name, at) => {
+    if (name === 'vendor') return { name: `key${at}`, notary: { certs: { value: VENDOR_CA } } }
     const key = name === 'release' ? { kms: SIGNING_KEY } : { data: KEYS[name].pem }
     return { name: `key${at}`, cosign: { key, ctlog: { insecureIgnoreTlog: true } } }
   })
@@ -99,7 +106,7 @@ function writeImagePolicy(policy: ImagePolicy) {
       glob: hasVariable ? glob.replace(/^[^/]*/, '$${REGISTRY}') : glob,
     })),
     images: [
-      ...(policy.isForReviews ? [] : SIGNER.images),
+      ...((policy.isForReviews || isPlain) && !extracts ? [] : SIGNER.images),
       ...(chosen ? [{ name: 'chosen', expression: chosen }] : []),
     ],
     attestors,
@@ -111,6 +118,7 @@ function writeImagePolicy(policy: ImagePolicy) {
       ...SIGNER.validations,
       ...others.map((test) => ({ expression: `${checked}.all(image, ${test})` })),
       ...(every ? [{ expression: `${all}.all(image, ${writeTest(every, 'image')})` }] : []),
+      ...(policy.forbidsRoot ? [{ expression: `${all}.all(image, ${NOT_ROOT})` }] : []),
     ],
     validationConfigurations: {
       required:
@@ -124,7 +132,10 @@ function writeImagePolicy(policy: ImagePolicy) {
 }
 
 const hasAutogen = ({ kind, leavesOut }: Policy) =>
-  kind === 'rule' || kind === 'rewrite' || leavesOut === 'debug'
+  kind === 'rule' ||
+  kind === 'rewrite' ||
+  leavesOut === 'debug' ||
+  leavesOut === 'rules for workloads'
 
 const writeContainers = (policy: Policy) => (hasAutogen(policy) ? OF_POD : OF_ANY_KIND)
 
@@ -137,10 +148,11 @@ const NO_SCALING = {
   validations: [{ expression: 'has(object.spec.template)' }],
 }
 
-function writeRule({ every, needsFunctions, isCostly, forbidsScaling }: Rule) {
+function writeRule({ every, readsDebug, needsFunctions, isCostly, forbidsScaling }: Rule) {
   if (forbidsScaling) return NO_SCALING
+  const tested = readsDebug ? `(${OF_POD} + object.spec.?ephemeralContainers.orValue([]))` : OF_POD
   const tests = [
-    every ? `${OF_POD}.all(c, ${writeTest(every)})` : IS_STRICT,
+    every ? `${tested}.all(c, ${writeTest(every)})` : IS_STRICT,
     ...(needsFunctions ? ["time.now() > timestamp('2000-01-01T00:00:00Z')"] : []),
     ...(isCostly
       ? [`${OF_POD}.all(a, ${OF_POD}.all(b, a.name != b.name || a.image == b.image))`]
@@ -166,15 +178,16 @@ function writeBlock({ build, repositories }: Block) {
   return blocks.get(key)
 }
 
-function writeSpec(policy: Policy) {
-  if (policy.kind === 'image policy') return writeImagePolicy(policy)
+function writeSpec(policy: Policy, config: Config) {
+  if (policy.kind === 'image policy') return writeImagePolicy(policy, config)
   if (policy.kind === 'rule') return writeRule(policy)
   if (policy.kind === 'rewrite') return writeRewrite(policy)
-  if (policy.kind === 'block') return writeBlock(policy)
+  if (policy.kind === 'block')
+    return { ...writeBlock(policy), ...(config.isPlain && { images: [] }) }
   return {
     ...DEFAULT_DENY,
     ...(policy.pins && { validationConfigurations: { required: true } }),
-    ...(policy.isForReviews && { images: [] }),
+    ...((policy.isForReviews || config.isPlain) && { images: [] }),
   }
 }
 
@@ -186,10 +199,7 @@ function getKind({ kind, inShop }: Policy): string {
 function writeScope(policy: Policy, spec: ReturnType<typeof writeSpec>, { isPlain }: Config) {
   const { kind, inShop, ifStrict, ifAny, ifNamed, leavesOut, timeoutSeconds } = policy
   const isOfImages = kind !== 'rule' && kind !== 'rewrite'
-  const rules = {
-    debug: ONLY_PODS,
-    workloads: { resourceRules: [{ ...ON_PODS, resources: ['pods', 'pods/ephemeralcontainers'] }] },
-  }
+  const rules = leavesOut === 'debug' ? ONLY_PODS : PODS_AND_DEBUG
   const inShopBy = {
     'by name': { matchLabels: { 'kubernetes.io/metadata.name': 'shop' } },
     'by label': { matchExpressions: [{ key: 'zone', operator: 'In', values: ['prod'] }] },
@@ -215,19 +225,18 @@ function writeScope(policy: Policy, spec: ReturnType<typeof writeSpec>, { isPlai
     ...(kind !== 'rewrite' && { validationActions: [policy.isOnTrial ? 'Audit' : 'Deny'] }),
     failurePolicy: policy.failsOpen ? 'Ignore' : 'Fail',
     matchConstraints: {
-      ...(isOfImages && leavesOut ? rules[leavesOut] : spec.matchConstraints),
+      ...(isOfImages && leavesOut ? rules : spec.matchConstraints),
       namespaceSelector: inShop && inShopBy[inShop],
       ...(ifStrict === 'by selector' && { objectSelector: { matchLabels: { strict: 'yes' } } }),
     },
     matchConditions,
-    ...(!isOfImages &&
-      leavesOut === 'workloads' && { autogen: { podControllers: { controllers: [] } } }),
+    ...(leavesOut === 'workloads' && { autogen: { podControllers: { controllers: [] } } }),
     ...(timeoutSeconds && { webhookConfiguration: { timeoutSeconds } }),
   }
 }
 
 function writePolicy(policy: Policy, config: Config) {
-  const spec = writeSpec(policy)
+  const spec = writeSpec(policy, config)
   const has = (member: string) => member in policy
   const namesSigner = has('namesSigner') && JSON.stringify(policy).includes('provenance')
   const annotations = {

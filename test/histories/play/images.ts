@@ -14,7 +14,7 @@ function createKey() {
   }
 }
 
-export const KEYS: Record<Key, ReturnType<typeof createKey>> = {
+export const KEYS: Record<Exclude<Key, 'vendor'>, ReturnType<typeof createKey>> = {
   release: createKey(),
   second: createKey(),
   builder: createKey(),
@@ -39,19 +39,25 @@ export function toBlob(mediaType: string, content: Uint8Array | object): Blob {
 /** The blobs that every repository has. */
 export const CONFIGS: Blob[] = []
 
-function createImage(name: string, architecture = 'amd64'): Blob {
+function createImage(name: string, architecture = 'amd64', User = '1000'): Blob {
   const rootfs = { type: 'layers', diff_ids: [] }
-  const config = toBlob(OCI_CONFIG, { architecture, os: 'linux', author: name, rootfs })
+  const config = toBlob(OCI_CONFIG, {
+    architecture,
+    os: 'linux',
+    author: name,
+    config: { User },
+    rootfs,
+  })
   CONFIGS.push(config)
   const manifest = { schemaVersion: 2, mediaType: OCI_MANIFEST, config: config.descriptor }
   return toBlob(OCI_MANIFEST, { ...manifest, layers: [] })
 }
 
-const PLATFORMS = { amd64: createImage('index'), arm64: createImage('index', 'arm64') }
+const PLATFORMS = { amd64: createImage('index'), arm64: createImage('index', 'arm64', 'root') }
 
 export const BUILDS: Record<Build, Blob> = {
   b1: createImage('b1'),
-  b2: createImage('b2'),
+  b2: createImage('b2', 'amd64', 'root'),
   b3: createImage('b3'),
   'index-amd64': PLATFORMS.amd64,
   'index-arm64': PLATFORMS.arm64,

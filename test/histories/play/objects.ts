@@ -41,6 +41,7 @@ export function writeTemplate(workload: Workload) {
       containers: containers.map((image, at) => ({ name: `c${at}`, image: withDigests(image) })),
       initContainers: init && [{ name: 'init', image: withDigests(init) }],
       volumes: volume && [{ name: 'files', image: { reference: withDigests(volume) } }],
+      nodeSelector: workload.isOnAmd64 && { 'kubernetes.io/arch': 'amd64' },
       restartPolicy: kind.endsWith('Job') ? 'Never' : 'Always',
       automountServiceAccountToken: false,
     },

@@ -207,6 +207,7 @@ class Play {
       case 'sign':
       case 'unsign':
       case 'attest':
+      case 'revoke':
       case 'copy':
         await this.#registries.take(step)
         return this.#clock.pass(this.#serving && !this.#isInHaste ? getWaitHours(step) : 0)

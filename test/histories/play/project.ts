@@ -113,6 +113,7 @@ export function writeConfig(files: Files, { endpoint, ca }: Addresses) {
     outcomes: { key, onMissing: config.onMissing },
     kms: { region: 'eu-central-1' },
     registries: config.hasCopies && { copies: [copy] },
+    revocation: config.skipsRevocation && { mode: 'skip' },
     exceptions: writeExceptions(files),
     policyBundle: config.hasBundle && { url: BUNDLE_URL, key: { file: 'policies.pub' } },
     clusters: [cluster],

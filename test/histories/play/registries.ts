@@ -8,9 +8,10 @@ import { attestationTag, signatureTag } from '#shared/signature/layouts/cosign.t
 import { SCAN, scanOf } from '#test/fakes/scans.ts'
 import type { Evidence, Registry } from '../attempt.ts'
 import type { Build, Claim, Config, Outage, RegistryFault, RegistryStep } from '../history.ts'
-import { CACHE, ORIGIN, parseName } from '../names.ts'
+import { CA_HOST, CACHE, ORIGIN, parseName } from '../names.ts'
 import { type Clock, HOUR_MS } from './clock.ts'
 import { BUILDS, CONFIGS, getDigest, KEYS, toBlob } from './images.ts'
+import { getNotarySignature, writeCrl } from './notary.ts'
 
 /** Each type, what the attestor writes, and how a policy reads that. */
 export const CLAIMS: Record<
@@ -41,6 +42,15 @@ export const CLAIMS: Record<
     }),
     passed: "verification_result == 'PASSED'",
     date: 'time_verified',
+  },
+  result: {
+    type: 'https://in-toto.io/attestation/svr/v0.1',
+    write: (time, hasFailed) => ({
+      timeCreated: new Date(time).toISOString(),
+      properties: hasFailed ? [] : ['APPROVED'],
+    }),
+    passed: "properties.exists(each, each == 'APPROVED')",
+    date: 'timeCreated',
   },
   test: {
     type: 'https://in-toto.io/attestation/test-result/v0.1',
@@ -80,6 +90,7 @@ export class Registries {
   readonly #cache: Config['cache']
   /** The repositories of which an image has been pulled since the last push. */
   readonly #pulled = new Set<string>()
+  readonly #revoked = new Set<Build>()
 
   constructor(clock: Clock, { cache }: Config) {
     this.#clock = clock
@@ -92,6 +103,10 @@ export class Registries {
     const now = this.#clock.getHours()
     this.#pulled.clear()
     if (step.do === 'tag') return this.#setTag(repository, tag!, step.build)
+    if (step.do === 'revoke') {
+      this.#revoked.add(build)
+      return this.#setEvidence(evidence)
+    }
     if (step.do === 'copy') {
       const [copy, copied] = [repository.replace(ORIGIN, CACHE), tags[`${repository}:${tag}`]]
       this.#setTag(copy, tag!, copied)
@@ -135,6 +150,7 @@ export class Registries {
       return outage.how === 'hides all' && pathname === '/v2/'
         ? CHALLENGE
         : outage.how && FAULTS[outage.how]
+    if (host === CA_HOST) return { status: 200, headers: {}, body: writeCrl([...this.#revoked]) }
     const name = /^\/v2\/(.+)\/\w+\/[^/]+$/.exec(pathname)?.[1] ?? ''
     const repository = `${host}/${name}`
     const isMissing = this.#cache === 'fetches on the first pull' && !this.#pulled.has(repository)
@@ -178,8 +194,12 @@ export class Registries {
   }
 
   /** Writes again the tags of signatures and attestations that have gained or lost a layer. */
-  async #setEvidence(evidence: readonly Evidence[]): Promise<void> {
+  async #setEvidence(given: readonly Evidence[]): Promise<void> {
     const before = this.known.evidence
+    const evidence = given.map(
+      (each): Evidence =>
+        each.by === 'vendor' && this.#revoked.has(each.build) ? { ...each, isRevoked: true } : each,
+    )
     this.known = { ...this.known, evidence }
     const getTag = ({ claim, build }: Evidence) =>
       (claim ? attestationTag : signatureTag)(getDigest(build), '')
@@ -188,8 +208,20 @@ export class Registries {
     )
     for (const one of changed) {
       const stored = this.#open(one.repository)
+      if (one.by === 'vendor') {
+        const { envelope, manifest } = getNotarySignature(one.build)
+        const { digest } = manifest.descriptor
+        stored.blobs.set(envelope.descriptor.digest, envelope.bytes)
+        // What is gone comes first in `changed`, so a signature that is replaced stays.
+        if (evidence.includes(one)) stored.putManifest(digest, OCI_MANIFEST, manifest.bytes)
+        else stored.manifests.delete(digest)
+        continue
+      }
       const same = evidence.filter(
-        (each) => each.repository === one.repository && getTag(each) === getTag(one),
+        (each) =>
+          each.by !== 'vendor' &&
+          each.repository === one.repository &&
+          getTag(each) === getTag(one),
       )
       const layers = (await Promise.all(same.map((each) => this.#sign(each)))).map((layer) => {
         const { descriptor, bytes } = toBlob(layer.mediaType, layer.bytes)
@@ -208,6 +240,7 @@ export class Registries {
   }
 
   #sign({ build, by, claim, hasFailed, time }: Evidence): Promise<PushedLayer> {
+    if (by === 'vendor') throw new Error('the vendor signs under no tag')
     const image = { descriptor: BUILDS[build].descriptor, reference: 'example.com/image' }
     const at = this.#clock.start + Math.round(time * HOUR_MS)
     const key = JSON.stringify([build, by, claim && [claim, hasFailed, at]])

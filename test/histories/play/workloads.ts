@@ -351,11 +351,12 @@ export class Workloads {
 
 const readNames = (object: JsonObject) => readImages(object).map(({ name }) => name)
 
-function describe({ name, inLab, isStrict }: Workload) {
+function describe({ name, inLab, isStrict, isOnAmd64 }: Workload) {
   return {
     name,
     namespace: inLab ? ('lab' as const) : ('shop' as const),
     isStrict: isStrict === true,
+    ...(isOnAmd64 && { isOnAmd64 }),
   }
 }
 

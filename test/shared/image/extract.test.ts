@@ -217,7 +217,7 @@ describe('extractImages', () => {
     expect(extractImages(given).map.containers).toEqual(['app:1', 'app:1'])
   })
 
-  test('image volumes are not images, as in Kyverno', () => {
+  test('image volumes are not among the images of containers', () => {
     const spec = { ...SPEC, volumes: [{ name: 'v', image: { reference: 'data:1' } }] }
     expect(extractImages(pod(spec)).images).toHaveLength(3)
   })

@@ -1,4 +1,5 @@
 import { expect } from 'vitest'
+import { valueAt } from '#shared/json/fields.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import type { CompiledPolicy, PolicyError } from '#shared/policy/types.ts'
@@ -22,18 +23,25 @@ export const POD_RULE = {
   resources: ['pods', 'pods/ephemeralcontainers'],
 }
 
+/** A policy with only `POD_RULE` compiles to one policy, without variants for workloads. */
+function withoutAutogen<Spec extends object>(spec: Spec): Spec {
+  const rules = valueAt(spec, 'matchConstraints', 'resourceRules')
+  const isPlain = Array.isArray(rules) && valueAt(rules[0], 'resources') === POD_RULE.resources
+  return isPlain ? { autogen: { podControllers: { controllers: [] } }, ...spec } : spec
+}
+
 /** A document that loads without an error or a note, its spec changed as a test needs it; undefined takes a field away. */
 export function policyDocument(spec: object = {}, name = 'must-sign') {
   return {
     apiVersion: 'policies.kyverno.io/v1',
     kind: 'ImageValidatingPolicy',
     metadata: { name },
-    spec: {
+    spec: withoutAutogen({
       matchConstraints: { resourceRules: [POD_RULE] },
       attestors: [keyAttestor('release')],
       validations: [{ expression: 'true' }],
       ...spec,
-    },
+    }),
   }
 }
 
@@ -73,10 +81,10 @@ export function validatingDocument(spec: object = {}, key = 'rule') {
     apiVersion: 'policies.kyverno.io/v1',
     kind: `${namespace === undefined ? '' : 'Namespaced'}ValidatingPolicy`,
     metadata: { name, namespace },
-    spec: {
+    spec: withoutAutogen({
       matchConstraints: { resourceRules: [{ ...POD_RULE, resources: ['pods'] }] },
       validations: [{ expression: 'true' }],
       ...spec,
-    },
+    }),
   }
 }

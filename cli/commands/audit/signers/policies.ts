@@ -140,7 +140,7 @@ export function describePolicies(
   return [...new Set(notes)]
 }
 
-/** Names the policies for a GitHub owner whose name stands for another account too, here or in the project. */
+/** Names the policies for an owner whose name stands for another account too, here or in the project. */
 function describeNewOwners(policies: readonly DraftPolicy[], { signers }: Project): string[] {
   const listOwn = ({ attestors }: DraftPolicy) =>
     attestors.flatMap(({ attestor }) => listDraftAccounts(attestor))

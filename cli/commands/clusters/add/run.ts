@@ -23,11 +23,14 @@ import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { noteGitOpsPods } from '#shared/tools/fleet/gitops-pods/problems.ts'
 import { formatProblem } from '#shared/tools/fleet/inspect/problems.ts'
 import { adviseUpdate } from '#shared/tools/fleet/inspect/static-webhooks.ts'
+import { describeWrite } from '#shared/tools/fleet/rbac/apply.ts'
 import { findPlatformRisks } from '#shared/tools/webhook/platforms.ts'
 import { carryOut, noteFailure, type Plan } from '../carry-out.ts'
 import { chooseStore } from '../credentials.ts'
 import { type Entry, preview, readDocument } from '../entries.ts'
 import { planLogin } from './accounts.ts'
+import { applyPolicies } from './admission-policies.ts'
+import { planBreakGlass } from './break-glass.ts'
 import { describeCluster, describeExclusions } from './describe.ts'
 import { inheritSettings, listChanges, type Wanted } from './entry.ts'
 import type { Inspected } from './inspect.ts'
@@ -55,6 +58,8 @@ interface AddRun {
   planned: YamlFile
   /** The clusters whose plans change what the functions or the controller need. */
   toDeploy: Set<string>
+  /** The clusters whose plans change more than the break-glass policy, which needs no sync. */
+  toSync: Set<string>
 }
 
 export async function addClusters(
@@ -76,6 +81,7 @@ export async function addClusters(
     placeholder,
     planned: yaml,
     toDeploy: new Set(),
+    toSync: new Set(),
   }
   const empty = () => ({ facts: [], changes: [], warnings: [] })
   const plans: Plan[] = []
@@ -98,11 +104,15 @@ export async function addClusters(
 }
 
 function describeNextSteps(
-  { planned, toDeploy }: AddRun,
+  { planned, toDeploy, toSync }: AddRun,
   selected: readonly Selected[],
   changed: readonly string[],
 ): string {
-  const clusters = checkConfig(planned).clusters.filter(({ name }) => changed.includes(name))
+  const clusters = checkConfig(planned).clusters.filter(
+    ({ name }) => changed.includes(name) && toSync.has(name),
+  )
+  if (clusters.length === 0)
+    return 'Next: grant break-glass to whoever needs it and is no administrator (docs/guides/operations.md#grant-break-glass).'
   const first = changed.some((name) => toDeploy.has(name)) ? 'deploy, then ' : ''
   const tools = new Map(selected.map(({ name, found }) => [name, found.webhookTool]))
   const updates = new Set(
@@ -183,6 +193,10 @@ async function planCluster(run: AddRun, plan: Plan, selected: Selected): Promise
   for (const word of listWantedLogins(flags)) steps.push(await planLogin(plan, job, word))
   const list = await planList(plan, job)
   steps.push(list.step)
+  if (plan.changes.length > 0) run.toSync.add(name)
+  const ofBreakGlass = await planBreakGlass(plan, found)
+  plan.changes.push(...ofBreakGlass.map(describeWrite))
+  steps.push(() => applyPolicies(found.client, ofBreakGlass))
   plan.warnings.push(...(await warnOfGitOpsPods(job)))
   // A deployed controller may not know `replacements.tags` yet, and would remove the twins.
   const isControllerBehind = list.createsMap && cluster.controller !== undefined

@@ -32,7 +32,8 @@ import { DEFAULT_BASE_NAME, lastConfigurationName } from '#shared/tools/webhook/
 import { VERIFIED_BINDING, VERIFIED_ROLE } from '#shared/tools/webhook/verified-list/names.ts'
 import type { Plan } from '../carry-out.ts'
 import type { Entry } from '../entries.ts'
-import { applyMap, checkMapKey, choosesMap, planMap } from './digest-map.ts'
+import { applyPolicies } from './admission-policies.ts'
+import { checkMapKey, choosesMap, planMap } from './digest-map.ts'
 import type { Inspected } from './inspect.ts'
 import type { AddFlags } from './types.ts'
 
@@ -134,7 +135,7 @@ export async function planList(
   plan.changes.push(...[...writes, ...ofMap].map(describeWrite))
   const step = async () => {
     await applyAccount(client, writes)
-    await applyMap(client, ofMap)
+    await applyPolicies(client, ofMap)
   }
   return { step, createsMap }
 }

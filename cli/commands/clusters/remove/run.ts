@@ -102,7 +102,7 @@ async function planCleaning(plan: Plan, job: Job): Promise<() => Promise<void>> 
   const others = listUrls(applied.all.filter((each) => !applied.own.includes(each))).map(
     (url) => url.cluster,
   )
-  const leftovers = await findLeftovers(client, cluster, others)
+  const leftovers = await findLeftovers(client, cluster, others, applied.all)
   plan.changes.push(
     ...applied.own.map((each) => `delete ${describeObject(each)}`),
     ...leftovers.objects.map((each) => `delete ${describeManifest(each)}`),

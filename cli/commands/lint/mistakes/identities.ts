@@ -2,6 +2,7 @@ import {
   explainDeadPattern,
   explainIssuer,
   explainMissingAnchor,
+  explainOpenClusters,
   explainSubject,
   explainWideIssuer,
   explainWidePattern,
@@ -9,6 +10,7 @@ import {
 } from '#cli/common/identities/mistakes.ts'
 import { extensionId } from '#shared/signature/sigstore/fulcio.ts'
 import type { Identity } from '#shared/signature/types.ts'
+import { toPattern } from '#shared/tools/fleet/signers/refs.ts'
 
 const PATTERN_FIELD = 'subjectRegExp:'
 
@@ -45,6 +47,8 @@ export function explainIdentity(
     OWNER_EXTENSIONS.includes(extensionId(name)),
   )
   const anyIssuer = isTrusted && issuerRegExp && explainWideIssuer(issuerRegExp)
+  const subjects = subjectRegExp ?? `^${toPattern(subject ?? '')}$`
+  const anyCluster = isTrusted && issuerRegExp && explainOpenClusters(issuerRegExp, subjects)
   const issuers = issuer
     ? [issuer]
     : issuerRegExp && !anyIssuer
@@ -56,7 +60,7 @@ export function explainIdentity(
   }
   const messages = {
     issuer: issuer && explainIssuer(issuer),
-    issuerRegExp: !hasOwnRoots && anyIssuer,
+    issuerRegExp: !hasOwnRoots && (anyIssuer || anyCluster),
     // The loader warns of a `*`.
     subject: subject && !subject.includes('*') && explainSubject(issuer, subject, PATTERN_FIELD),
     subjectRegExp:

@@ -13,6 +13,7 @@ import {
 import { denies } from '#shared/policy/decide.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { listSubjects, readRun } from '#shared/tools/fleet/signers/github.ts'
+import { findNamespace } from '#shared/tools/fleet/signers/gitlab.ts'
 import { toPattern, widenSubject } from '#shared/tools/fleet/signers/refs.ts'
 import { rewriteLine } from '../line.ts'
 import type { Note } from './advice.ts'
@@ -31,6 +32,11 @@ export function describeSigner(policy: CompiledPolicy, trusted: Trusted, task: T
     ...describeStrangers(policy.name, trusted.draft),
     ...describeCaller(trusted, task),
   ]
+  const { owner } = readRun(keyless?.additionalExtensions)
+  if (owner && findNamespace(trusted.seen.signer))
+    notes.push(
+      `the policy accepts only pipelines of the projects directly in ${owner[1]}, because each group and subgroup has a number of its own. For an image that is built elsewhere, run its line with --add-to`,
+    )
   if (trusted.isPerPlatform)
     notes.push(
       'the index itself does not verify, but each of its platforms does, so the policy verifies those',
@@ -47,7 +53,11 @@ export function describeSigner(policy: CompiledPolicy, trusted: Trusted, task: T
       "the policy takes the signer of the SBOM for the image's maker. That is wrong for a scanner, which attests whatever is pushed",
     )
   if ('cosign' in attestor && attestor.cosign.ctlog?.insecureIgnoreTlog)
-    notes.push('the policy requires no transparency log')
+    notes.push(
+      task.options.insecureIgnoreTlog
+        ? 'the policy requires no transparency log'
+        : 'the policy requires no transparency log, because the signature has no entry in a log of the trusted root. So it is laxer than cosign, which requires one unless the line has --insecure-ignore-tlog',
+    )
   return [...notes, ...describeOneRelease(policy, trusted, task)]
 }
 

@@ -9,7 +9,7 @@ import {
   listIds,
   listTrustedAccounts,
 } from '#shared/tools/fleet/signers/accounts.ts'
-import { readRun } from '#shared/tools/fleet/signers/github.ts'
+import { isOnGitHub, readRun } from '#shared/tools/fleet/signers/github.ts'
 import type { ImageReport } from '../report.ts'
 import { Refusal } from './advice.ts'
 
@@ -77,7 +77,8 @@ export function addOwnerId(
   const { keyless } = fields.cosign
   // Without a repository or an owner, the subject may be a reusable workflow of somebody else.
   const { repository, owner: named } = readRun(keyless.additionalExtensions)
-  if (!owner || accounts.length === 0 || !(repository || named)) return fields
+  const mayBeCalled = isOnGitHub(keyless) && !(repository || named)
+  if (!owner || accounts.length === 0 || mayBeCalled) return fields
   const additionalExtensions = { ...keyless.additionalExtensions, [EXTENSION]: owner.id }
   return { ...fields, cosign: { ...fields.cosign, keyless: { ...keyless, additionalExtensions } } }
 }
@@ -101,7 +102,7 @@ function lacksId({ name, id }: Account, owner: Account): boolean {
   return name === owner.name && id === undefined
 }
 
-/** The accounts in which these signers ran on GitHub, if their certificates have the number. */
+/** The accounts in which these signers ran on GitHub or GitLab, if their certificates have the number. */
 function listOwners(signers: readonly SignerIdentity[]): { name: string; id: string }[] {
   return signers
     .flatMap(({ signer, issuer = '', extensions = {} }) =>

@@ -197,7 +197,11 @@ async function requireLogs(cosign: CosignSpec, options: PrintOptions, verifies: 
   )
     return cosign
   const strict = { ...cosign, ctlog: { insecureIgnoreTlog, insecureIgnoreSCT } }
-  return (await verifies(strict)) ? strict : cosign
+  if (await verifies(strict)) return strict
+  if (insecureIgnoreTlog || insecureIgnoreSCT || !ctlog?.insecureIgnoreSCT) return cosign
+  // A company's CA seldom logs its certificates, and the signature may be in the log all the same.
+  const logged = { ...cosign, ctlog: { insecureIgnoreTlog, insecureIgnoreSCT: true } }
+  return (await verifies(logged)) ? logged : cosign
 }
 
 /** A company's certificate has no issuer, which cosign's users match with `.*`. The policy asks for exactly that. */

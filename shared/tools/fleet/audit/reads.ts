@@ -22,6 +22,8 @@ interface Reads {
   expressions: CheckedExpression[]
   /** For these image extractors, the key has only the result, and not the fields that they read. */
   extractors: { expression: CheckedExpression; program: PlannedExpression }[]
+  /** The fields that choose the platforms for a rule about an image's config. */
+  fields: readonly (readonly string[])[]
 }
 
 /**
@@ -38,6 +40,7 @@ export async function createPodKey(
   )
   const paths = [
     ...expressions.flatMap(({ ast }) => pathsIn(ast)),
+    ...reads.flatMap(({ fields }) => fields),
     ...(policies.some(selectsObjects) ? [['metadata', 'labels']] : []),
   ]
   const distinct = [...new Map(paths.map((path) => [JSON.stringify(path), path])).values()]
@@ -81,7 +84,8 @@ async function findReads(policy: CompiledPolicy): Promise<Reads> {
     return program && isSameInEveryReplay(expression) ? [{ expression, program }] : []
   })
   const images = policy.images.filter(({ expression }) => !isSameInEveryReplay(expression))
-  return { expressions: everyExpression({ ...policy, matchConditions, images }), extractors }
+  const expressions = everyExpression({ ...policy, matchConditions, images })
+  return { expressions, extractors, fields: prepared.eachConfig?.fields ?? [] }
 }
 
 /** True if the expression reads only the object, and not the containers, whose images vary. */

@@ -4,10 +4,11 @@ import { type CompiledPolicy, getDraft } from '../../../policy/types.ts'
 import type { Identity } from '../../../signature/types.ts'
 import { OPEN } from '../../pattern-outlines.ts'
 import { isOnGitHub, listSubjects, readRun } from './github.ts'
+import { findNamespace } from './gitlab.ts'
 
-/** The owner of the repositories in which a signer runs on GitHub. */
+/** The owner of the repositories in which a signer runs on GitHub, or their namespace on GitLab. */
 export interface Account {
-  /** The host and the name in lower case, such as `github.com/acme`. GitHub ignores a name's case. */
+  /** The host and the name in lower case, such as `github.com/acme`. Both ignore a name's case. */
   name: string
   /** The number that stays with the account if its name passes to another. */
   id: string | undefined
@@ -16,10 +17,12 @@ export interface Account {
 /** The accounts that an attestor's identity names. A certificate is an identity with one account. */
 export function listAccounts({ extensions, ...identity }: Identity): Account[] {
   const keyless = { identities: [identity] }
-  if (!isOnGitHub(keyless)) return []
   const { repository, owner, ownerId } = readRun(extensions)
   const source = (owner ?? repository)?.[1]
+  const isGitHub = isOnGitHub(keyless)
   const names = listSubjects(keyless).flatMap((subject) => {
+    if (!isGitHub)
+      return (owner?.[1] ?? findNamespace(subject))?.toLowerCase().replace('https://', '') ?? []
     const [, host = 'github.com'] = /^https:\/\/([\w.:-]+)\//.exec(subject) ?? []
     // The older extension has `acme/shop`, without a host.
     const url =

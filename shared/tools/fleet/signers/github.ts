@@ -2,6 +2,7 @@ import { parse } from '../../../cel/regex/parse.ts'
 import type { CosignSpec } from '../../../policy/document/attestors.ts'
 import { extensionId } from '../../../signature/sigstore/fulcio.ts'
 import { listOutlines, OPEN } from '../../pattern-outlines.ts'
+import { findNamespace } from './gitlab.ts'
 import { isTag } from './refs.ts'
 
 // On GitHub, a subject alone does not keep strangers out. Anybody can call a public reusable
@@ -80,14 +81,14 @@ export const isAtTag = (subject: string) => /^[^@]*@refs\/tags\//.test(subject)
 
 /**
  * Narrows an attestor that has verified this run, so that it accepts no stranger's run. It leaves
- * alone what the attestor requires already, and an identity that is not GitHub's.
+ * alone what the attestor requires already, and an identity that is neither GitHub's nor GitLab's.
  */
 export function excludeStrangers(
   given: Keyless,
   subject: string,
   run: WorkflowRun,
 ): { keyless: Keyless; triggers?: Triggers } {
-  if (!isWorkflow(subject)) return { keyless: given }
+  if (!isWorkflow(subject)) return { keyless: requireNamespace(given, subject, run) }
   const required = readRun(given.additionalExtensions)
   const subjects = listSubjects(given)
   const isForOwner = !required.repository && namesOwner(subjects, run)
@@ -102,6 +103,14 @@ export function excludeStrangers(
   if (isAtTags || required.trigger || !run.trigger) return { keyless }
   const [extension, seen] = run.trigger
   return { keyless, triggers: { extension, events: [...new Set([seen, ...SAFE_TRIGGERS])] } }
+}
+
+/** Adds the number of a GitLab pipeline's namespace, and its name unless the subjects spell that out. */
+function requireNamespace(given: Keyless, subject: string, run: WorkflowRun): Keyless {
+  if (!findNamespace(subject) || !run.ownerId) return given
+  const isNamed = listSubjects(given).every((each) => findNamespace(each) === run.owner?.[1])
+  const added = toExtensions(isNamed ? undefined : run.owner, run.ownerId)
+  return { ...given, additionalExtensions: { ...added, ...given.additionalExtensions } }
 }
 
 /** The value of `additionalExtensions` that requires those of these extensions which exist. */

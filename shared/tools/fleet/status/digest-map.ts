@@ -88,7 +88,7 @@ export async function examineDigestMap(
       ),
     map !== undefined &&
       map.leftOut > 0 &&
-      note(
+      fail(
         'digest-map-full',
         `the digest map is full, so the Pods of ${counted(map.leftOut, 'owner')} do not come back during an outage`,
         `run \`countersign audit --cluster ${cluster.name}\`, and put digests into the manifests of the workloads that it names`,

@@ -4,6 +4,7 @@ import type { JsonObject } from '../../../json.ts'
 import { selectPolicies } from '../../webhook/cluster-options.ts'
 import { noteGitOpsPods } from '../gitops-pods/problems.ts'
 import { type Applied, compareObjects, readApplied } from '../inspect/cluster/applied.ts'
+import { noteBreakGlassPolicy } from '../inspect/cluster/break-glass.ts'
 import { getWebhooks } from '../inspect/cluster/objects.ts'
 import { notePlatform, noteVersion } from '../inspect/cluster/platform.ts'
 import {
@@ -81,7 +82,10 @@ export async function examine(start: StatusRun, record: Recorder): Promise<void>
   const { wanted, notLast } = await generateObjects(run, mask.use(token), caBundle, applied.all)
   const breakGlass = listBreakGlass(namespaces, wanted)
   record({ breakGlass, problems: notLast ? [notLast] : [] })
-  const ofBreakGlass = breakGlass.map((name) => describeBreakGlass(name, commands))
+  const ofBreakGlass = [
+    ...breakGlass.map((name) => describeBreakGlass(name, commands)),
+    ...noteBreakGlassPolicy(applied.all, cluster),
+  ]
   const known = { namespaces, wanted, stored: applied.all }
   if (applied.own.length === 0) {
     record({ problems: ofBreakGlass })
@@ -150,9 +154,9 @@ async function checkVerifiedList(
   const { problems: ofMap, ...mapped } = await examineDigestMap(run, examined.list.state)
   const list = { ...examined.list, ...mapped }
   const problems = [...examined.problems, ...ofMap]
-  // The map may have been broken after the refresh has counted on it.
+  // The map may have been broken after the refresh has counted on it. That it is full, the count knows.
   const ofForecast = forecast &&
-    getStatus(ofMap) === 'protected' && {
+    getStatus(ofMap.filter(({ type }) => type !== 'digest-map-full')) === 'protected' && {
       replacements: { ...list, forecast, obstacles },
       problems: noteForecast(forecast, run, problems),
     }

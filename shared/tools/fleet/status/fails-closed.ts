@@ -13,6 +13,7 @@ const LIST_FAILURES: readonly ProblemType[] = [
   'digest-map-blocked',
   'digest-map-missing',
   'digest-map-no-twin',
+  'digest-map-full',
 ]
 
 interface Found extends Pick<ClusterStatus, 'enforcement' | 'files' | 'problems'> {

@@ -1,4 +1,6 @@
 import { apiHost, isReference, parseReference } from '../../../image/reference.ts'
+import { objectAt } from '../../../json/fields.ts'
+import { ANY_SYSTEM } from '../../../policy/each-config.ts'
 import { onlyName } from '../../../policy/selector.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
 import type { RegistryCopy } from '../../../registry/copies.ts'
@@ -35,6 +37,12 @@ export function readEntryPod(name: string): EntryPod | undefined {
   if (toEntryName(namespace, spec) !== name) return undefined
   const pod = readPod({ metadata: { name: 'replacement', namespace }, spec })
   return pod && { ...pod, images: lists.flat() }
+}
+
+/** An entry also admits a Pod for Windows, so a rule about an image's config has to hold there too. */
+export function onAnySystem(pod: EntryPod): EntryPod {
+  const spec = { ...objectAt(pod.object, 'spec'), os: { name: ANY_SYSTEM } }
+  return { ...pod, object: { ...pod.object, spec } }
 }
 
 export function listContainerImages({ containers }: EntryPod): string[] {

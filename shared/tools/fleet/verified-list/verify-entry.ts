@@ -25,6 +25,7 @@ import {
   applyToEveryPod,
   type EntryPod,
   listContainerImages,
+  onAnySystem,
   readEntryPod,
 } from './entry-pod.ts'
 import { formatEnd } from './role.ts'
@@ -78,7 +79,9 @@ export async function createNameVerifier(
         (await withWorkTimeout(ports, POD_TIMEOUT_MS, 'verifying the images', async (signal) => {
           const changes: TimeChange[] = []
           const all = await Promise.all(
-            groups.map((group) => verifyGroup(pod, group, { ...ports, signal }, changes)),
+            groups.map((group) =>
+              verifyGroup(onAnySystem(pod), group, { ...ports, signal }, changes),
+            ),
           )
           const worst = findWorst(all.flat())
           const [change] = changes.sort((a, b) => a.sameUntil - b.sameUntil)

@@ -40,10 +40,7 @@ export function findExceptionUse({ object }: Origin, options: MigrationOptions):
   return { is: 'ignored', reason: `${since}it reads only the exceptions in the namespace ${read}` }
 }
 
-/**
- * True if Kyverno applies the exception, or may do so because its flags are unknown. Leaving such
- * an exception out could deny workloads that run today.
- */
+/** True if Kyverno applies the exception, or may do so because its flags are unknown. */
 export function mayApply(exception: Origin, options: MigrationOptions): boolean {
   const namespace = textAt(exception.object.value, 'metadata', 'namespace')
   // The Flux variable may expand to the namespace whose exceptions Kyverno applies.

@@ -4,7 +4,7 @@ import { getDecidingFields, reportFluxVariable } from '../flux-variables.ts'
 import type { Origin } from '../notes.ts'
 import type { MigrationOptions } from '../plan.ts'
 import { findExceptionUse } from './exception-flags.ts'
-import { listWrittenRules, verifiesImages } from './rules.ts'
+import { getRuleType, listWrittenRules, verifiesImages } from './rules.ts'
 import { listEntries, namesRule } from './validate/exceptions.ts'
 
 const MAYBE_IGNORED =
@@ -21,12 +21,8 @@ export function isLegacyException(value: Record<string, unknown>): boolean {
   )
 }
 
-/** Notes what becomes of each exception of `kyverno.io`. `written` are those that get a file. */
-export function reportLegacyExceptions(
-  all: readonly Origin[],
-  written: ReadonlySet<Origin>,
-  options: MigrationOptions,
-): void {
+/** Notes what becomes of each exception of `kyverno.io`. */
+export function reportLegacyExceptions(all: readonly Origin[], options: MigrationOptions): void {
   const policies = groupRulesByPolicy(all, options)
   for (const exception of all.filter(({ object }) => isLegacyException(object.value))) {
     if (!options.ignoreExceptions && reportFluxVariable(getDecidingFields(exception), exception))
@@ -42,10 +38,21 @@ export function reportLegacyExceptions(
     } else {
       if (options.validate) reportUntranslatedParts(exception, policies)
       else at.report('closed', `write this ${REWRITE}; until then it exempts nothing`)
-      const isWanted = written.has(exception) || exception.notes.length > 0
-      if (use.is === 'unknown' && isWanted) at.report('note', `${MAYBE_IGNORED}: ${NAME_THE_FLAGS}`)
+      if (use.is === 'applied') continue
+      const advice = `${MAYBE_IGNORED}: ${NAME_THE_FLAGS}`
+      if (options.validate && namesValidateRule(exception, policies))
+        at.report('closed', `${name} is not written. ${advice}`)
+      else if (exception.notes.length > 0) at.report('note', advice)
     }
   }
+}
+
+function namesValidateRule(exception: Origin, policies: ReadonlyMap<string, unknown[]>): boolean {
+  return listEntries(exception).some(({ policy = '', patterns }) =>
+    (policies.get(policy) ?? []).some(
+      (rule) => getRuleType(rule) === 'validate' && namesRule(patterns, textAt(rule, 'name') ?? ''),
+    ),
+  )
 }
 
 /** What to do with an exception of `policies.kyverno.io`, which Countersign loads as it is. */

@@ -1,6 +1,7 @@
 import { MAX_SHOWN_ITEMS } from '../../../limits/pages.ts'
 import { describeRest } from '../../../listing.ts'
 import { counted, numberText } from '../../../numbers.ts'
+import { printableLines } from '../../../text.ts'
 
 /** The longest text on a page, in characters. A browser takes seconds to wrap a megabyte. */
 const MAX_SHOWN_CHARS = 4000
@@ -30,8 +31,9 @@ function renderPart(part: Part): string {
   return escapeHtml(text.slice(0, MAX_SHOWN_CHARS) + rest)
 }
 
+/** Also escapes control characters, which could reorder what a page shows. JSON keeps its value. */
 export function escapeHtml(text: string): string {
-  return text.replaceAll(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`)
+  return printableLines(text).replaceAll(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`)
 }
 
 /** A list of bounded length that says how much it leaves out. Undefined if there are no items. */

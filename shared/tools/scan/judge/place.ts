@@ -2,6 +2,7 @@ import { fromBase64, toBase64, utf8 } from '../../../bytes.ts'
 import { withPlainWords } from '../../../cel/fault.ts'
 import { fieldAt, getName, objectAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject, JsonValue } from '../../../json.ts'
+import { hideTokens } from '../../apiserver/display/mask.ts'
 import type { ScanManifest } from '../input.ts'
 import type { FieldSteps, ScanFinding, ScannedObject } from '../report.ts'
 import type { FollowedFinding } from './verdicts.ts'
@@ -33,8 +34,9 @@ export function placeFindings(
   stored: JsonObject | undefined,
 ): ScanFinding[] {
   const { object } = manifest
+  // A repository of GitOps has our webhooks, and a message can quote their URLs.
   const mask =
-    object.kind === 'Secret' && all.length > 0 ? createSecretMask(object, stored) : String
+    object.kind === 'Secret' && all.length > 0 ? createSecretMask(object, stored) : hideTokens
   return all.map(({ finding, via }) => {
     const { verdict, policy, binding, param, check, checkPlace } = finding
     const message = mask(finding.message)

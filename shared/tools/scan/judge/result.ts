@@ -1,4 +1,5 @@
 import { counted } from '../../../numbers.ts'
+import { BREAK_GLASS_POLICY } from '../../webhook/selectors.ts'
 import type { ScanCluster } from '../cluster/load.ts'
 import type { ScanDiagnostics } from '../diagnostics.ts'
 import type { ScanInput } from '../input.ts'
@@ -17,7 +18,11 @@ export function buildReport(
 ): ScanReport {
   const result = tally.result()
   const hasPolicies = cluster.policies.length > 0
-  if (cluster.knownPolicies.length === 0 && !cluster.kyverno?.errors.length)
+  // Every cluster has the break-glass policy, so it must not hide that the user's own are missing.
+  const hasOwn =
+    cluster.knownPolicies.some(({ name }) => name !== BREAK_GLASS_POLICY) ||
+    result.policies.some(({ counts }) => hasMatched(counts))
+  if (!hasOwn && !cluster.kyverno?.errors.length)
     diagnostics.addError(
       'no policies were found: give them with --policies or --library, put them among the files, or start with --library builtin:baseline ("countersign library" lists the built-in ones)',
     )
@@ -46,6 +51,8 @@ function reportUnmatched(
   const unused = tally
     .result()
     .policies.filter(({ name, counts }) => !hasMatched(counts) && !tally.exempting.has(name))
+    // The break-glass policy usually matches nothing, which must not fail a strict scan.
+    .filter(({ name }) => name !== BREAK_GLASS_POLICY)
   const own = unused.filter(({ name }) => !libraryPolicies.has(name))
   const { unseen } = tally
   const but =

@@ -23,12 +23,13 @@ export function toHashedPolicy(policy: CompiledPolicy) {
     failurePolicy: policy.failurePolicy,
     validationActions: policy.validationActions,
     // Kubernetes fixes the names inside of this one.
-    matchConstraints: policy.matchConstraints,
+    matchConstraints: toWritten(policy.matchConstraints),
     matchConditions: policy.matchConditions.map(toNamed),
     matchImageReferences: policy.matchImageReferences.map((each) =>
       'glob' in each ? { glob: each.glob } : { expression: each.expression.source },
     ),
-    images: policy.images.map(toNamed),
+    // The built-in list follows from the rest, and an entry names its volumes with or without it.
+    images: policy.images.filter(({ isBuiltIn }) => !isBuiltIn).map(toNamed),
     variables: policy.variables.map(toNamed),
     // An attestor's own hash covers its keys and its trusted root.
     attestors: policy.attestors.map((each) => ({ name: each.name, hash: each.hash })),
@@ -36,6 +37,7 @@ export function toHashedPolicy(policy: CompiledPolicy) {
     signerAttestations: policy.signerAttestations,
     isBlock: policy.isBlock,
     isPerPlatform: policy.isPerPlatform,
+    // `onDebug` follows from the rest too, and no entry admits a debug container.
     validations: policy.validations.map((each) => ({
       expression: each.expression.source,
       message: each.message,
@@ -65,6 +67,17 @@ export function toHashedPolicy(policy: CompiledPolicy) {
     admission: policy.admission,
     hasNotaryIdentities: policy.hasNotaryIdentities,
   }
+}
+
+/** No entry admits a debug container, so the rules that the loader adds for one leave the entries valid. */
+function toWritten(constraints: CompiledPolicy['matchConstraints']) {
+  return (
+    constraints && {
+      ...constraints,
+      resourceRules: constraints.resourceRules.filter(({ isAdded }) => !isAdded),
+      excludeResourceRules: constraints.excludeResourceRules.filter(({ isAdded }) => !isAdded),
+    }
+  )
 }
 
 function toNamed(each: { name: string; expression: CheckedExpression }) {

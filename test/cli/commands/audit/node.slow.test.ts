@@ -213,11 +213,14 @@ spec:
       ['fails a policy that matches kubectl debug', 'running', () => [matching(ALL)], ['fail']],
       ['fails before it has started', 'waiting', () => [matching(ALL)], ['fail']],
       ['is left out once it has exited', 'terminated', () => [matching(ALL)], []],
-      ['is not judged by a policy for Pods alone', 'running', () => [matching('pods')], []],
+      ['fails a policy that names only Pods', 'running', () => [matching('pods')], ['fail']],
       [
         'fails a policy for kubectl debug alone',
         'running',
-        () => [matching('pods'), matching('pods/ephemeralcontainers', 'debug')],
+        () => [
+          matching('pods').replace(' + images.ephemeralContainers', ''),
+          matching('pods/ephemeralcontainers', 'debug'),
+        ],
         ['fail'],
       ],
       [
@@ -233,10 +236,10 @@ spec:
         [],
       ],
       [
-        'is not judged by a ValidatingPolicy for Pods alone',
+        'fails a ValidatingPolicy that names only Pods',
         'running',
         () => [forbidding('pods')],
-        [],
+        ['fail'],
       ],
     ],
     oneIn(3),

@@ -7,6 +7,7 @@ import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { closeServer, listenLocally } from '#cli/http/loopback.ts'
 import { getName } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
+import { createBreakGlassPolicy } from '#shared/tools/fleet/rbac/break-glass.ts'
 import { createMap } from '#shared/tools/fleet/rbac/digest-map.ts'
 import { createList } from '#shared/tools/fleet/rbac/verified-list.ts'
 import { toPlural } from '#shared/tools/plural.ts'
@@ -152,6 +153,7 @@ testVariants<[string, string | RegExp, Given?]>([
   [LIST, 'replacements.tags is not set, because the cluster refuses', { refusal: 'no' }],
   [LIST, CLUSTERS_SAYS.oneList, { objects: [WITH_LIST] }],
   ['add prod --with controller --dry-run', CLUSTERS_SAYS.restoreList, { entry: LISTED, objects: [{ kind: 'ClusterRole', metadata: { name: 'countersign-verified' } }] }],
+  ['add lab --yes', /could not be set up .*: no .*have an administrator.*lab: saved/s, { refusal: 'no' }],
   ['remove nowhere', CLUSTERS_SAYS.noCluster('nowhere')],
   ['remove prod', CLUSTERS_SAYS.managedByFlux, { objects: [FROM_FLUX] }],
   ['remove prod', CLUSTERS_SAYS.hasImageReviews, { entry: { imageReview: true } }],
@@ -180,6 +182,7 @@ test.each([
 
 test.each([
   ['add lab --yes', 'deploy', {}],
+  ['add prod --yes', 'grant', { kubernetes: '1.36', server: 'https://prod.test' }],
   ['add prod --with replacements --yes', 'run', { ...LISTED, kubernetes: '1.36' }],
 ])('the step after clusters %s is to %s', async (line, next, entry) => {
   const said = await run(line, { entry })
@@ -232,6 +235,24 @@ test.each<[string, string, Given, string[]]>([
   const said = await run(line, given)
   expect(said).toMatch(/^prod(?!: failed)/)
   expect(said.match(/(?<=^ {2})(set replacements\.tags|\w+ \w+(?= countersign-digests$))/gm) ?? []).toEqual(changes)
+})
+
+const [GUARD, GUARD_BINDING] = createBreakGlassPolicy()
+const GUARDED = { objects: [GUARD, GUARD_BINDING] as JsonObject[] }
+const TURNED_OFF = { ...GUARD, spec: { ...(GUARD.spec as object), failurePolicy: 'Ignore' } }
+const OF_OTHER = validating({ name: 'validate.first.test' }, calling('first.test', 'x'.repeat(32)))
+
+// biome-ignore format: one row per line
+test.each<[string, string, Given, string[]]>([
+  ['is created', 'add lab', {}, [`create ${GUARD.kind}`, `create ${GUARD_BINDING.kind}`]],
+  ['stays as it is', 'add prod', GUARDED, []],
+  ['is repaired', 'add prod', { objects: [TURNED_OFF, GUARD_BINDING] as JsonObject[] }, [`update ${GUARD.kind}`]],
+  ['goes with the cluster', 'remove prod', GUARDED, [`delete ${GUARD_BINDING.kind}`, `delete ${GUARD.kind}`]],
+  ['stays for another deployment', 'remove prod', { objects: [...GUARDED.objects, OF_OTHER] }, []],
+])('the break-glass policy %s', async (_, line, given, changes) => {
+  const said = await run(`${line} --dry-run`, given)
+  expect(said).toMatch(/^(prod|lab)\b(?!: failed)/)
+  expect(said.match(/(?<=^ {2})\w+ \w+(?= countersign-break-glass$)/gm) ?? []).toEqual(changes)
 })
 
 test('with the digest map, clusters add does not propose to pin workloads', FULL_ONLY, async () => {

@@ -61,9 +61,14 @@ describe('the check of coverage', () => {
       'a changed match condition',
       condition('x'),
       condition('y'),
-      less('match condition "c" is out of date'),
+      less('match condition "autogen-c" is out of date'),
     ],
-    ['a removed match condition', condition('x'), SAME, less('match condition "c" is out of date')],
+    [
+      'a removed match condition',
+      condition('x'),
+      SAME,
+      less('match condition "autogen-c" is out of date'),
+    ],
     [
       'other versions',
       widgets('    matchPolicy: Exact\n'),

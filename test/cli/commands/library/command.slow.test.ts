@@ -32,7 +32,7 @@ test.each(['restricted', 'good-practices'])(
   '%s matches every request that changes what it reads',
   async (name) => {
     const { out } = await print(name)
-    /** What lint says of the library as ValidatingPolicies. */
+    /** What lint says of the library as ValidatingPolicies, and the rules that the loader has to add. */
     async function lint(text: string) {
       const policies = parseAllDocuments(text)
         .map((each) => each.toJS())
@@ -46,11 +46,16 @@ test.each(['restricted', 'good-practices'])(
       // Each is loaded alone, since --skip can leave any of the others out.
       const loaded = await Promise.all(policies.map((each) => load([each])))
       expect(loaded.flatMap(({ errors }) => errors)).toEqual([])
-      return loaded.flatMap(({ warnings }) => warnings.map(({ message }) => message))
+      return loaded.flatMap(({ warnings, policies: [compiled] }, at) => [
+        ...warnings.map(({ message }) => message),
+        ...(compiled?.matchConstraints.resourceRules ?? [])
+          .slice(policies[at]?.spec.matchConstraints.resourceRules.length)
+          .flatMap(({ resources }) => resources),
+      ])
     }
     expect(await lint(out)).toEqual([])
-    expect(await lint(out.replaceAll('pods/ephemeralcontainers', 'pods/log'))).toContainEqual(
-      expect.stringContaining('kubectl debug bypasses the policy'),
+    expect(await lint(out.replaceAll('pods/ephemeralcontainers', 'pods/log'))).toContain(
+      'pods/ephemeralcontainers',
     )
   },
 )

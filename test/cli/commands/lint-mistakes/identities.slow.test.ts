@@ -140,11 +140,36 @@ test.each<[object, string | undefined]>([
   [{ issuer: GOOGLE, subjectRegExp: '^.+@shop\\.example' }, 'matches anywhere'],
   [{ issuerRegExp: '.*', subject: 'ci@shop.example' }, 'matches every issuer'],
   [{ issuerRegExp: 'githubusercontent\\.com$', subjectRegExp: '^https://github.com/.+$' }, 'would trust strangers'],
+  [{ issuerRegExp: `^${GITHUB_ISSUER}/.+$`, subjectRegExp: '^https://github.com/.+$' }, 'would trust strangers'],
+  [{ issuerRegExp: '^https://oidc.circleci.com/org/.+$', subjectRegExp: '^https://circleci.com/.+$' }, 'would trust strangers'],
+  [{ issuerRegExp: `^${GITHUB_ISSUER}/(shop|labs)$`, subjectRegExp: '^https://github.com/.+$' }, undefined],
   [{ issuer: GITHUB_ISSUER, subjectRegExp: `^${SHOP}/` }, undefined],
   [{ issuer: GITHUB_ISSUER, subjectRegExp: `^${SHOP}/.*|^${SHOP}-labs/.*` }, undefined],
   [{ issuer: GOOGLE, subjectRegExp: '.*@shop\\.example$' }, undefined],
 ])('lint of the identity %j says %s', async (identity, said) => {
   expect(await lint(identity)).toEqual(said ? [expect.stringContaining(said)] : [])
+})
+
+const SERVICE_ACCOUNT = 'https://kubernetes.io/namespaces/ci/serviceaccounts/builder'
+const EKS = String.raw`^https://oidc\.eks\.eu-west-1\.amazonaws\.com/id`
+const GKE = String.raw`^https://container\.googleapis\.com/v1/projects`
+const AKS = String.raw`^https://westeurope\.oic\.prod-aks\.azure\.com`
+
+test.each([
+  [`${EKS}/[0-9A-F]+$`, 'EKS'],
+  [`${EKS}/(${'A1'.repeat(16)}|.+)$`, 'EKS'],
+  [`${GKE}/shop-.+$`, 'GKE'],
+  [`${GKE}/[^/]+/locations/europe-west1/clusters/ci$`, 'GKE'],
+  [`${AKS}/.+$`, 'AKS'],
+  [String.raw`\.com/`, 'EKS and GKE and AKS'],
+  [`${EKS}/(${'A1'.repeat(16)}|${'B2'.repeat(16)})$`, undefined],
+  [`${GKE}/shop/locations/[^/]+/clusters/[^/]+$`, undefined],
+  [`${AKS}/11111111-2222-3333-4444-555555555555/.+$`, undefined],
+  [String.raw`^https://.+\.shop\.example$`, undefined],
+])("the issuers %s take a stranger's cluster of %s", async (issuerRegExp, cloud) => {
+  expect(await lint({ issuerRegExp, subject: SERVICE_ACCOUNT })).toEqual(
+    cloud ? [expect.stringContaining(`their clusters of ${cloud},`)] : [],
+  )
 })
 
 test.each<[string, object, string, number]>([

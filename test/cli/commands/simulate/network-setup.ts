@@ -13,6 +13,9 @@ export function useCertificates() {
   })
 }
 
+/** Lets `simulate` call the webhook of `serving`. */
+export const CALL = '--call-host 127.0.0.1'
+
 const LABEL = btoa('[{"op":"add","path":"/metadata/labels","value":{"seen":"here"}}]')
 
 /** A webhook on loopback that adds a label, configured by its URL unless `fields` differ. */

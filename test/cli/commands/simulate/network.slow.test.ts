@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { serving, useCertificates } from './network-setup.ts'
+import { CALL, serving, useCertificates } from './network-setup.ts'
 
 useCertificates()
 
@@ -17,7 +17,7 @@ describe('a webhook with a URL', () => {
       const { status, warnings, object } = JSON.parse(out).requests[0]
       return { code, status, warnings, labels: object.metadata.labels }
     }
-    const live = await resultOf('--record @answers')
+    const live = await resultOf(`${CALL} --record @answers`)
     expect(await resultOf('--answers @answers --offline')).toEqual({ ...live, code: exitCode })
   })
 })

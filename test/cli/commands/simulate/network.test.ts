@@ -1,14 +1,16 @@
 import { describe, expect, test } from 'vitest'
-import { serving, useCertificates } from './network-setup.ts'
+import { CALL, serving, useCertificates } from './network-setup.ts'
 
 useCertificates()
 
 describe('a webhook with a URL', () => {
   test.each([
-    ['None', '', [false], 0, 'seen: here'],
-    ['NoneOnDryRun', '', [true], 0, 'a.example.com was sent dryRun: true'],
-    ['None', '--offline', [], 2, '--offline forbids calling its URL'],
-    ['None', '--answer *=deny', [], 1, 'scripted'],
+    ['None', CALL, [false], 0, 'seen: here'],
+    ['NoneOnDryRun', CALL, [true], 0, 'a.example.com was sent dryRun: true'],
+    ['None', '', [], 2, 'only if --call-host names the host of its URL, 127.0.0.1'],
+    ['None', '--call-host 127.0.0.10', [], 2, 'only if --call-host names'],
+    ['None', `${CALL} --offline`, [], 2, 'cannot be used with'],
+    ['None', `${CALL} --answer *=deny`, [], 1, 'scripted'],
   ])(
     'with sideEffects %s and %j gets dryRun %j',
     async (sideEffects, flags, expected, code, text) => {

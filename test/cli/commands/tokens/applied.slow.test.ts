@@ -95,6 +95,12 @@ test.each<[string, string, Given, RegExp]>([
     TOKEN_SAYS.webhooksUnread,
   ],
   ['a cluster without webhooks', '', { applied: NEWER, instead: 'nothing' }, TOKEN_SAYS.noWebhooks],
+  [
+    'an unseen token after a yes',
+    '',
+    { applied: NEWER, instead: 'nothing', answer: 'y' },
+    /1 token of prod revoked/,
+  ],
   ['image reviews', '', { applied: NEWER, more: 'imageReview: true' }, TOKEN_SAYS.inApiServerFile],
 ])('revoke says what comes of %s', async (_, flags, given, says) => {
   expect(await run(`tokens revoke${flags}`, given)).toMatch(says)

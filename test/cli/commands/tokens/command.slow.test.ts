@@ -153,12 +153,12 @@ describe('tokens', () => {
     expect(said.out).toMatch(
       /^images {4}https:\/\/i\.example\/v1\/prod-eu\/[0-9a-f]{40}\/image-review$/m,
     )
-    await tokens('revoke', '--cluster', 'busy')
+    await tokens('revoke', '--cluster', 'busy', '--yes')
     expect((await tokens('rotate', '--cluster', 'busy')).out).not.toContain('image')
   })
 
-  test('revoke warns and drops the older of two if it cannot read the cluster', async () => {
-    const { code, out, err } = await tokens('revoke', '--cluster', 'busy')
+  test('revoke --yes warns and drops the older of two if it cannot read the cluster', async () => {
+    const { code, out, err } = await tokens('revoke', '--cluster', 'busy', '--yes')
     expect([code, await hashesOf('busy')]).toEqual([0, [OLD]])
     expect(err).toMatch(/warning: cannot tell which token busy uses, .*kubectl/)
     expect(out).toMatch(/deploying now locks it out.*countersign sync .*--token-file.*Deploy/s)
@@ -170,6 +170,7 @@ describe('tokens', () => {
       ['rotate'],
       /2 active tokens.*tokens revoke --cluster busy .*--unused/,
     ],
+    ['revoke without the cluster', ['revoke'], /cannot tell which token busy.*pass --yes/s],
     ['revoke --unused without the cluster', ['revoke', '--unused'], /cannot tell which token busy/],
     ['revoke --unused --all', ['revoke', '--unused', '--all'], /cannot be used with/],
   ])('%s is refused, with a way that keeps the token in use', async (_, args, says) => {
@@ -199,7 +200,7 @@ describe('tokens', () => {
       tokenFile: saved('prod-eu'),
       config: file,
     })
-    const yaml = parse((await tokens('revoke', '--cluster', 'prod-eu', '-o', 'yaml')).out)
+    const yaml = parse((await tokens('revoke', '--cluster', 'prod-eu', '--yes', '-o', 'yaml')).out)
     expect(yaml).toEqual({ cluster: 'prod-eu', revoked: 1, config: file })
   })
 
@@ -259,7 +260,7 @@ describe('tokens', () => {
       tokenIn((await tokens('rotate', '--cluster', 'prod-us')).out),
     ]
     expect(await statuses(first, second)).toEqual([200, 200])
-    expect((await tokens('revoke', '--cluster', 'prod-us')).code).toBe(0)
+    expect((await tokens('revoke', '--cluster', 'prod-us', '--yes')).code).toBe(0)
     expect(await statuses(first, second)).toEqual([404, 200])
     expect((await tokens('revoke', '--cluster', 'prod-us', '--all')).code).toBe(0)
     expect(await statuses(first, second)).toEqual([404, 404])

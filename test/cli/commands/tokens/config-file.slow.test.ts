@@ -61,7 +61,7 @@ describe('tokens', () => {
     await writeFile(file, CONFIG.replace(/clusters:.*$/s, `clusters: ${clusters}\n# end\n`))
     for (const args of [
       ['rotate', '--cluster', 'prod-eu'],
-      ['revoke', '--cluster', 'prod-eu'],
+      ['revoke', '--cluster', 'prod-eu', '--yes'],
       ['new', '--cluster', '1e3'],
     ]) {
       expect(await tokens(...args)).toMatchObject({ code: 0 })
@@ -131,7 +131,7 @@ describe('tokens', () => {
     for (const args of [
       ['new', '--cluster', 'new'],
       ['rotate', '--cluster', 'prod-eu'],
-      ['revoke', '--cluster', 'busy'],
+      ['revoke', '--cluster', 'busy', '--yes'],
     ]) {
       expect((await tokens(...args)).code).toBe(0)
       expect(() => JSON.parse(readFileSync(file, 'utf8'))).not.toThrow()

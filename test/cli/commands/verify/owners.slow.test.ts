@@ -1,11 +1,14 @@
 import { writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
+import * as der from '#cli/crypto/der.ts'
+import { keylessSigner } from '#cli/emulators/publish/evidence.ts'
+import { extension } from '#cli/emulators/x509.ts'
 import { countersign } from '#test/cli/harness.ts'
 import type { SigningRun } from '#test/fakes/signers.ts'
-import { byRun, pushSigned, UNLOGGED, WORKFLOWS } from '#test/fakes/vendors.ts'
+import { byRun, pushSigned, sigstore, UNLOGGED, WORKFLOWS } from '#test/fakes/vendors.ts'
 import { testVariants } from '#test/runner/variants.ts'
 import { createProject, KEY, matching, print } from './printed.ts'
-import { registry, useVendors } from './vendors.ts'
+import { registry, TRUSTED, useVendors } from './vendors.ts'
 
 useVendors()
 
@@ -38,6 +41,43 @@ testVariants<[string, string[], SigningRun]>([
     expect([code, err, await read()]).toEqual([2, expect.stringMatching(CHANGED_HANDS), text])
   },
 )
+
+const GITLAB = 'https://gitlab.com'
+const toPipeline = (group: string) => `${GITLAB}/${group}/shop//.gitlab-ci.yml@refs/heads/main`
+
+function pushFromGitLab(id: string, group = 'acme') {
+  const extra = Object.entries({ 16: `${GITLAB}/${group}`, 17: id }).map(([number, value]) =>
+    extension(`1.3.6.1.4.1.57264.1.${number}`, der.utf8String(value)),
+  )
+  const leaf = { names: { uri: [toPipeline(group)] }, issuer: GITLAB, extra }
+  return pushSigned(registry, { signer: keylessSigner(sigstore, { leaf }) })
+}
+
+const onGitLab = (flag: string) => [flag, '--certificate-oidc-issuer', GITLAB, ...TRUSTED]
+const GROUP = onGitLab(String.raw`--certificate-identity-regexp=^https://gitlab\.com/acme/.+$`)
+
+test.each([
+  ['a pipeline', onGitLab(`--certificate-identity=${toPipeline('acme')}`)],
+  ['a group', GROUP],
+])(
+  "the policy for %s on GitLab denies the name's next owner, and --add-to refuses it",
+  async (_, flags) => {
+    const { run, file, text, read, admits } = await print(await pushFromGitLab('1001'), flags)
+    const taken = await pushFromGitLab('2002')
+    expect(await admits(await pushFromGitLab('1001'), taken)).toEqual([true, false])
+    const { code, err } = await run(taken, [...flags, '--add-to', file])
+    expect([code, await read()]).toEqual([2, text])
+    expect(err).toContain('the name gitlab.com/acme has changed hands')
+  },
+)
+
+test('a subgroup on GitLab is added as any new signer', async () => {
+  const { run, file, err, admits } = await print(await pushFromGitLab('1001'), GROUP)
+  expect(err).toContain(`directly in ${GITLAB}/acme,`)
+  const below = await pushFromGitLab('1002', 'acme/tools')
+  await run(below, [...GROUP, '--add-to', file])
+  expect(await admits(below, await pushFromGitLab('2002', 'acme/tools'))).toEqual([true, false])
+})
 
 test('the next owner gets no policy by another workflow, image or spelling either', async () => {
   const { run, file, text, read } = await print(await push(VENDOR), RELEASE)

@@ -4,11 +4,12 @@ import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { parse, parseAllDocuments } from 'yaml'
 import { renderDefaultDeny } from '#cli/common/sample-policies/default-deny.ts'
-import { keylessSigner } from '#cli/emulators/publish/evidence.ts'
+import { keylessSigner, witnessed } from '#cli/emulators/publish/evidence.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { blockUnder, readPage } from '#test/docs/pages.ts'
 import { certificateOf } from '#test/fakes/signers.ts'
 import {
+  byEmployee,
   byRun,
   LOGGED,
   ON_GITHUB,
@@ -115,7 +116,15 @@ test.each<[string, Signing, object]>([
   const env = { COUNTERSIGN_TRUSTED_ROOT: path.join(folder, 'root.json') }
   const { policy, err } = await print(await pushSigned(registry, signing), KEY, DENYING, { env })
   expect(policy.spec.attestors[0].cosign).toEqual({ key: expect.anything(), ...fields })
-  expect(err.includes('requires no transparency log')).toBe(signing === UNLOGGED)
+  expect(/requires no transparency log.* laxer than cosign/.test(err)).toBe(signing === UNLOGGED)
+})
+
+test('the policy for a chain requires the log, although the certificate is in no certificate log', async () => {
+  const env = { COUNTERSIGN_TRUSTED_ROOT: path.join(folder, 'root.json') }
+  const unlogged = byEmployee('release@shop.example')
+  const image = await pushSigned(registry, { signer: witnessed(unlogged.signer, sigstore) })
+  const { admits } = await print(image, ['--certificate-chain', 'ca.pem'], DENYING, { env })
+  expect(await admits(image, await pushSigned(registry, unlogged))).toEqual([true, false])
 })
 
 test(

@@ -118,17 +118,25 @@ function listFiles(folder: string): string[] {
 const hasKind = (kind: string) => (file: string) =>
   new RegExp(`^kind: ${kind}\\s*$`, 'm').test(readFileSync(file, 'utf8'))
 
+const read = (file: string) => parseAll(readFileSync(file, 'utf8'))
+
+/** The ValidatingPolicies of Kyverno's library, each with the action Deny. */
+export function readValidatingLibrary(cases: string): Sample[] {
+  return listFiles(path.join(cases, 'kyverno-validating'))
+    .filter(hasKind('ValidatingPolicy'))
+    .map((file) => read(file).map(toDenying))
+}
+
 /** The policies in Kyverno's tests below a folder, and the Pods that they are tested with. */
 export async function readKyvernoLibrary(cases: string) {
   const files = ['kyverno-validating', 'kyverno-cluster-policies'].flatMap((folder) =>
     listFiles(path.join(cases, folder)),
   )
-  const read = (file: string) => parseAll(readFileSync(file, 'utf8'))
   const migrated: Sample[] = []
   for (const file of files.filter(hasKind('ClusterPolicy')))
     migrated.push(...(await migrate(file)).map((each) => [each]))
   return {
-    validating: files.filter(hasKind('ValidatingPolicy')).map((file) => read(file).map(toDenying)),
+    validating: readValidatingLibrary(cases),
     migrated,
     pods: files
       .filter(hasKind('Pod'))

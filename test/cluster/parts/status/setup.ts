@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, beforeEach, expect } from 'vitest'
 import type { ClusterStatus, StatusReport } from '#shared/tools/fleet/status/report.ts'
+import { guardBreakGlass } from '../rbac.ts'
 import { ADMISSION, type Files, type Fleet, startFleet, TOKENS } from '../sync.ts'
 import { succeeded, Workspace } from '../workspace.ts'
 
@@ -56,6 +57,7 @@ export function useFleet(): void {
   const workspace = new Workspace()
   beforeAll(async () => {
     fleet = await startFleet(workspace)
+    for (const { api } of [fleet.one, fleet.two]) await guardBreakGlass(api)
     await deploy()
     succeeded(await fleet.project.run('sync --token-dir tokens'))
   })

@@ -1,4 +1,3 @@
-import { parse } from 'yaml'
 import { toPod } from '../cluster.ts'
 import { CONFIG, DEFAULT_DENY, SIGNER } from '../project.ts'
 import { type Advice, exempt, when } from './follow.ts'
@@ -15,6 +14,7 @@ import {
   withSpec,
 } from './setup.ts'
 
+const CONTAINERS = 'images.containers + images.initContainers + images.ephemeralContainers'
 const DEBUGGED = toPod(signed.pinned)
 
 export const OF_LOADING: Advice[] = [
@@ -38,10 +38,14 @@ export const OF_LOADING: Advice[] = [
   },
   {
     name: 'image volumes that a signer leaves out',
-    arrange: (project) => project.edit(SIGNER, (policy) => policy.deleteIn(['spec', 'images'])),
+    arrange: (project) => {
+      project.edit(SIGNER, (policy) => policy.deleteIn(['spec', 'images']))
+      validate(project, `(${CONTAINERS}).all(i, ${VERIFIES} > 0)`)
+    },
     provoke: lint,
-    says: /add (\{name: volumes, .*\}) to spec.images/,
-    follow: (project, extractor) => project.set(SIGNER, 'spec.images', [parse(extractor)]),
+    says: /check (images\.\w+) wherever the containers are checked/,
+    follow: (project, list) =>
+      validate(project, `(${CONTAINERS} + ${list}).all(i, ${VERIFIES} > 0)`),
     workload: [
       withSpec(toPod(signed.tagged), {
         volumes: [{ name: 'data', image: { reference: signed.tagged } }],
@@ -50,19 +54,18 @@ export const OF_LOADING: Advice[] = [
   },
   {
     name: 'debug containers that a signer leaves out',
-    arrange(project) {
-      const rule = { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE', 'UPDATE'] }
-      project.set(SIGNER, 'spec.matchConstraints.resourceRules', [{ ...rule, resources: ['pods'] }])
-    },
+    arrange: (project) =>
+      validate(
+        project,
+        `(images.containers + images.initContainers + images.volumes).all(i, ${VERIFIES} > 0)`,
+      ),
     provoke: lint,
-    says: /(pods\/ephemeralcontainers) is not among the resources: .* match it in a separate policy/,
-    follow(project, resource) {
-      project.write('policies/debug.yaml', project.read(SIGNER))
-      project.set('policies/debug.yaml', 'metadata.name', 'debug')
-      project.set('policies/debug.yaml', 'spec.matchConstraints.resourceRules.0.resources', [
-        resource,
-      ])
-    },
+    says: /write (\(.*?\)) wherever images.containers is checked/,
+    follow: (project, lists) =>
+      validate(
+        project,
+        `(${lists} + images.initContainers + images.volumes).all(i, ${VERIFIES} > 0)`,
+      ),
     workload: [
       withSpec(DEBUGGED, { ephemeralContainers: [{ name: 'debug', image: signed.tagged }] }),
       { operation: 'UPDATE', oldObject: DEBUGGED, subResource: 'ephemeralcontainers' },

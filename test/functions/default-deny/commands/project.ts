@@ -90,6 +90,7 @@ export function renderDocuments(project: Project, { world, keys }: Supply): obje
   function place({ scope, quirk }: Placement) {
     const own = CONDITIONS[scope]
     return {
+      ...(scope === 'pods' && { autogen: { podControllers: { controllers: [] } } }),
       matchConstraints: {
         ...usual.matchConstraints,
         ...(quirk === 'selector' && { objectSelector: NEVER_SET }),

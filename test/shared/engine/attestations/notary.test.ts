@@ -1,11 +1,26 @@
 import { describe, expect, test } from 'vitest'
 import { pushReferrer } from '#cli/emulators/publish/push.ts'
+import { createRegistryClient } from '#shared/registry/client.ts'
+import { createKmsKeys } from '#shared/signature/keys/kms.ts'
+import { createVerifier } from '#shared/signature/verify.ts'
 import { mintEnvelope } from '#test/fakes/notary.ts'
-import { mint, mintRoot } from '#test/fakes/pki.ts'
-import type { PushedImage } from '#test/fakes/world.ts'
+import { askAt, CRL_SIGN, KEY_CERT_SIGN, mint, mintRoot } from '#test/fakes/pki.ts'
+import { signNotary } from '#test/fakes/publish.ts'
+import { mintCrl } from '#test/fakes/revocation.ts'
+import { NO_KMS, type PushedImage, said } from '#test/fakes/world.ts'
 import { SIGNATURE_SAYS } from '#test/sentences/signatures.ts'
 import { CHAIN, COUNT, layerOf, NOTARY_TYPE, refer, referrer, SBOM, text } from './notary-setup.ts'
-import { image, useWorld, validity, verdict } from './setup.ts'
+import {
+  byNotary,
+  decide,
+  image,
+  only,
+  policy,
+  useWorld,
+  validity,
+  verdict,
+  world,
+} from './setup.ts'
 
 useWorld()
 
@@ -75,5 +90,46 @@ describe('referrers with Notary Project signatures of their own', () => {
     expect(await verdict(text(expression), one)).toMatch(
       /^Policy built error: failed to evaluate policy: failed to get payload: referrer attestation payload cannot be fetch before/,
     )
+  })
+})
+
+describe('with no word about revocation', () => {
+  const ca = mintRoot({ validity, keyName: 'revoking', usages: [KEY_CERT_SIGN, CRL_SIGN] })
+  const leafAt = (keyName: string, host = 'crl.example.com') =>
+    mint({ issuer: ca, validity, keyName, extra: askAt({ crl: [`http://${host}/`] }) })
+  const leaves = {
+    good: leafAt('good'),
+    revoked: leafAt('revoked'),
+    private: leafAt('private', 'ca.internal'),
+  }
+  const list = mintCrl({ issuer: ca, revoked: [{ certificate: leaves.revoked }], update: validity })
+
+  async function live() {
+    const now = () => world.clock.now
+    const credentials = async () => undefined
+    const plainHttpHosts = [world.registry.host]
+    const kms = createKmsKeys({ port: NO_KMS, now })
+    const revocation = { fetch: async () => new Response(list) }
+    return {
+      registry: createRegistryClient({ fetch, now, credentials, plainHttpHosts }),
+      verifier: createVerifier({ now, kms, revocation }),
+    }
+  }
+
+  // biome-ignore format: one row per line
+  test.each<[keyof typeof leaves, string, RegExp, number?]>([
+    ['good', '> 0', /^admitted$/],
+    ['revoked', '> 0', /^Policy built failed: .* is revoked/, 403],
+    ['revoked', '== 0', /^Policy built error: .* is revoked.* nor as absent/, 403],
+    ['private', '> 0', /"ca.internal:80" is not a public host name.* revocation\.allow/, 503],
+  ])('a signature under a %s certificate, where the count must be %s', async (name, wanted, says, code) => {
+    const one = await image()
+    await signNotary(one.target, one.descriptor, [leaves[name], ca])
+    const count = 'verifyImageSignatures(images.containers[0], [attestors.notary])'
+    const spec = { validationConfigurations: { required: false } }
+    const document = policy({ attestors: [byNotary(ca)], ...only(`${count} ${wanted}`), spec })
+    const { validated } = await decide(document, one, { live })
+    expect(said(validated)).toMatch(says)
+    expect(validated.status?.code).toBe(code)
   })
 })

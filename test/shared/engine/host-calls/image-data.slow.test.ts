@@ -27,21 +27,25 @@ const OCI_INDEX = 'application/vnd.oci.image.index.v1+json'
 const CONFIG = 'application/vnd.oci.image.config.v1+json'
 
 /** What a policy says of an image by its data: the denial message is the value of `expression`, where `data` is what there is. */
-async function dataOf(image: string, expression: string, options = {}): Promise<Decision> {
+async function dataOf(
+  image: string,
+  expression: string,
+  rule = 'variables.data == null',
+): Promise<Decision> {
   const spec = `  validationConfigurations: {mutateDigest: false, verifyDigest: false, required: false}
   variables:
     - name: data
       expression: image.GetMetadata(images.containers[0])`
-  const validations = `    - expression: variables.data == null
+  const validations = `    - expression: ${rule}
       messageExpression: >-
         string(${expression})`
-  const engine = await world.engine([policyText(world.keys, { spec, validations })], options)
+  const engine = await world.engine([policyText(world.keys, { spec, validations })])
   return engine.validate(requestFor(podWith([image])), callFor())
 }
 
 async function messageOf(image: string, expression: string): Promise<string | undefined> {
   const { status } = await dataOf(image, expression)
-  return status?.message.replace(/^Policy signed (failed: )?/, '')
+  return status?.message.replace(/^Policy signed (failed: )?| \(platform .*\)$/g, '')
 }
 
 const at = (reference: string) => `${world.registry.host}/data${reference}`
@@ -90,7 +94,7 @@ describe('image.GetMetadata', () => {
     expect(await messageOf(image, 'variables.data.resolvedImage')).toBe(at(`${tag}@${digest}`))
   })
 
-  test('of an index is about its image for linux/amd64, and under the digest of the index', async () => {
+  test('of an index is about one of its images, and under the digest of the index', async () => {
     const { index, platforms } = await pushMultiArchImage(target, { text: 'multi', tag: 'multi' })
     const expression = `variables.data.digest + " " + variables.data.config.architecture + " " + string(variables.data.imageIndex.manifests.size())`
     expect(await messageOf(at(':multi'), expression)).toBe(`${index.digest} amd64 2`)
@@ -114,7 +118,7 @@ describe('image.GetMetadata', () => {
     expect(await messageOf(at(':beside'), 'variables.data.config.architecture')).toBe('riscv64')
   })
 
-  test.each<{ name: string; push: () => Promise<unknown>; problem: string }>([
+  test.each<{ name: string; rule?: string; push: () => Promise<unknown>; problem: string }>([
     { name: 'that does not exist', push: async () => {}, problem: 'tag not found' },
     {
       name: 'whose config is no JSON',
@@ -147,7 +151,8 @@ describe('image.GetMetadata', () => {
       problem: 'has no config descriptor',
     },
     {
-      name: 'of no platform we know',
+      name: 'without amd64, for a rule about its architecture,',
+      rule: 'variables.data.config.architecture == ""',
       push: async () => {
         const image = await pushConfig('other', '{}')
         const manifests = ['s390x', 'riscv64'].map((architecture) => ({
@@ -173,7 +178,7 @@ describe('image.GetMetadata', () => {
           { tag: 'bad' },
         )
       },
-      problem: 'has no manifest for linux/amd64',
+      problem: 'expected sha256:<64 hex>',
     },
     {
       name: 'whose index names another index',
@@ -187,9 +192,9 @@ describe('image.GetMetadata', () => {
       },
       problem: 'has no config descriptor',
     },
-  ])('of an image $name is an error that says so', async ({ push, problem }) => {
+  ])('of an image $name is an error that says so', async ({ push, rule, problem }) => {
     await push()
-    const { allowed, status } = await dataOf(at(':bad'), '"reached"')
+    const { allowed, status } = await dataOf(at(':bad'), '"reached"', rule)
     expect(allowed).toBe(false)
     expect(status?.message).toMatch(
       /^Policy signed error: (tag not found, so Countersign )?could not verify image \S+:bad/,

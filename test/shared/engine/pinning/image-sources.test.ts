@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { policyDocument } from '#test/shared/policy/documents.ts'
 import { engineFor, widget } from './image-sources-setup.ts'
 import {
   model,
@@ -38,6 +39,42 @@ describe('an image volume', () => {
     const engine = await world.engine([policy({ extractor: VOLUMES })])
     const sent = workload('Pod', signed.tagged, { volumes: { a: image() } })
     expect((await write(engine, sent)).said).toContain(says)
+  })
+})
+
+describe('without an extractor', () => {
+  const reading = (lists: string, spec = '') =>
+    policy({ spec }).replace('(images.containers)', `(${lists})`)
+  const NAMING = 'images.containers + images.imageVolumes'
+  const defaultDeny = (images: object[] = []) =>
+    JSON.stringify(
+      policyDocument({ attestors: [], images, validations: [{ expression: 'true' }] }, 'closed'),
+    )
+  const mount = async (policies: string[], a: string) =>
+    write(await world.engine(policies), workload('Pod', signed.tagged, { volumes: { a } }))
+
+  test.each<[string, () => string[], string]>([
+    ['a policy that names imageVolumes denies', () => [reading(NAMING)], UNSIGNED],
+    ['default deny denies', () => [policy(), defaultDeny()], 'Policy closed failed'],
+    [
+      'default deny with an empty list of that name denies',
+      () => [policy(), defaultDeny([{ name: 'imageVolumes', expression: '[]' }])],
+      'Policy closed failed',
+    ],
+    ['a policy about containers admits', () => [policy()], 'admitted'],
+  ])('%s an unsigned volume', async (_, policies, says) => {
+    expect((await mount(policies(), unsigned.tagged)).said).toContain(says)
+  })
+
+  test('a volume that an extractor lists too gets one digest', async () => {
+    const both = reading(
+      `${NAMING} + images.own`,
+      `  images: [{name: own, expression: "${VOLUMES}"}]`,
+    )
+    expect(await mount([both, defaultDeny()], model.tagged)).toMatchObject({
+      spec: workload('Pod', signed.pinned, { volumes: { a: model.pinned } }).spec,
+      said: 'admitted',
+    })
   })
 })
 

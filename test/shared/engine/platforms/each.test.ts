@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { admit, podWith, said } from '#test/fakes/world.ts'
 import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
 import { useWorld, world } from '../attestations/setup.ts'
+import { decide as decideByConfig, FAILS_ON_ARM, push, ROOT_ON_ARM } from './config-setup.ts'
 import { BUILDKIT, type Entry, failOn, GOOD, perPlatform, pushIndex } from './setup.ts'
 
 useWorld()
@@ -29,4 +30,15 @@ test("it cannot tell while the registry withholds one platform's attestation", a
   const index = await pushIndex([GOOD, GOOD], GOOD)
   failOn(index.digests[1])
   expect(await decide(index)).toContain(ADMISSION_SAYS.couldNotVerify)
+})
+
+test("a rule about an image's config fails an index by its second platform", async () => {
+  const { pinned } = await push(ROOT_ON_ARM)
+  expect(await decideByConfig([pinned])).toMatch(FAILS_ON_ARM)
+})
+
+test("such a rule cannot tell while the registry withholds one platform's manifest", async () => {
+  const { pinned, digests } = await push(['linux/amd64', 'linux/arm64'])
+  failOn(digests[1])
+  expect(await decideByConfig([pinned])).toContain(ADMISSION_SAYS.couldNotVerify)
 })

@@ -67,6 +67,7 @@ describe('what an expression about a Pod is for its controllers', () => {
 
 describe('which policies are about controllers as well', () => {
   const all = ['defaults', 'cronjobs']
+  const DEBUG = 'pods/ephemeralcontainers'
   const controllers = (...list: string[]) => ({
     autogen: { podControllers: { controllers: list } },
   })
@@ -81,6 +82,12 @@ describe('which policies are about controllers as well', () => {
     ['with two rules', spec({ resourceRules: [PODS, PODS] }), []],
     ['with names', spec({ resourceRules: [{ ...PODS, resourceNames: ['a'] }] }), []],
     ['about subresources', spec({ resourceRules: [{ ...PODS, resources: ['pods/*'] }] }), []],
+    [
+      'about debugging too',
+      spec({ resourceRules: [{ ...PODS, resources: ['pods', DEBUG] }] }),
+      all,
+    ],
+    ['about debugging alone', spec({ resourceRules: [{ ...PODS, resources: [DEBUG] }] }), []],
     ['about more', spec({ resourceRules: [{ ...PODS, resources: ['pods', 'services'] }] }), []],
     ['of any version', spec({ resourceRules: [{ ...PODS, apiVersions: ['*'] }] }), []],
     ['of another group', spec({ resourceRules: [{ ...PODS, apiGroups: ['apps'] }] }), []],

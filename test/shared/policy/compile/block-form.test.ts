@@ -35,7 +35,7 @@ test.each<[string, object]>([
   ['matches every image', withGlob('*')],
   ['matches every digest', withGlob('*@*')],
   ['matches a whole registry', withGlob('ghcr.io/*:*')],
-  ['ignores volumes', { images: [] }],
+  ['lists other images', { images: [{ name: 'volumes', expression: '[]' }] }],
   ['requires a signer', { validationConfigurations: { required: true } }],
   ['admits tags', { validationConfigurations: { required: false, verifyDigest: false } }],
   ['denies other digests', { variables: printedBlock(DIGESTS.slice(1)).spec.variables }],
@@ -45,4 +45,8 @@ test.each<[string, object]>([
     [],
     expect.stringContaining(`differs from the printed form in spec.${Object.keys(spec)}`),
   ])
+})
+
+test('the printed form is still a block without its extractor', async () => {
+  expect(await load({ ...BLOCK, spec: { ...BLOCK.spec, images: [] } })).toEqual(await load(BLOCK))
 })

@@ -46,6 +46,7 @@ describe('a policy about Pods stands for their controllers as well', () => {
       podPolicy({
         matchConditions: [{ name: 'a', expression: 'has(object.metadata.labels)' }],
         validations: [{ expression: 'object.spec.priority == 1', message: 'object.spec is wrong' }],
+        validationConfigurations: { required: false },
       }),
     ])
     expect(said(errors)).toEqual([])

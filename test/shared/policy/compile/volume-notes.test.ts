@@ -1,5 +1,4 @@
 import { describe, expect, test } from 'vitest'
-import { parse } from 'yaml'
 import { IMAGE_VOLUMES } from '#shared/policy/analysis/image-volumes.ts'
 import { getImages } from '#shared/policy/images.ts'
 import { loadRuntime, preparePolicy } from '#shared/policy/prepare.ts'
@@ -22,7 +21,7 @@ const beside = (expression: string) => ({
 
 const CONTAINERS = verifying('images.containers')
 const VOLUMES = extracting(IMAGE_VOLUMES)
-const MISSING = /^spec\.validations: image volumes are not checked, .* to spec\.images, and check/
+const MISSING = /^spec\.validations: image volumes are not checked, .*: check images\.imageVolumes/
 
 async function notesOn(spec: object): Promise<string[]> {
   const { errors, warnings } = await load([policyDocument({ ...CONTAINERS, ...spec })])
@@ -36,8 +35,8 @@ describe('a policy gets one warning about image volumes', () => {
   test.each<[string, object, RegExp]>([
     ['if it checks containers alone', {}, MISSING],
     [
-      'if it checks every list and has no extractor',
-      verifying('images.map(k, images[k]).flatten()'),
+      'if it checks the lists of containers in a loop',
+      verifying('["containers", "initContainers"].map(k, images[k]).flatten()'),
       MISSING,
     ],
     [
@@ -96,6 +95,10 @@ describe('a policy gets no warning about image volumes', () => {
         ...verifying('variables.all'),
       },
     ],
+    [
+      'if it reads every list, and has no extractor',
+      verifying('images.map(k, images[k]).flatten()'),
+    ],
     ['if it forbids them', beside('object.spec.?volumes.orValue([]).all(v, !has(v.image))')],
     ['if it denies nothing', { validationActions: ['Audit', 'Warn'] }],
     ['if it reads no containers', { ...VOLUMES, validations: [{ expression: 'true' }] }],
@@ -107,28 +110,31 @@ describe('a policy gets no warning about image volumes', () => {
   })
 })
 
-describe('the extractor that the warning offers', () => {
+describe('the list that the warning offers', () => {
   const volumes = [{ image: { reference: 'model:1' } }, { emptyDir: {} }, { image: {} }]
-  const template = { spec: { volumes } }
+  const template = { spec: { containers: [], volumes } }
+  const POD = { group: '', version: 'v1', kind: 'Pod' }
+  const CRON_JOB = { group: 'batch', version: 'v1', kind: 'CronJob' }
 
-  test.each([
-    ['a Pod', { spec: { volumes } }, ['model:1']],
-    ['a Deployment', { spec: { template } }, ['model:1']],
-    ['a CronJob', { spec: { jobTemplate: { spec: { template } } } }, ['model:1']],
-    ['an object without volumes', { spec: {} }, []],
-    ['an object without a spec', {}, []],
-    ['a deletion', null, []],
-  ])('lists the image volumes of %s', async (_, object, listed) => {
-    const [note = ''] = await notesOn({})
-    const images = [parse(/add (.*) to spec\.images/.exec(note)?.[1] ?? '')]
-    const spec = { images, ...verifying('(images.containers + images.volumes)') }
+  test.each<[string, Parameters<typeof sampleRequest>[0], string[]]>([
+    ['a Pod', { kind: POD, object: template }, ['model:1']],
+    [
+      'a CronJob',
+      { kind: CRON_JOB, object: { spec: { jobTemplate: { spec: { template } } } } },
+      ['model:1'],
+    ],
+    ['a Pod without volumes', { kind: POD, object: { spec: { containers: [] } } }, []],
+    [
+      'a deleted Pod',
+      { kind: POD, operation: 'DELETE', object: null, oldObject: template },
+      ['model:1'],
+    ],
+  ])('has the image volumes of %s', async (_, request, imageVolumes) => {
+    const spec = verifying('(images.containers + images.imageVolumes)')
     expect(await notesOn(spec)).toEqual([])
     const policy = await compiledPolicy(spec)
-    // The extractor goes by the object alone, and this kind needs no containers.
-    const kind = { group: 'example.com', version: 'v1', kind: 'Gadget' }
-    const resource = { group: 'example.com', version: 'v1', resource: 'gadgets' }
-    const view = createView(sampleRequest({ kind, resource, requestResource: resource, object }))
-    const found = getImages(await preparePolicy(policy, await loadRuntime(policy)), view)
-    expect(found).toMatchObject({ status: 'ok', all: listed })
+    const view = createView(sampleRequest(request))
+    const found = getImages(preparePolicy(policy, await loadRuntime(policy)), view)
+    expect(found).toMatchObject({ status: 'ok', map: { imageVolumes } })
   })
 })

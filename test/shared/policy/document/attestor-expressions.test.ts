@@ -104,7 +104,7 @@ describe('every field that may be an expression', () => {
     {
       name: 'notary.certs.expression and tsaCerts.expression',
       entry: { notary: { certs: { expression: TEXT }, tsaCerts: { expression: '"c"' } } },
-      draft: { kind: 'notary', certs: '' },
+      draft: { kind: 'notary', certs: '', revocation: 'strict' },
       expressions: [
         ['notary cert', ['certs'], TEXT],
         ['notary tsa cert', ['tsaCerts'], '"c"'],

@@ -33,7 +33,8 @@ describe('how a notary attestor looks up revocation', () => {
     mode: string
     notes: string[]
   }>([
-    { mode: 'skip', notes: [NOTE] },
+    { mode: 'strict', notes: [] },
+    { config: 'skip', mode: 'skip', notes: [NOTE] },
     { config: 'softfail', mode: 'softfail', notes: [] },
     { config: 'strict', mode: 'strict', notes: [] },
     { annotation: 'softfail', mode: 'softfail', notes: [] },

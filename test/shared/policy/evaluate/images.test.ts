@@ -77,6 +77,7 @@ describe('imagesOf', () => {
         initContainers: [],
         ephemeralContainers: [],
         more: ['a.test/zz'],
+        imageVolumes: [],
       },
       all: ['a.test/xx', 'a.test/zz'],
     })

@@ -75,6 +75,7 @@ describe('an older attestation that is pushed last does not win', () => {
     ['by time_verified in VSA v0.2', `${VSA}/v0.2`, (time) => ({ time_verified: time })],
     ['by the spelling of v1 in VSA v0.2', `${VSA}/v0.2`, (timeVerified) => ({ timeVerified })],
     ['by timeVerified in VSA v1', `${VSA}/v1`, (timeVerified) => ({ timeVerified })],
+    ['by timeCreated in a Simple Verification Result', 'https://in-toto.io/attestation/svr/v0.2', (timeCreated) => ({ timeCreated })],
     ['by the creation of SPDX 2', `${SPDX}/v2.3`, (created) => ({ creationInfo: { created } })],
     ['by the creation of SPDX 2 as text', SPDX, (time) => `SPDXVersion: SPDX-2.3\r\nCreated: ${time}\r\n`],
     ['by the creation that an SPDX 3 document names', `${SPDX}/v3`, (created) => graph({ type: 'SpdxDocument', creationInfo: '_:own' }, { type: 'CreationInfo', '@id': '_:own', created })],

@@ -62,6 +62,7 @@ describe('a policy that shows when the mutate webhook failed open', () => {
         name: 'fine',
         spec: {
           ...IGNORE,
+          autogen: { podControllers: { controllers: [] } },
           matchConditions: [{ name: 'x', expression: 'object.metadata.name != "a"' }],
           matchConstraints: {
             resourceRules: [
@@ -80,7 +81,7 @@ describe('a policy that shows when the mutate webhook failed open', () => {
     expect(policies.find(({ metadata }) => metadata.name.includes('fine'))).toMatchObject({
       spec: {
         failurePolicy: 'Ignore',
-        matchConditions: [{ name: 'x' }],
+        matchConditions: [{ name: 'autogen-x' }],
         matchConstraints: {
           matchPolicy: 'Exact',
           resourceRules: [{ resources: ['pods'], operations: ['CREATE', 'UPDATE'] }],

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { CONDITION, constraint, generated, widgets } from './generate-setup.ts'
-import { POD_RULE } from './policies.ts'
+import { NOT_REQUIRED, POD_RULE } from './policies.ts'
 
 describe('generateWebhooks', () => {
   describe('match conditions', () => {
@@ -28,7 +28,11 @@ describe('generateWebhooks', () => {
 
     test('a custom workload gets a validating rule, and no condition that is about Pods', async () => {
       const controllers = ['rollouts.v1alpha1.argoproj.io', '*.v1.apps']
-      const spec = { matchConditions: many(1), autogen: { podControllers: { controllers } } }
+      const spec = {
+        ...NOT_REQUIRED,
+        matchConditions: many(1),
+        autogen: { podControllers: { controllers } },
+      }
       const { validating, mutating } = await generated([{ spec }])
       const rollouts = {
         apiGroups: ['argoproj.io'],
@@ -49,7 +53,7 @@ describe('generateWebhooks', () => {
       const spec = {
         matchConditions: many(64),
         matchConstraints: {
-          resourceRules: [{ ...POD_RULE, resources: ['pods', 'pods/ephemeralcontainers'] }],
+          resourceRules: [{ ...POD_RULE, resources: ['pods', 'pods/resize'] }],
         },
       }
       const { validating, notes } = await generated([{ spec }])
@@ -275,6 +279,7 @@ describe('generateWebhooks', () => {
       'a policy about %s asks for the kind of the request, since there is no object',
       async (operation) => {
         const spec = {
+          ...NOT_REQUIRED,
           autogen: { podControllers: { controllers: [] } },
           matchConstraints: { resourceRules: [{ ...POD_RULE, operations: [operation] }] },
           matchConditions: [CONDITION],

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { generateWebhooks } from '#shared/tools/webhook/generate.ts'
 import type { Webhook } from '#shared/tools/webhook/types.ts'
 import { constraint, generated, OPTIONS, widgets } from './generate-setup.ts'
-import { compiled, POD_RULE } from './policies.ts'
+import { compiled, NOT_REQUIRED, POD_RULE } from './policies.ts'
 
 describe('generateWebhooks', () => {
   describe('the worked examples', () => {
@@ -41,7 +41,7 @@ describe('generateWebhooks', () => {
       const { validating } = await generated([
         { spec: { matchConstraints: { resourceRules: [rule] } } },
       ])
-      expect(validating[0]?.rules).toEqual([{ ...rule, scope: '*' }])
+      expect(validating[0]?.rules[0]).toEqual({ ...rule, scope: '*' })
     })
   })
 
@@ -82,6 +82,7 @@ describe('generateWebhooks', () => {
     'a namespaced policy about $name has nothing outside of namespaces wait for it but its own Namespace',
     async ({ rule, bound }) => {
       const spec = {
+        ...NOT_REQUIRED,
         matchConstraints: { resourceRules: [{ ...POD_RULE, ...rule }] },
         autogen: { podControllers: { controllers: [] } },
       }
@@ -116,7 +117,7 @@ describe('generateWebhooks', () => {
     {
       name: 'ephemeral containers beside pods',
       constraints: constraint({}, { resources: ['pods', 'pods/ephemeralcontainers'] }),
-      autogen: false,
+      autogen: true,
     },
     {
       name: 'two rules',

@@ -5,7 +5,7 @@ import { generateWebhooks } from '#shared/tools/webhook/generate.ts'
 import type { Webhook, WebhookOptions } from '#shared/tools/webhook/types.ts'
 import { scale } from '#test/runner/random.ts'
 import { CONDITION, generated, OPTIONS } from './generate-setup.ts'
-import { compiled, POD_RULE, type PolicyText } from './policies.ts'
+import { compiled, NOT_REQUIRED, POD_RULE, type PolicyText } from './policies.ts'
 
 const UPSTREAM: WebhookOptions = { ...OPTIONS, baseName: 'kyverno.svc' }
 const rulesOf = ({ rules }: Webhook) =>
@@ -72,7 +72,7 @@ describe('generateWebhooks', () => {
     'controllers are covered alike by cluster and namespaced policies: $name',
     async ({ spec }) => {
       const { validating, mutating } = await generated([
-        { name: 'c', spec },
+        { name: 'c', spec: { ...spec, ...NOT_REQUIRED } },
         { name: 'n', namespace: 'team-a', spec },
       ])
       expect(validating.map(rulesOf)).toEqual([ALL_RULES, ALL_RULES])
@@ -207,6 +207,7 @@ describe('generateWebhooks', () => {
     const { validating, notes } = await generated([
       {
         spec: {
+          ...NOT_REQUIRED,
           autogen: { podControllers: { controllers: [] } },
           matchConditions: [
             { name: 'ns', expression: "'tier' in namespaceObject.metadata.labels" },

@@ -6,7 +6,7 @@ import { readReach } from '#shared/tools/webhook/reach.ts'
 import type { Webhook } from '#shared/tools/webhook/types.ts'
 import { load } from '../../policy/documents.ts'
 import { CONDITION, constraint, generate, generated, OPTIONS } from './generate-setup.ts'
-import { compiled, type PolicyText, policyDocument } from './policies.ts'
+import { compiled, NOT_REQUIRED, type PolicyText, policyDocument } from './policies.ts'
 
 const OPT_OUT: LabelSelector = { matchExpressions: [{ key: 'skip', operator: 'DoesNotExist' }] }
 const OPT_IN: LabelSelector = { matchExpressions: [{ key: 'check', operator: 'Exists' }] }
@@ -60,7 +60,14 @@ test.each([
 const BOTH = ['CONNECT,CREATE', 'pods,pods/exec'] as const
 
 test.each<[string, PolicyText, object]>([
-  ['an image policy', about(...BOTH, { isValidating: false }), {}],
+  [
+    'an image policy',
+    about(...BOTH, {
+      isValidating: false,
+      spec: NOT_REQUIRED,
+    }),
+    {},
+  ],
   ['a namespaced policy', about(...BOTH, { namespace: 'shop' }), {}],
   ['a policy with conditions', about(...BOTH, { spec: { matchConditions: [CONDITION] } }), {}],
   ["a policy under Kyverno's names", about(...BOTH), { baseName: 'kyverno.svc' }],

@@ -21,6 +21,9 @@ export const POD_RULE = {
   resources: ['pods'],
 }
 
+/** With this, the least image policy is no default deny, which also matches `kubectl debug`. */
+export const NOT_REQUIRED = { validationConfigurations: { required: false } }
+
 /** A policy document about Pods; with a namespace, a namespaced one. */
 export function policyDocument({
   name = 'p',

@@ -58,7 +58,7 @@ export function adviseOnError(
     case 'SIGNATURE_LOG_UNKNOWN':
       return 'run `countersign trust`, and deploy'
     case 'REVOCATION_UNKNOWN':
-      return `check that the functions have a route to ${host}, and that revocation.allow lists it if it is private`
+      return 'check that the functions have a route to the service that the message names, and that revocation.allow lists it if it is private'
     case 'CLUSTER_REFUSED':
       return `run \`countersign clusters add ${subject.cluster.name} --with api\`, and deploy`
     default:

@@ -147,7 +147,8 @@ function isMeaningful(
   if (code === 'DEADLINE_EXCEEDED' && phase === 'validate' && hasMutateResult) return false
   // In the fallback namespace the Pod's environment values and arguments are blanked, and an image
   // extractor may depend on them.
-  if (result.isRelayed && policy.images.length > 0 && state !== 'ok') return false
+  const hasExtractor = policy.images.some(({ isBuiltIn }) => !isBuiltIn)
+  if (result.isRelayed && hasExtractor && state !== 'ok') return false
   const lacksPullSecrets =
     result.isRelayed && cluster.pullSecrets?.namespaces.includes(answer.pod.namespace.name)
   return !(lacksPullSecrets && isRegistryError(result))

@@ -49,6 +49,11 @@ export const CLUSTER_PROBLEMS = {
     ...about('webhooks', ['fail'], 'plain'),
     meaning: 'A namespace has the break-glass label',
   },
+  'break-glass-unguarded': {
+    ...about('webhooks', ['note'], 'plain'),
+    meaning:
+      'The policy that limits [who may add the break-glass label](docs/guides/operations.md#grant-break-glass) is missing or was changed',
+  },
   'gitops-blocked': {
     ...about('webhooks', ['note'], 'plain'),
     meaning:

@@ -63,7 +63,7 @@ export const LIST_PROBLEMS = {
     meaning: 'A webhook that pins lacks its twin for the Pods that the digest map marks',
   },
   'digest-map-full': {
-    ...about('list', ['note'], 'gap'),
+    ...about('list', ['fail'], 'plain'),
     meaning: 'The last refresh has left owners of Pods out, because the digest map is full',
   },
   'digest-map-left-over': {

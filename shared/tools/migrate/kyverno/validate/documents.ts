@@ -1,5 +1,6 @@
 import { textAt, valueAt } from '#shared/json/fields.ts'
 import { isRecord } from '#shared/json.ts'
+import { getsAutogen } from '#shared/policy/compile/autogen.ts'
 import { kubernetesYaml } from '#shared/tools/kubernetes-yaml.ts'
 import { type Origin, toText } from '../../notes.ts'
 import { compact, filled, formatHeader } from '../../policy.ts'
@@ -17,8 +18,6 @@ function getKind({ namespace }: ValidatingPlan): string {
 export function formatPolicy(plan: ValidatingPlan): string {
   const { name, parent, origin, resourceRules, matchConditions, variables, validations } = plan
   const { spec, namespace } = parent
-  const isOnlyPods =
-    JSON.stringify(resourceRules.map((rule) => valueAt(rule, 'resources'))) === '[["pods"]]'
   const disabled = (isEnabled: unknown) => (isEnabled === false ? { enabled: false } : undefined)
   const document = {
     apiVersion: API_VERSION,
@@ -31,7 +30,7 @@ export function formatPolicy(plan: ValidatingPlan): string {
         admission: disabled(spec.admission),
         background: disabled(spec.background),
       }),
-      autogen: isOnlyPods ? { podControllers: { controllers: [] } } : undefined,
+      autogen: getsAutogen(resourceRules) ? { podControllers: { controllers: [] } } : undefined,
       matchConstraints: given({
         namespaceSelector: plan.namespaceSelector,
         resourceRules,

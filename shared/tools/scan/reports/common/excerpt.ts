@@ -1,4 +1,5 @@
 import { printable } from '../../../../text.ts'
+import { hideTokens } from '../../../apiserver/display/mask.ts'
 import type { NonEmpty } from '../../../grouped.ts'
 import type { ScanFile } from '../../input.ts'
 import { listSources } from '../../rendered.ts'
@@ -152,7 +153,7 @@ function isConfidential(
   object: ScannedObject,
   findings: readonly ScanFinding[],
 ): boolean {
-  if (CREDENTIAL_VALUE.test(value)) return true
+  if (CREDENTIAL_VALUE.test(value) || hideTokens(value) !== value) return true
   // The whole object is marked by its kind.
   if (key === 'kind' && value === object.kind) return false
   // A list item is marked by its first member, which is mostly its name.

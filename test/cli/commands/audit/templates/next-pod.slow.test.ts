@@ -33,8 +33,11 @@ testVariants<[string, object[], string[]]>(
   },
 )
 
+/** With autogen, the workloads themselves would fail, and these rows are about their Pods. */
+const ONLY_PODS = '  autogen: {podControllers: {controllers: []}}'
+
 describe.each<[string, Setup]>([
-  ['an image policy', {}],
+  ['an image policy', { policies: [policyText(world.keys, { spec: ONLY_PODS })] }],
   ['a ValidatingPolicy', { policies: [team()] }],
 ])('under %s', (_, setup) => {
   testVariants<Row>(

@@ -1,10 +1,13 @@
 import { expect, test } from 'vitest'
+import { askAt, mint, mintRoot, pemOf } from '#test/fakes/pki.ts'
+import { signNotary } from '#test/fakes/publish.ts'
 import { PROVENANCE } from '#test/fakes/signed-referrer.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { keyAttestor, policyDocument } from '#test/shared/policy/documents.ts'
 import type { Workload } from './cluster.ts'
 import type { Files } from './files.ts'
 import { openFleet } from './fleet.ts'
-import { useRegistries, world } from './registries.ts'
+import { digests, useRegistries, world } from './registries.ts'
 import { DEPLOYED, WEB } from './rows.ts'
 
 useRegistries()
@@ -69,3 +72,35 @@ test.each<[string, Annotated, number, RegExp]>([
     expect(await fleet.replay()).toEqual(running)
   },
 )
+
+test('an upgrade is stopped for a responder that revocation.allow lacks', FULL_ONLY, async () => {
+  const { host } = world.registry
+  const validity = [new Date('2020-01-01'), new Date('2049-01-01')] as const
+  const ca = mintRoot({ validity })
+  const leaf = mint({ issuer: ca, validity, extra: askAt({ crl: [`http://${host}/list`] }) })
+  const { target, descriptor, digest } = await world.push('shop/unsigned', [])
+  digests.set('unsigned', digest)
+  await signNotary(target, descriptor, [leaf, ca])
+  const check = 'verifyImageSignatures(i, [attestors.vendor]) > 0'
+  const files: Files = {
+    spec: '  matchImageReferences: [{ glob: "*/both:*" }]',
+    more: [
+      policyDocument(
+        {
+          matchImageReferences: [{ glob: '*/unsigned:*' }],
+          attestors: [{ name: 'vendor', notary: { certs: { value: pemOf(ca) } } }],
+          validations: [{ expression: `images.containers.all(i, ${check})` }],
+        },
+        'vendor',
+      ),
+    ],
+  }
+  const before = { ...files, version: '0.10.0', config: { revocation: { mode: 'skip' } } }
+  const fleet = await openFleet(before, { east: [WEB, { ...NIGHTLY, image: 'unsigned' }] })
+  await fleet.edit(files)
+  const { code, hasMoved, said } = await fleet.deploy()
+  expect([code, hasMoved], said).toEqual([1, false])
+  expect(said).toContain(
+    `'${host}' is not a public host name: if you trust it, add it to revocation.allow`,
+  )
+})

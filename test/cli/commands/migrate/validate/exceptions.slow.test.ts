@@ -26,7 +26,6 @@ test.each<[string, string, string[], boolean, string?]>([
   ['is left out if exceptions are off', '1.18', ['--ignore-exceptions'], false, 'turned off'],
   ['is left out if Kyverno has no namespace', '1.13', reading(''), false, 'try is not written'],
   ['applies without a namespace up to 1.12', '1.12', reading(''), true],
-  ['applies with a note if the flags are not known', '1.18', [], true, 'may never have applied'],
 ])('an exception of a tenant %s', async (_, version, flags, isExempt, note) => {
   const result = await translated([POLICY, inNamespace('tenant')], version, flags)
   expect(result).toMatchObject({ code: 0, notes: note ? [noted('note', note)] : [] })
@@ -35,9 +34,16 @@ test.each<[string, string, string[], boolean, string?]>([
   ])
 })
 
-test('the file of an exception says that Kyverno may have ignored it', async () => {
-  const { exceptions } = await translated([POLICY, ALL_PODS], '1.18', [])
-  expect(await readHeader(exceptions[0]?.file)).toContain('may never have applied')
+test("an exception fails closed if Kyverno's flags are not known", async () => {
+  const result = await translated([POLICY, ALL_PODS], '1.18', [])
+  expect(result).toMatchObject({
+    code: 1,
+    exceptions: [],
+    notes: [noted('closed', 'pass --exception-namespace or --ignore-exceptions')],
+  })
+  expect(await result.decide([pod({ hostPID: true })])).toEqual([
+    expect.stringContaining('Policy old failed'),
+  ])
 })
 
 test('an exception fails closed if its namespace would decide, and it has none', async () => {

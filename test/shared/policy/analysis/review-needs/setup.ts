@@ -12,6 +12,7 @@ export async function needsOf(spec: object) {
 export const CREATED = {
   matchConstraints: {
     resourceRules: [{ ...POD_RULE, operations: ['CREATE'], resources: ['pods'] }],
+    excludeResourceRules: [{ ...POD_RULE, resources: ['pods/ephemeralcontainers'] }],
   },
 }
 

@@ -30,7 +30,11 @@ describe('the images that a Pod has already, when it is updated', () => {
     ],
     [
       'those that may have changed',
-      { ...about(['CREATE', 'UPDATE'], 'pods'), ...condition('initContainers') },
+      {
+        ...about(['CREATE', 'UPDATE'], 'pods'),
+        ...condition('initContainers'),
+        validationConfigurations: { required: false },
+      },
       [],
     ],
     [

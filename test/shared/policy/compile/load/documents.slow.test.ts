@@ -31,6 +31,7 @@ spec:
   validations:
     - expression: images.containers.all(i, verifyImageSignatures(i, [attestors.release]) > 0)
       message: not signed
+  autogen: {podControllers: {controllers: []}}
 `
 
 function yaml(text: string, name = 'a.yaml') {
@@ -102,7 +103,7 @@ spec:
     expect(errors).toEqual([])
     expect(policies.map(({ name, source }) => ({ name, source }))).toEqual([
       { name: 'good', source: 'a.yaml:3' },
-      { name: 'second', source: 'a.yaml:32' },
+      { name: 'second', source: 'a.yaml:33' },
     ])
   })
 

@@ -3,6 +3,7 @@ import { load, policyDocument, said } from '../../documents.ts'
 
 describe('notes', () => {
   const rule = (changes: object) => ({
+    validationConfigurations: { required: false },
     matchConstraints: {
       resourceRules: [
         {
@@ -17,19 +18,18 @@ describe('notes', () => {
   })
   const DEBUG =
     'pods/ephemeralcontainers is not among the resources: containers added by kubectl debug are not checked'
-  const OWN = `${DEBUG}; match it in a separate policy, because adding it here turns off autogen for Pod controllers`
   const UPDATE =
     'UPDATE is not among the operations for pods: the image of a running Pod can be changed without a check'
   const OFF = { autogen: { podControllers: { controllers: [] } } }
 
   test.each<{ name: string; spec: object; notes: string[] }>([
-    { name: 'a policy about Pods and their controllers', spec: rule({}), notes: [OWN] },
+    { name: 'a policy about Pods and their controllers', spec: rule({}), notes: [DEBUG] },
     { name: 'generation switched off', spec: { ...rule({}), ...OFF }, notes: [DEBUG] },
     {
       name: 'controllers that are none',
       spec: { ...rule({}), autogen: { podControllers: { controllers: ['all', 'jobs'] } } },
       notes: [
-        OWN,
+        DEBUG,
         '"all" is not a Pod controller and is ignored; supported values: daemonsets, deployments, replicasets, statefulsets, jobs, cronjobs, or a custom workload as resource.version.group, such as rollouts.v1alpha1.argoproj.io',
       ],
     },
@@ -40,18 +40,18 @@ describe('notes', () => {
         autogen: { podControllers: { controllers: ['rollouts.v1alpha1.argoproj.io'] } },
       },
       notes: [
-        OWN,
+        DEBUG,
         'the tags of custom workloads are not pinned, so verifyDigest denies them: write digests into their templates, or remove them from this list, so that only their Pods are pinned and verified',
       ],
     },
     {
       name: 'controllers of a policy that is not about Pods alone',
       spec: {
-        ...rule({ resources: ['pods', 'pods/ephemeralcontainers'] }),
+        ...rule({ resources: ['pods', 'pods/ephemeralcontainers', 'replicationcontrollers'] }),
         autogen: { podControllers: { controllers: ['jobs'] } },
       },
       notes: [
-        'no rules are generated for Pod controllers: autogen needs a single resource rule for v1 pods only, without names, excluded rules or an object selector',
+        'no rules are generated for Pod controllers: autogen needs a single resource rule for v1 pods and at most pods/ephemeralcontainers, without names, excluded rules or an object selector',
       ],
     },
     {

@@ -39,7 +39,7 @@ async function listUnmatched(...documents: object[]): Promise<string> {
 const PODS = 'CREATE,UPDATE core pods'
 const NEW_PODS = 'CREATE core pods'
 const DEPLOYMENTS = 'CREATE,UPDATE apps deployments'
-const DEBUG = 'pods/ephemeralcontainers'
+const RESIZE = 'pods/resize'
 const ALL = '(object.spec.containers + object.spec.?ephemeralContainers.orValue([]))'
 const UNPRIVILEGED = `${ALL}.all(c, c.?securityContext.?privileged.orValue(false) == false)`
 const SMALL = "object.spec.containers.all(c, c.resources.limits.cpu == '1')"
@@ -52,36 +52,21 @@ const named = (...pairs: [string, string][]) =>
   pairs.map(([name, expression]) => ({ name, expression }))
 
 test.each<[string, AdvisedPolicy, string]>([
-  ['a security context', policy(PODS, UNPRIVILEGED), DEBUG],
-  ['the same without autogen', policy(`${PODS}; ${DEPLOYMENTS}`, UNPRIVILEGED), DEBUG],
   [
-    'the same with listed controllers',
-    policy(PODS, UNPRIVILEGED, { autogen: { podControllers: { controllers: ['jobs'] } } }),
-    DEBUG,
-  ],
-  ['the same under a wildcard', policy('* * *', UNPRIVILEGED), DEBUG],
-  [
-    'that ephemeral containers are absent',
-    policy(PODS, '!has(object.spec.ephemeralContainers)'),
-    DEBUG,
-  ],
-  [
-    'containers through variables',
-    policy(PODS, "variables.images.all(i, i != 'a')", {
+    'a limit through variables',
+    policy(PODS, "variables.limits.all(cpu, cpu != '9')", {
       variables: named(
         ['spec', 'dyn(request).object.spec'],
-        ['lists', "[variables.spec.containers, variables.spec['ephemeralContainers']]"],
-        ['images', 'variables.lists.flatten().map(c, c.image)'],
+        ['lists', "[variables.spec.containers, variables.spec['initContainers']]"],
+        ['limits', 'variables.lists.flatten().map(c, c.resources.limits.cpu)'],
       ),
     }),
-    DEBUG,
+    RESIZE,
   ],
   [
-    'ephemeral containers in a match condition',
-    policy(PODS, 'false', {
-      matchConditions: named(['a', 'has(object.spec.ephemeralContainers)']),
-    }),
-    DEBUG,
+    'a limit with listed controllers',
+    policy(PODS, SMALL, { autogen: { podControllers: { controllers: ['jobs'] } } }),
+    RESIZE,
   ],
   ['a CPU limit', policy(PODS, SMALL), 'pods/resize'],
   [
@@ -94,7 +79,7 @@ test.each<[string, AdvisedPolicy, string]>([
     policy(PODS, "object.spec.initContainers.all(i, c, c.resources.limits.all(k, v, v != '9'))"),
     'pods/resize',
   ],
-  ['a whole spec', policy(PODS, 'object.spec == oldObject.spec'), `${DEBUG}; pods/resize`],
+  ['a whole spec', policy(PODS, 'object.spec == oldObject.spec'), RESIZE],
   ['replicas', policy(DEPLOYMENTS, FEW), 'deployments/scale'],
   [
     'replicas in a whole group',
@@ -151,7 +136,7 @@ test.each<[string, AdvisedPolicy, string]>([
   [
     'several such fields',
     policy(NEW_PODS, [NO_NODE, LABELLED, UNPRIVILEGED, SMALL]),
-    `UPDATE of pods; ${DEBUG}; pods/resize; pods/binding, bindings`,
+    'UPDATE of pods; pods/resize; pods/binding, bindings',
   ],
 ])('a policy that reads %s is warned, and the advice ends that', async (_, written, unmatched) => {
   expect(await listUnmatched(written)).toBe(unmatched)
@@ -172,14 +157,7 @@ test.each<[string, AdvisedPolicy]>([
     'excludes the subresource',
     withConstraints(policy(PODS, SMALL), { excludeResourceRules: [toRule('* core pods/resize')] }),
   ],
-  ['reads no ephemeral container', policy(PODS, "object.spec.containers.all(c, c.image != 'a')")],
-  [
-    'reads only what no ephemeral container has',
-    policy(
-      PODS,
-      '!has(object.spec.ephemeralContainers) || object.spec.ephemeralContainers.all(c, !has(c.ports))',
-    ),
-  ],
+  ['reads ephemeral containers, and so matches them', policy(PODS, UNPRIVILEGED)],
   [
     'only requires limits',
     policy(PODS, "object.spec.containers.all(c, has(c.resources) && 'cpu' in c.resources.limits)"),
@@ -220,27 +198,27 @@ test.each<[string, AdvisedPolicy]>([
   expect(await listUnmatched(written)).toBe('')
 })
 
-const ON_DEBUG = `UPDATE core ${DEBUG}`
+const ON_RESIZE = `UPDATE core ${RESIZE}`
 const other = (rule: string, expression: string, spec = {}) => policy(rule, expression, spec, 'q')
 
 test.each<[string, object, string]>([
-  ['forbids the subresource', other(ON_DEBUG, 'false'), ''],
-  ['reads nothing under a wildcard', other('* * */*', "request.userInfo.username != 'a'"), DEBUG],
-  ['reads another field', other(ON_DEBUG, `${ALL}.all(c, c.image != 'a')`), DEBUG],
-  ['only audits', other(ON_DEBUG, UNPRIVILEGED, { validationActions: ['Audit'] }), DEBUG],
-  ['matches another operation', other(`CREATE core ${DEBUG}`, UNPRIVILEGED), DEBUG],
-  ['selects fewer Pods', withConstraints(other(ON_DEBUG, UNPRIVILEGED), SELECTOR), DEBUG],
+  ['forbids the subresource', other(ON_RESIZE, 'false'), ''],
+  ['reads nothing under a wildcard', other('* * */*', "request.userInfo.username != 'a'"), RESIZE],
+  ['reads another field', other(ON_RESIZE, `${ALL}.all(c, c.image != 'a')`), RESIZE],
+  ['only audits', other(ON_RESIZE, SMALL, { validationActions: ['Audit'] }), RESIZE],
+  ['matches another operation', other(`CREATE core ${RESIZE}`, SMALL), RESIZE],
+  ['selects fewer Pods', withConstraints(other(ON_RESIZE, SMALL), SELECTOR), RESIZE],
   [
     'is for one namespace',
     {
-      ...other(ON_DEBUG, UNPRIVILEGED),
+      ...other(ON_RESIZE, SMALL),
       kind: 'NamespacedValidatingPolicy',
       metadata: { name: 'q', namespace: 'shop' },
     },
-    DEBUG,
+    RESIZE,
   ],
 ])('whether the warning stays beside a policy that %s', async (_, second, unmatched) => {
-  expect(await listUnmatched(policy(PODS, UNPRIVILEGED), second)).toBe(unmatched)
+  expect(await listUnmatched(policy(PODS, SMALL), second)).toBe(unmatched)
 })
 
 const EXCEPTION = {
@@ -281,9 +259,9 @@ test.each<[string, object[], string]>([
 
 test('a value that may come from millions of fields is still followed', async () => {
   const variables = Array.from({ length: 30 }, (_, at): [string, string] => {
-    const last = at === 0 ? 'object.spec.ephemeralContainers[0]' : `variables.v${at - 1}`
+    const last = at === 0 ? 'object.spec.containers[0].resizePolicy' : `variables.v${at - 1}`
     return [`v${at}`, `request.dryRun ? ${last}.a : ${last}.b`]
   })
   const written = policy(PODS, 'variables.v29 == 1', { variables: named(...variables) })
-  expect(await listUnmatched(written)).toBe(DEBUG)
+  expect(await listUnmatched(written)).toBe(RESIZE)
 })

@@ -3,7 +3,7 @@ import { load, PEM, POD_RULE, policyDocument } from '../../documents.ts'
 import { CERTS, IDENTITY, keyless, ROOT } from './setup.ts'
 
 describe('a document that is right', () => {
-  test('with certificates of the Notary Project says what is not looked up', async () => {
+  test('with certificates of the Notary Project checks their revocation', async () => {
     const attestors = [{ name: 'a', notary: { certs: CERTS, tsaCerts: CERTS } }]
     const { policies, errors, warnings } = await load([policyDocument({ attestors })])
     expect(errors).toEqual([])
@@ -14,12 +14,11 @@ describe('a document that is right', () => {
         name: 'a',
         certs: CERTS.value,
         tsaCerts: CERTS.value,
+        revocation: 'strict',
         hash: expect.stringMatching(/^[0-9a-f]{64}$/),
       },
     ])
-    expect(warnings.map(({ path, code }) => [path, code])).toEqual([
-      ['spec.attestors[0].notary', 'POLICY_NOTE'],
-    ])
+    expect(warnings).toEqual([])
   })
 
   test('has its defaults', async () => {
@@ -38,7 +37,7 @@ describe('a document that is right', () => {
       matchConstraints: { resourceRules: [POD_RULE], excludeResourceRules: [] },
       matchConditions: [],
       matchImageReferences: [],
-      images: [],
+      images: [{ name: 'imageVolumes', isBuiltIn: true }],
       variables: [],
       validations: [{ expression: { source: 'true', type: 'bool' } }],
       auditAnnotations: [],

@@ -52,9 +52,9 @@ describe('revocation lookups', () => {
   const week = CURRENT[1].getTime() - NOW
   const soon: [Date, Date] = [CURRENT[0], new Date(NOW + 60_000)]
   test.each([
-    { name: 'good, for an hour at most', answer: ocsp(), lasts: MAX_REVOCATION_TTL_MS },
+    { name: 'good, for five minutes at most', answer: ocsp(), lasts: 300_000 },
     {
-      name: 'revoked, for an hour at most',
+      name: 'revoked, for five minutes at most',
       answer: ocsp({ reason: 1 }),
       lasts: MAX_REVOCATION_TTL_MS,
     },

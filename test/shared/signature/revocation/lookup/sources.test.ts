@@ -154,7 +154,7 @@ describe('the revocation URLs of a certificate', () => {
     expect((await ask(answers, [leaf, root])).status).toEqual(revoked('unspecified'))
   })
 
-  const REFUSED = 'is not a public host name, and is not on the allow list'
+  const REFUSED = 'is not a public host name: if you trust it, add it to revocation.allow'
   test.each([
     { url: 'http://127.0.0.1/', detail: `"127.0.0.1:80" ${REFUSED}` },
     { url: 'http://0x7f.1/', detail: `"127.0.0.1:80" ${REFUSED}` },

@@ -17,3 +17,21 @@ test.each([
   expect(keyless.additionalExtensions).toEqual({ sourceRepositoryURI: SHOP })
   expect(triggers?.events).toEqual(events)
 })
+
+const GROUP = 'https://gitlab.com/acme/tools'
+const PIPELINE = `${GROUP}/agent//.gitlab-ci.yml@refs/heads/main`
+
+test.each([
+  ['a pipeline', { subject: PIPELINE }, {}],
+  [
+    'a pattern',
+    { subjectRegExp: '^https://gitlab.com/acme/.+$' },
+    { sourceRepositoryOwnerURI: GROUP },
+  ],
+])("a printed attestor for %s on GitLab requires the namespace's number", (_, names, more) => {
+  const number = { sourceRepositoryOwnerIdentifier: '1001' }
+  const run = readRun({ sourceRepositoryOwnerURI: GROUP, ...number })
+  const identities = [{ issuer: 'https://gitlab.com', ...names }]
+  const { keyless } = excludeStrangers({ identities }, PIPELINE, run)
+  expect(keyless.additionalExtensions).toEqual({ ...number, ...more })
+})

@@ -45,7 +45,7 @@ test.each<[string, Scene, string[], number?]>([
   ['has a fallback, which is not counted', withRole({ rules: toRules('a', '~') }), [], 1],
   ['has names out of order', withRole({ rules: [{ ...rules[0], resourceNames: ['ab', 'aa'].map((owner) => `shop ${owner} web:1@${digest}`) }] }), CHANGED, 2],
   ['is aggregated', withRole({ aggregationRule: {} }), CHANGED, 0],
-  ['is full', withRole({ rules, metadata: { ...role.metadata, annotations: { [LEFT_OUT_ANNOTATION]: '2' } } }), ['note digest-map-full'], 1],
+  ['is full', withRole({ rules, metadata: { ...role.metadata, annotations: { [LEFT_OUT_ANNOTATION]: '2' } } }), ['fail digest-map-full'], 1],
   ['has a policy that may not be read', { ...ALL, forbidden: /^GET .*mutatingadmission/ }, ['unknown replacements-unread'], 1],
   ['is on an older cluster', { servesMap: false }, ['fail digest-map-unsupported']],
   ['has lost its key', { ...ALL, cluster: LISTED }, ['note digest-map-left-over']],

@@ -30,6 +30,7 @@ test.each<[string, Outage, boolean]>([
   ['a registry is down', { ...ANSWERED, failures: ['registry-fails'] }, true],
   ['a key service is down', { ...ANSWERED, failures: ['key-fails'] }, true],
   ['the list has expired too', { failures: ['functions-down', 'replacements-end'] }, true],
+  ['the digest map is full too', { failures: ['functions-down', 'digest-map-full'] }, true],
   ['the controller is paused too', { failures: ['functions-down', 'paused'] }, true],
   ['nothing is down', { ...ANSWERED, failures: ['paused'] }, false],
   ['the dry-run Pod got in', { isDryRunDenied: false }, false],

@@ -23,7 +23,7 @@ import { cluster } from './table-setup.ts'
 const DIFFERENCES = `webhooks-drifted paused token other-policies other-mode other-config
   digest-map-no-twin webhooks-stuck`
 const GAPS = `unused-selector excluded-images missing-policy skipped-policy exception-too-wide
-  replacements-none digest-map-full`
+  replacements-none`
 const OTHERS = `webhooks-missing webhooks-flavour failing-open break-glass cluster-unread
   other-cluster ca-file not-tested later-webhook platform platform-excludes kubernetes-version
   functions-down other-build functions-too-old bundle-not-loaded login-fails login-not-tried
@@ -32,8 +32,9 @@ const OTHERS = `webhooks-missing webhooks-flavour failing-open break-glass clust
   exception-ended trusted-root certificate replacements-missing replacements-edited
   replacements-end replacements-not-granted replacements-unread replacements-empty
   replacements-outdated replacements-blocked digest-map-unsupported digest-map-missing
-  digest-map-blocked login-ca
-  digest-map-changed digest-map-left-over webhooks-shared gitops-blocked gitops-unread`
+  digest-map-blocked digest-map-full login-ca
+  digest-map-changed digest-map-left-over webhooks-shared gitops-blocked gitops-unread
+  break-glass-unguarded`
 
 const listTypes = (names: string) => names.split(/\s+/) as ProblemType[]
 const ALL = [DIFFERENCES, GAPS, OTHERS].flatMap(listTypes)

@@ -15,7 +15,7 @@ import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import { findVerifiedLists } from '#shared/tools/webhook/verified-list/cluster.ts'
 import { ENV } from '#test/contract/deploy.ts'
 import { pushWithFutureBundle } from '#test/fakes/future-bundle.ts'
-import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
+import { NOT_ROOT, pushMultiArchImage, pushUsersIndex } from '#test/fakes/multi-arch.ts'
 import { rewriting } from '#test/fakes/pod-mutations.ts'
 import { runningPod, storedNamespace, writeAuditProject } from '#test/fakes/running.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
@@ -132,6 +132,19 @@ describe('an entry', () => {
     const policies = [policy({ validationConfigurations: { verifyDigest: false } })]
     expect(await verify([pod], { policies })).toEqual(['rejected shop 1=signed 0= 0='])
     expect(world.registry.requests).toEqual([])
+  })
+
+  test.each([
+    ['linux/arm64', 'pass'],
+    ['linux/arm64 root', 'rejected'],
+    ['windows/amd64 root', 'rejected'],
+  ])("under a rule about an image's config, an index with %s gets %s", async (entry, status) => {
+    const target = { url: world.registry.url, repository: 'users' }
+    const { pinned } = await pushUsersIndex(target, ['linux/amd64', entry])
+    const policies = [
+      policy({ ...forAll(NOT_ROOT), validationConfigurations: { required: false } }),
+    ]
+    expect(await statusOf([pinned], { policies })).toBe(status)
   })
 
   test("init's policy judges init containers and image volumes", async () => {

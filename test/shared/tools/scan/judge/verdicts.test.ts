@@ -12,4 +12,14 @@ describe('verdicts', () => {
     expect(report.exitCode).toBe(1)
     expect(JSON.stringify(report)).not.toMatch(/hunter2|aHVudGVy|73104955/)
   })
+
+  test("a message does not give away the token in a webhook's URL", async () => {
+    const data = { url: 'https://a.test/v1/prod/hunter2/ivpol/validate' }
+    const validations = [{ expression: 'false', messageExpression: "'at ' + object.data.url" }]
+    const report = await scanned(yamlOf(object('ConfigMap', 'web', { data })), [
+      policy('p', [], { validations }),
+    ])
+    expect(JSON.stringify(report)).toContain('/v1/prod/(hidden)/ivpol')
+    expect(JSON.stringify(report)).not.toContain('hunter2')
+  })
 })

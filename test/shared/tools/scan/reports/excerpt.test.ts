@@ -18,6 +18,11 @@ test.each([
   ],
   ['a login in a URL', container('workingDir: db://me:hunter2@host'), each('!has(c.workingDir)')],
   [
+    "a cluster's token",
+    container('workingDir: https://a.test/v1/prod/hunter2/ivpol/validate'),
+    each('!has(c.workingDir)'),
+  ],
+  [
     'a key that names a credential',
     pod('a', '  nodeSelector:\n    apiToken: hunter2'),
     '!has(object.spec.nodeSelector.apiToken)',

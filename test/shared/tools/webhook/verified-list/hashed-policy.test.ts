@@ -7,9 +7,17 @@ type Whole<Value> = Value extends CheckedExpression | PolicyAttestor | string
   ? Value
   : { [Key in keyof Value]-?: Whole<Value[Key]> }
 
-type Shallow = 'matchConstraints' | 'schemas' | 'exceptions'
+type Shallow = 'matchConstraints' | 'images' | 'schemas' | 'exceptions'
 
 const cel = (source: string) => ({ source, ast: {}, needs: [] }) as unknown as CheckedExpression
+
+const ADDED = {
+  apiGroups: [''],
+  apiVersions: ['v1'],
+  operations: ['UPDATE'],
+  resources: ['pods/ephemeralcontainers'],
+  isAdded: true,
+}
 
 /** It has every member, so a new one is a type error here until somebody decides whether it is hashed. */
 const POLICY: Whole<Omit<CompiledPolicy, Shallow>> & Required<Pick<CompiledPolicy, Shallow>> = {
@@ -23,17 +31,22 @@ const POLICY: Whole<Omit<CompiledPolicy, Shallow>> & Required<Pick<CompiledPolic
   source: 'signed.yaml:1',
   failurePolicy: 'Fail',
   validationActions: ['Deny'],
-  matchConstraints: { resourceRules: [], excludeResourceRules: [], matchPolicy: 'Exact' },
+  matchConstraints: { resourceRules: [ADDED], excludeResourceRules: [ADDED], matchPolicy: 'Exact' },
   matchConditions: [{ name: 'condition', expression: cel('1') }],
   matchImageReferences: [{ glob: '*' }, { expression: cel('2') }],
-  images: [{ name: 'extractor', expression: cel('3') }],
+  images: [
+    { name: 'extractor', expression: cel('3') },
+    { name: 'imageVolumes', expression: cel('9'), isBuiltIn: true, isNamed: true },
+  ],
   variables: [{ name: 'variable', expression: cel('4') }],
   attestors: [{ name: 'release', hash: 'of the key', kind: 'key' } as unknown as PolicyAttestor],
   attestations: [
     { name: 'provenance', intoto: 'slsa', isOnlyCounted: true, isRechecked: true },
     { name: 'sbom', referrer: 'spdx', isOnlyCounted: false, isRechecked: false },
   ],
-  validations: [{ expression: cel('5'), message: 'message', messageExpression: cel('6') }],
+  validations: [
+    { expression: cel('5'), message: 'message', messageExpression: cel('6'), onDebug: 'alone' },
+  ],
   auditAnnotations: [{ key: 'key', valueExpression: cel('7') }],
   mutations: [{ patchType: 'JSONPatch', expression: cel('8') }],
   isReinvoked: true,

@@ -1,4 +1,4 @@
-import { NOT_EPHEMERAL } from '../../../../../policy/analysis/write-requests.ts'
+import { NOT_EPHEMERAL } from '../../../../../policy/analysis/debug-reads.ts'
 import type { ObjectField } from '../field.ts'
 import { dnsLabelErrors } from '../names.ts'
 import {

@@ -1,15 +1,15 @@
-import { objectsAt, stringAt, withFields } from '#shared/json/fields.ts'
+import { objectsAt, stringAt, withFields } from '../../../json/fields.ts'
 import {
   goJsonString,
   isJsonObject,
   type JsonObject,
   type JsonValue,
   stringifyJson,
-} from '#shared/json.ts'
-import type { ScriptedAnswer } from '#shared/tools/apiserver/answers/scripted.ts'
-import { mapScalars } from '#shared/tools/apiserver/display/data.ts'
-import { LAST_APPLIED } from '#shared/tools/apiserver/merge/last-applied.ts'
-import { parseLeniently } from '#shared/tools/apiserver/webhooks/go-json.ts'
+} from '../../../json.ts'
+import type { ScriptedAnswer } from '../answers/scripted.ts'
+import { LAST_APPLIED } from '../merge/last-applied.ts'
+import { parseLeniently } from '../webhooks/go-json.ts'
+import { mapScalars } from './data.ts'
 
 export const HIDDEN = '(hidden)'
 
@@ -22,6 +22,11 @@ const ORDINARY = /^([A-Z]?[a-z]{1,12}|.{1,3})$/
 /** A token in the path of one of our webhooks, also where the text was cut off in it. */
 const TOKEN_IN_PATH =
   /(\/v1\/[^/\s]+\/)(?:[^/\s]+(?=\/n?(?:i?v|m)pol\/|\/image-review)|[a-z0-9]+(?=…))/g
+
+/** Replaces the cluster token in each URL of our webhooks that a text has. */
+export function hideTokens(text: string, placeholder = HIDDEN): string {
+  return text.replace(TOKEN_IN_PATH, `$1${placeholder}`)
+}
 
 /** Replaces the scalars below the fields of a Secret that hold its values. `path` leads to `value`. */
 export function mapSecretValues(
@@ -96,10 +101,7 @@ export class Mask {
 
   #hide(text: string, secrets: readonly string[]): string {
     if (/^\(hidden-\d+\)$/.test(text)) return text
-    return secrets.reduce(
-      (rest, secret) => without(rest, secret, this.#phrases),
-      text.replace(TOKEN_IN_PATH, `$1${HIDDEN}`),
-    )
+    return secrets.reduce((rest, secret) => without(rest, secret, this.#phrases), hideTokens(text))
   }
 
   /** Masks every string of plain data. */

@@ -1,0 +1,128 @@
+import { describe, expect, test } from 'vitest'
+import type { JsonObject } from '#shared/json.ts'
+import { load, policyDocument, validatingDocument } from '#test/shared/policy/documents.ts'
+import { checks, matching, validate, when } from './setup.ts'
+
+const DEBUG = 'pods/ephemeralcontainers'
+const ALL = '(object.spec.containers + object.spec.?ephemeralContainers.orValue([]))'
+const IS_PLAIN = '!c.?securityContext.privileged.orValue(false)'
+const UNPRIVILEGED = `${ALL}.all(c, ${IS_PLAIN})`
+const IS_ADMIN = "request.userInfo.username == 'root'"
+const NO_APP = "!object.spec.containers.exists(c, c.name == 'app')"
+const PODS = matching({ resources: ['pods'] })
+const BOTH = matching({ resources: ['pods', DEBUG] })
+const rule = (more: object) => PODS.matchConstraints.resourceRules.map((r) => ({ ...r, ...more }))
+const excluding = (more: object) =>
+  matching({ resources: ['pods'] }, { excludeResourceRules: rule(more) })
+
+const container = (name: string, privileged: boolean) => ({
+  name,
+  image: 'nginx',
+  securityContext: { privileged },
+})
+
+/** Adds a container to a Pod whose own container and first debug container are privileged. */
+function debug(documents: object[], privileged: boolean) {
+  const pod = (...added: JsonObject[]) => ({
+    metadata: { name: 'web' },
+    spec: {
+      hostPID: true,
+      containers: [container('app', true)],
+      ephemeralContainers: [container('first', true), ...added],
+    },
+  })
+  return validate(documents, {
+    operation: 'UPDATE',
+    subResource: 'ephemeralcontainers',
+    name: 'web',
+    object: pod(container('shell', privileged)),
+    oldObject: pod(),
+  })
+}
+
+describe('kubectl debug under a ValidatingPolicy', () => {
+  // biome-ignore format: one row a line
+  test.each<[string, object, 'both' | 'the plain one' | 'neither']>([
+    ['names only pods', {}, 'the plain one'],
+    ['names the subresource too', BOTH, 'the plain one'],
+    ['matches only creations', matching({ resources: ['pods'], operations: ['CREATE'] }), 'the plain one'],
+    ['matches only deletions', matching({ resources: ['pods'], operations: ['DELETE'] }), 'both'],
+    ['is for another Pod', matching({ resources: ['pods'], resourceNames: ['db'] }), 'both'],
+    ['excludes the subresource', excluding({ resources: [DEBUG] }), 'both'],
+    ['excludes this Pod', excluding({ resourceNames: ['web'] }), 'both'],
+    ['excludes another Pod', excluding({ resourceNames: ['db'] }), 'the plain one'],
+    ['reads no ephemeral container', checks(`object.spec.containers.all(c, ${IS_PLAIN})`), 'both'],
+    ['has two ways to pass', checks(`${UNPRIVILEGED} || ${ALL}.all(c, c.name == 'a')`), 'the plain one'],
+    ['forbids debugging beside an app', checks(`${NO_APP} || !has(object.spec.ephemeralContainers)`), 'neither'],
+    ['forbids privilege beside an app', checks(`${NO_APP} || object.spec.ephemeralContainers.all(c, ${IS_PLAIN})`), 'the plain one'],
+    ['also checks the Pod and its creator', checks('!object.spec.hostPID', IS_ADMIN, UNPRIVILEGED), 'the plain one'],
+    ['names the subresource and checks the Pod', { ...BOTH, ...checks('!object.spec.hostPID', UNPRIVILEGED) }, 'the plain one'],
+    ['names the subresource and checks the user', { ...BOTH, ...checks(IS_ADMIN, UNPRIVILEGED) }, 'neither'],
+    ['is only for the subresource', matching({ resources: [DEBUG], operations: ['UPDATE'] }), 'neither'],
+    ['also requires probes', checks(`${ALL}.all(c, has(c.livenessProbe))`, UNPRIVILEGED), 'the plain one'],
+    ['requires limits of some images', checks(`${ALL}.all(c, c.image == 'a' || has(c.resources.limits))`), 'both'],
+    ['also checks ports that are there', checks(`${ALL}.all(c, ${IS_PLAIN} && (!has(c.ports) || c.ports.all(p, has(p.name))))`), 'the plain one'],
+    ['counts debug containers', checks('object.spec.ephemeralContainers.size() < 2'), 'neither'],
+    ['looks for a sidecar', checks(`${ALL}.exists(c, c.name == 'app')`), 'both'],
+    ['selects Pods by their containers', when("object.spec.containers.exists(c, c.name == 'app')"), 'the plain one'],
+    ['checks the Pod only for the subresource', { ...BOTH, ...when('has(request.subResource)'), ...checks('!object.spec.hostPID', UNPRIVILEGED) }, 'neither'],
+    ['checks the Pod only when one is added', { ...when('object.spec.?ephemeralContainers != oldObject.spec.?ephemeralContainers'), ...checks('!object.spec.hostPID', UNPRIVILEGED) }, 'neither'],
+    ['checks the Pod when its spec changes', { ...when('object.spec != oldObject.spec'), ...checks('!object.spec.hostPID', UNPRIVILEGED) }, 'the plain one'],
+    ['selects debugged Pods', { ...when('has(object.spec.ephemeralContainers)'), ...checks(IS_ADMIN) }, 'neither'],
+  ])('one that %s decides on a plain and on a privileged container', async (_, spec, admitted) => {
+    const policy = validatingDocument({ ...checks(UNPRIVILEGED), ...spec })
+    const [plain, privileged] = [await debug([policy], false), await debug([policy], true)]
+    expect([plain.allowed, privileged.allowed]).toEqual([admitted !== 'neither', admitted === 'both'])
+  })
+
+  test('the denial names only the added container', async () => {
+    const variables = [
+      { name: 'bad', expression: `${ALL}.filter(c, !(${IS_PLAIN})).map(c, c.name)` },
+    ]
+    const validations = [
+      { expression: 'variables.bad.size() == 0', messageExpression: "variables.bad.join(', ')" },
+    ]
+    const { status } = await debug([validatingDocument({ variables, validations })], true)
+    expect(status?.message).toBe('Policy rule failed: shell')
+  })
+
+  test('an exception sees the whole Pod', async () => {
+    const exception = {
+      apiVersion: 'policies.kyverno.io/v1',
+      kind: 'PolicyException',
+      metadata: { name: 'agents', namespace: 'shop' },
+      spec: {
+        policyRefs: [{ kind: 'ValidatingPolicy', name: 'rule' }],
+        ...when("object.spec.containers.all(c, c.image == 'agent')"),
+      },
+    }
+    const { allowed } = await debug([validatingDocument(checks(UNPRIVILEGED)), exception], true)
+    expect(allowed).toBe(false)
+  })
+
+  test('the loader warns of a check that is skipped along with a requirement', async () => {
+    const mixed = checks(`${ALL}.all(c, has(c.resources.limits) && ${IS_PLAIN})`)
+    const { warnings } = await load([validatingDocument(mixed)])
+    expect(warnings.map(({ message }) => message)).toContain(
+      'this validation requires resources, which an ephemeral container cannot have, so none of it applies to kubectl debug: require resources in a validation of its own',
+    )
+  })
+})
+
+test.each([
+  ['images.ephemeralContainers', ['pods', DEBUG]],
+  ['images.map(name, images[name]).flatten()', ['pods', DEBUG]],
+  ['images.containers', ['pods']],
+])('an image policy for pods that reads %s matches %j', async (list, resources) => {
+  const validationConfigurations = { required: false }
+  const spec = { ...PODS, ...checks(`${list}.all(image, image != 'a')`), validationConfigurations }
+  const { policies } = await load([policyDocument(spec)])
+  const rules = policies[0]?.matchConstraints.resourceRules
+  expect(rules?.flatMap((each) => each.resources)).toEqual(resources)
+})
+
+test('default deny for pods is asked about a debug container, whatever it reads', async () => {
+  const { policies } = await load([policyDocument({ ...PODS, ...checks('true') })])
+  const rules = policies[0]?.matchConstraints.resourceRules
+  expect(rules?.flatMap((each) => each.resources)).toEqual(['pods', 'pods/ephemeralcontainers'])
+})
