@@ -133,7 +133,7 @@ describeCluster('the forecast of an outage', () => {
 
     const { workloads: all, comeBack }: OutageForecast = (await run('audit')).replacements
     const { forecast, state } = (await run('status')).replacements
-    expect(forecast, state).toEqual({ workloads: all, comeBack, time: expect.any(String) })
+    expect(forecast, state).toMatchObject({ workloads: all, comeBack, time: expect.any(String) })
 
     await shop.createUnchecked(withAge('late'), denied)
     if (drawn.movesTag) await pushOwn('api', true)

@@ -31,7 +31,11 @@ import { examineDigestMap, findMissingTwins } from './digest-map.ts'
 import { type ClusterStatus, getStatus, type ListStatus } from './report.ts'
 import { examineRunningPods, type Known } from './running/examine.ts'
 import { testStoredWebhooks } from './stored-webhooks.ts'
-import { examineVerifiedList, noteForecast, STATIC_WEBHOOKS_IGNORE_LIST } from './verified-list.ts'
+import {
+  examineVerifiedList,
+  listForecastProblems,
+  STATIC_WEBHOOKS_IGNORE_LIST,
+} from './verified-list.ts'
 import { examineWebhooks } from './webhooks.ts'
 
 /** The version and the build are those of this command. */
@@ -158,7 +162,7 @@ async function checkVerifiedList(
   const ofForecast = forecast &&
     getStatus(ofMap.filter(({ type }) => type !== 'digest-map-full')) === 'protected' && {
       replacements: { ...list, forecast, obstacles },
-      problems: noteForecast(forecast, run, problems),
+      problems: listForecastProblems(forecast, run, problems),
     }
   return {
     ofList: { replacements: { ...list, obstacles }, problems },

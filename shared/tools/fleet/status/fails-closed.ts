@@ -9,6 +9,7 @@ const LIST_FAILURES: readonly ProblemType[] = [
   'replacements-missing',
   'replacements-end',
   'replacements-not-granted',
+  'replacements-unpinned',
   'digest-map-unsupported',
   'digest-map-blocked',
   'digest-map-missing',

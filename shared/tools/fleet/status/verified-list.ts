@@ -143,19 +143,24 @@ export async function examineVerifiedList(
   }
 }
 
-/** Says so if no workload would come back, unless `problems` has an empty list as the cause. */
-export function noteForecast(
-  { workloads, comeBack, time }: RecordedForecast,
+/** Says why workloads would not come back, unless `problems` has an empty list as the cause of all. */
+export function listForecastProblems(
+  { workloads, comeBack, unpinned, time }: RecordedForecast,
   { cluster, commands }: Pick<Reader, 'cluster' | 'commands'>,
   problems: readonly Problem[],
 ): Problem[] {
+  const fix = `run \`countersign audit --cluster ${cluster.name}\`, change what it names for each workload, and run \`${commands.sync} --refresh-only\``
+  if (unpinned !== undefined) {
+    const message = `${counted(unpinned, 'workload')} would not come back during an outage, because a tag in the template is not pinned yet, as of the refresh at ${time}`
+    return [fail('replacements-unpinned', message, fix)]
+  }
   const isSaid = problems.some(({ type }) => type === 'replacements-empty')
   if (workloads === 0 || comeBack > 0 || isSaid) return []
   return [
     note(
       'replacements-none',
       `0 of ${counted(workloads, 'workload')} would come back during an outage, as of the refresh at ${time}`,
-      `run \`countersign audit --cluster ${cluster.name}\`, change what it names for each workload, and run \`${commands.sync} --refresh-only\``,
+      fix,
     ),
   ]
 }

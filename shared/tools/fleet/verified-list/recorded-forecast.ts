@@ -7,12 +7,12 @@ import type { DeployedCluster } from '../inspect/wanted.ts'
 import { describeRunning } from './confirm.ts'
 import { type Lists, listHashes } from './hashes.ts'
 import { findFirstEnd, formatEnd, formatRules, HOUR_MS, type StoredList } from './role.ts'
-import type { RefreshedCount, WorkloadCount } from './verdicts.ts'
+import type { RefreshedCount } from './verdicts.ts'
 
 // A refresh records in the role how many workloads would come back, and `status` shows that. Other
 // writers keep the annotation while they change the rules, so the record names what it was made for.
 
-export interface RecordedForecast extends WorkloadCount {
+export interface RecordedForecast extends Omit<RefreshedCount, 'lacksWebhooks'> {
   /** When the workloads were counted, RFC 3339. */
   time: string
 }
@@ -79,11 +79,13 @@ export function readForecast(
     (until === undefined || Date.parse(until) > subject.now) &&
     fields.get('basis') === hashBasis(subject, files, objectsAt(role, 'rules'), mapped)
   if (!isValid) return undefined
+  const unpinned = readNumber('unpinned')
   const ignores = fields.has('ignoresNativePolicies')
   return {
     workloads,
     comeBack,
     time: formatEnd(time),
+    ...(unpinned > 0 && { unpinned }),
     ...((ignores || fields.has('isUpperBound')) && { isUpperBound: true }),
     ...(ignores && { ignoresNativePolicies: true }),
   }

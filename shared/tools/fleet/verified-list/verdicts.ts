@@ -73,6 +73,8 @@ export interface WorkloadCount {
 }
 
 export interface RefreshedCount extends WorkloadCount {
+  /** Of the workloads that the config has admission pin, those whose template still has a tag. */
+  unpinned?: number
   /** The webhooks were not read, while every image was resolved. Another login may know more. */
   lacksWebhooks?: boolean
 }

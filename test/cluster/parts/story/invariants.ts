@@ -1,5 +1,6 @@
 import { expect } from 'vitest'
 import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
+import type { StatusReport } from '#shared/tools/fleet/status/report.ts'
 import { imagesOf, pod, workload } from '../objects.ts'
 import type { Key } from './builds.ts'
 import { renderNextPod } from './next-pod.ts'
@@ -150,11 +151,16 @@ async function checkOutageForecast(story: Story, audit: AuditReport): Promise<vo
 /** Status has to call the cluster protected, and count the policy as denying just if an unsigned Pod is refused. */
 async function checkStatus(story: Story): Promise<void> {
   const { code, stdout, stderr } = await story.project.run('status -o json')
-  expect.soft(code, `invariant 4: the exit code of status\n${stdout}${stderr}`).toBe(0)
+  const said = `invariant 4: the exit code of status\n${stdout}${stderr}`
+  const { problems, files } = (JSON.parse(stdout) as StatusReport).clusters[0]!
+  const failures = problems.filter(({ level }) => level === 'fail').map(({ type }) => type)
+  // Without the map, the list comes before the templates are pinned. That step expects the failure.
+  const mayWait = story.pin === 'workloads' && !story.hasDefaultDeny
+  if (!mayWait || failures.join() !== 'replacements-unpinned') expect.soft(code, said).toBe(0)
   const unsigned = pod(nameIntruder(story), INTRUDER)
   const { refusal } = await story.tryCreating(unsigned)
   const rules = story.intent?.hasRules ? Object.keys(renderViolators(story)) : []
-  const denying: string[] = JSON.parse(stdout).clusters[0].files.deny
+  const denying = [...files.deny]
   expect
     .soft(denying.sort(), 'invariant 4: what status counts as denying')
     .toEqual(refusal === undefined ? rules : [...rules, 'signed-images'])

@@ -30,6 +30,11 @@ export const LIST_PROBLEMS = {
     ...about('list', ['note'], 'gap'),
     meaning: 'The last refresh found that no workload would come back',
   },
+  'replacements-unpinned': {
+    ...about('list', ['fail'], 'plain'),
+    meaning:
+      'Under `pin: workloads` without the digest map, the last refresh found templates whose tags are not pinned yet',
+  },
   'replacements-outdated': {
     ...about('list', ['note'], 'plain'),
     meaning: 'Entries were made for other policies or settings',

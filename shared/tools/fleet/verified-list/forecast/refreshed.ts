@@ -9,6 +9,7 @@ import type { EntryResults, RefreshedCount, WorkloadCount } from '../verdicts.ts
 import { listReplacedWorkloads } from '../workloads.ts'
 import type { Written } from './applied.ts'
 import { createPredictor, type Prediction, type Predictor } from './predict.ts'
+import { isNotYetPinned } from './unpinned.ts'
 
 /** After this many steps, timers get their turn, so that the end of the run's time is noticed. */
 const STEPS_PER_PAUSE = 100
@@ -44,14 +45,19 @@ export async function countRefreshed(
     // A sync writes the webhooks next, and `status` shows the count only once they match the files.
     const options = { workloads, now: ports.now(), ports, written, assumesSync: true }
     const predictor = await createPredictor(files, listing, options)
+    const hasMap = Boolean(files.cluster.replacements?.tags)
     const found = await pLimit(CONCURRENT_PODS).map(workloads, async (workload) => {
       await onProgress()
-      const { comesBack, isPartial } = await predictor.predict(workload)
-      return { comesBack, isPartial }
+      const prediction = await predictor.predict(workload)
+      const { comesBack, isPartial } = prediction
+      const isUnpinned = !hasMap && isNotYetPinned(prediction, predictor.lists, options.now)
+      return { comesBack, isPartial, isUnpinned }
     })
     const lacksWebhooks =
       'webhooksUnread' in predictor.applied.unread && !found.some(({ isPartial }) => isPartial)
-    return signal.aborted ? undefined : { ...toCount(found, predictor, listing), lacksWebhooks }
+    const unpinned = found.filter(({ isUnpinned }) => isUnpinned).length
+    const count = { ...toCount(found, predictor, listing), ...(unpinned > 0 && { unpinned }) }
+    return signal.aborted ? undefined : { ...count, lacksWebhooks }
   } catch (thrown) {
     if (signal.aborted) return undefined
     throw thrown

@@ -36,7 +36,9 @@ export async function turnListOn(story: Story): Promise<void> {
   await deployInFullRun(story, { hasList: true })
   const blocked = usesMap(story) ? [] : await listTagged(story)
   expect.soft(listBlocked(await project.audit())).toEqual(sortNames(blocked))
-  if (usesMap(story)) await expectTemplatesUntouched(story)
+  if (usesMap(story)) return expectTemplatesUntouched(story)
+  const { code, stdout } = await project.run('status -o json')
+  expect.soft([code, stdout]).toEqual([1, expect.stringContaining('"replacements-unpinned"')])
 }
 
 /** A change of the template that would restart the Pods anyway also pins its old tags. */

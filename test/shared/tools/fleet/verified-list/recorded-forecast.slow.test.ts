@@ -103,6 +103,27 @@ testVariants<[string, Files, number]>([
   },
 )
 
+test.each<[string, 'tag' | 'pinned', Files['cluster'], boolean]>([
+  ['a tag that admission has yet to pin fails', 'tag', { pin: 'workloads' }, true],
+  ['a pinned tag does not fail', 'pinned', { pin: 'workloads' }, false],
+  ['a tag that the config leaves alone does not fail', 'tag', { pin: 'pods' }, false],
+])('in a template, %s the status', async (_, form, own, fails) => {
+  const files = { cluster: own }
+  const cluster = await startSynced(files)
+  const api = await world.push('api', ['release'])
+  const image = form === 'tag' ? api.pinned.split('@')[0]! : api.pinned
+  cluster.put('/apis/apps/v1/deployments/api', {
+    metadata: { name: 'api', namespace: 'shop', uid: 'api' },
+    spec: { replicas: 1, template: { spec: { containers: [{ name: 'app', image }] } } },
+  })
+  await cluster.refresh(files)
+  const { problems, replacements } = await cluster.status()
+  expect(replacements?.forecast?.workloads).toBe(3)
+  expect(problems.filter(({ type }) => type === 'replacements-unpinned')).toMatchObject(
+    fails ? [{ level: 'fail', message: expect.stringMatching(/^1 workload would not/) }] : [],
+  )
+})
+
 test("the table and the audit's page show the count with its time", async () => {
   const found = await (await startSynced()).status()
   const cell = `1 of 2 at ${new Date(world.clock.now).toISOString().slice(0, 16)}Z`
