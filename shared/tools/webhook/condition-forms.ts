@@ -1,6 +1,7 @@
 import type { MacroTable } from '../../cel/compile/parse/parse.ts'
 import { type AutogenTarget, autogenVariants } from '../../policy/compile/autogen.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
+import { withoutAddedRules } from '../../policy/written-rules.ts'
 import { formatCondition } from './differences/match-conditions.ts'
 import { neverFails } from './never-fails.ts'
 import type { PolicySource } from './sources.ts'
@@ -16,10 +17,7 @@ export function autogenForms({ base, variants }: PolicySource, index: number): W
   const name = base.matchConditions[index]?.name
   const expression = formatCondition(base, index)
   if (name === undefined || expression === undefined) return []
-  // A policy with variants has one written rule. The loader may have added one for `kubectl debug`.
-  const all = base.matchConstraints.resourceRules
-  const resourceRules = variants.length > 0 ? all.slice(0, 1) : all
-  const matchConstraints = { ...base.matchConstraints, resourceRules }
+  const matchConstraints = withoutAddedRules(base.matchConstraints)
   const groups = autogenVariants({ matchConstraints }, NO_MACROS)
   if (groups.length === 0) return [{ name, expression }]
   const hasDelete = mayDelete(base)

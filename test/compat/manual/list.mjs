@@ -44,8 +44,19 @@ const listHashes = (objects, role) => [
   ...new Set(listEntries(objects, role).map((entry) => entry.replace(/ \S*\d\S*$/, ''))),
 ]
 
+/** The order of a webhook's rules means nothing, so a new rule is one difference. */
+const toRulesByName = (rules) =>
+  Object.fromEntries(
+    rules.map((rule) => [`${rule.operations} ${rule.apiGroups} ${rule.resources}`, rule]),
+  )
+
 const toWebhooksByName = (objects) =>
-  Object.fromEntries(listWebhooks(objects).map((webhook) => [webhook.name, webhook]))
+  Object.fromEntries(
+    listWebhooks(objects).map((webhook) => [
+      webhook.name,
+      { ...webhook, rules: toRulesByName(webhook.rules) },
+    ]),
+  )
 
 const readList = (cluster) => (answer) => ({
   status: readCluster(answer).status,

@@ -1,5 +1,6 @@
 import type { CheckedExpression } from '../../../cel/types.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
+import { withoutAddedRules } from '../../../policy/written-rules.ts'
 import type { Attestation } from '../../../signature/types.ts'
 
 // What the hash of a verified list covers of one policy. The keys that are written here are a stored
@@ -22,8 +23,8 @@ export function toHashedPolicy(policy: CompiledPolicy) {
     autogen: policy.autogen,
     failurePolicy: policy.failurePolicy,
     validationActions: policy.validationActions,
-    // Kubernetes fixes the names inside of this one.
-    matchConstraints: toWritten(policy.matchConstraints),
+    // Kubernetes fixes the names inside of this one. No entry admits a debug container.
+    matchConstraints: withoutAddedRules(policy.matchConstraints),
     matchConditions: policy.matchConditions.map(toNamed),
     matchImageReferences: policy.matchImageReferences.map((each) =>
       'glob' in each ? { glob: each.glob } : { expression: each.expression.source },
@@ -67,17 +68,6 @@ export function toHashedPolicy(policy: CompiledPolicy) {
     admission: policy.admission,
     hasNotaryIdentities: policy.hasNotaryIdentities,
   }
-}
-
-/** No entry admits a debug container, so the rules that the loader adds for one leave the entries valid. */
-function toWritten(constraints: CompiledPolicy['matchConstraints']) {
-  return (
-    constraints && {
-      ...constraints,
-      resourceRules: constraints.resourceRules.filter(({ isAdded }) => !isAdded),
-      excludeResourceRules: constraints.excludeResourceRules.filter(({ isAdded }) => !isAdded),
-    }
-  )
 }
 
 function toNamed(each: { name: string; expression: CheckedExpression }) {

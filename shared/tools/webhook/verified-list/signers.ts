@@ -7,6 +7,7 @@ import { hasNames, matchesPodCreation } from '../../../policy/match.ts'
 import { loadRuntime, preparePolicy } from '../../../policy/prepare.ts'
 import { NAMESPACE_NAME_LABEL } from '../../../policy/selector.ts'
 import type { CompiledPolicy, ResourceRule } from '../../../policy/types.ts'
+import { withoutAddedRules } from '../../../policy/written-rules.ts'
 import { listSharing, mayVouchFor } from '../default-deny.ts'
 import type { Entry, Prepared } from '../entries.ts'
 import { matchesWorkload, PODS } from '../workloads.ts'
@@ -88,7 +89,7 @@ export function getScopeKey({
   matchConditions,
 }: CompiledPolicy) {
   const conditions = matchConditions.map(({ expression }) => expression.source)
-  return JSON.stringify([kind, namespace, matchConstraints, conditions])
+  return JSON.stringify([kind, namespace, withoutAddedRules(matchConstraints), conditions])
 }
 
 const THEN = 'so that the policy verifies its images in every Pod'
