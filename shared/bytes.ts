@@ -1,3 +1,4 @@
+import { type BytesCoder, base64, base64urlnopad, hex } from '@scure/base'
 import { AdmissionError, type ErrorSubject } from './errors.ts'
 import { MAX_HASHED_IN_PLACE_BYTES } from './limits/registry.ts'
 import { quote } from './truncate.ts'
@@ -18,43 +19,19 @@ export function fromUtf8(bytes: Uint8Array): string {
   return strictDecoder.decode(bytes)
 }
 
-const HEX = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'))
-
 /** Lower-case hexadecimal. */
 export function toHex(bytes: Uint8Array): string {
-  let out = ''
-  for (const byte of bytes) out += HEX[byte]
-  return out
+  return hex.encode(bytes)
 }
 
 /** The bytes of a hexadecimal string, or undefined when it is not one. */
 export function fromHex(text: string): Bytes | undefined {
-  if (text.length % 2 !== 0) return undefined
-  const out = new Uint8Array(text.length / 2)
-  for (let i = 0; i < out.length; i++) {
-    const high = nibble(text.charCodeAt(2 * i))
-    const low = nibble(text.charCodeAt(2 * i + 1))
-    if (high < 0 || low < 0) return undefined
-    out[i] = high * 16 + low
-  }
-  return out
-}
-
-/** The value of a hexadecimal digit, or a negative number. */
-function nibble(code: number): number {
-  if (code >= 48 && code <= 57) return code - 48
-  const letter = code | 32
-  return letter >= 97 && letter <= 102 ? letter - 87 : -1
+  return tryDecode(hex, text)
 }
 
 /** Standard base64 with padding (RFC 4648 section 4). */
 export function toBase64(bytes: Uint8Array): string {
-  let binary = ''
-  for (let i = 0; i < bytes.length; i += 0x2000) {
-    // Spreading would run an iterator over every byte.
-    binary += Reflect.apply(String.fromCharCode, null, bytes.subarray(i, i + 0x2000))
-  }
-  return btoa(binary)
+  return base64.encode(bytes)
 }
 
 /**
@@ -63,28 +40,25 @@ export function toBase64(bytes: Uint8Array): string {
  * one spelling.
  */
 export function fromBase64(text: string): Bytes | undefined {
-  const padding = text.endsWith('==') ? 2 : text.endsWith('=') ? 1 : 0
-  const end = text.length - padding
-  // Looking for one wrong character keeps the regex engine from recursing over the whole text.
-  if (text.length % 4 !== 0 || /[^A-Za-z0-9+/]/.test(text.slice(0, end))) return undefined
-  const binary = atob(text)
-  const out = new Uint8Array(binary.length)
-  for (let i = 0; i < binary.length; i++) out[i] = binary.charCodeAt(i)
-  const isCanonical =
-    padding === 0 || toBase64(out.subarray(out.length - (3 - padding))) === text.slice(-4)
-  return isCanonical ? out : undefined
+  return tryDecode(base64, text)
 }
 
 /** base64url without padding (RFC 4648 section 5). */
 export function toBase64Url(bytes: Uint8Array): string {
-  return toBase64(bytes).replaceAll('+', '-').replaceAll('/', '_').replace(/=+$/, '')
+  return base64urlnopad.encode(bytes)
 }
 
 /** The bytes of strict unpadded base64url, or undefined. */
 export function fromBase64Url(text: string): Bytes | undefined {
-  if (!/^[A-Za-z0-9_-]*$/.test(text) || text.length % 4 === 1) return undefined
-  const padded = text.replaceAll('-', '+').replaceAll('_', '/')
-  return fromBase64(padded + '='.repeat((4 - (padded.length % 4)) % 4))
+  return tryDecode(base64urlnopad, text)
+}
+
+function tryDecode(coder: BytesCoder, text: string): Bytes | undefined {
+  try {
+    return coder.decode(text) as Bytes
+  } catch {
+    return undefined
+  }
 }
 
 /** All parts one after the other in a new array. */

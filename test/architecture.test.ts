@@ -25,6 +25,7 @@ const SHARED_PACKAGES = [
   '@jmespath-community/jmespath',
   '@noble/curves',
   '@noble/hashes',
+  '@scure/base',
   'diff',
   'p-limit',
   'yaml',

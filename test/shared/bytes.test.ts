@@ -32,6 +32,18 @@ describe('base64 is strict', () => {
     expect(fromBase64(text)).toBeUndefined()
   })
 
+  test.each([
+    { name: 'base64url with padding', decode: fromBase64Url, text: 'YQ==' },
+    { name: 'base64url in the standard alphabet', decode: fromBase64Url, text: 'ab+/' },
+    { name: 'base64url with a line break', decode: fromBase64Url, text: 'YWI\n' },
+    { name: 'base64url whose unused bits are set', decode: fromBase64Url, text: 'YR' },
+    { name: 'base64url with a character left over', decode: fromBase64Url, text: 'YWJjA' },
+    { name: 'hex with a digit left over', decode: fromHex, text: 'abc' },
+    { name: 'hex with another letter', decode: fromHex, text: '0g' },
+  ])('$name is refused', ({ decode, text }) => {
+    expect(decode(text)).toBeUndefined()
+  })
+
   test('text of many millions of characters is answered, good or bad', () => {
     const long = 'AAAA'.repeat(4_000_000)
     expect(fromBase64(long)?.length).toBe(12_000_000)

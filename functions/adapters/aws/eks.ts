@@ -1,4 +1,5 @@
 import { SignatureV4 } from '@smithy/signature-v4'
+import { toBase64Url, utf8 } from '#shared/bytes.ts'
 import type { EksCluster, EksLogin } from '#shared/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { sameCode } from '#shared/http/errors.ts'
@@ -136,8 +137,8 @@ export async function createEksToken(
   const search = Object.entries(query).map(
     ([key, value]) => `${key}=${encodeURIComponent(`${value}`)}`,
   )
-  const base64 = btoa(`https://${hostname}/?${search.join('&')}`)
-  return `k8s-aws-v1.${base64.replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '')}`
+  const url = `https://${hostname}/?${search.join('&')}`
+  return `k8s-aws-v1.${toBase64Url(utf8(url))}`
 }
 
 function getDomain(region: string): string {
