@@ -26,6 +26,7 @@ const SHARED_PACKAGES = [
   '@noble/curves',
   '@noble/hashes',
   '@scure/base',
+  'cborg',
   'diff',
   'p-limit',
   'yaml',

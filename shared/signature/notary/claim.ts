@@ -1,3 +1,4 @@
+import { Tagged } from 'cborg'
 import { type Bytes, fromBase64, fromBase64Url, sha256, toHex, utf8 } from '../../bytes.ts'
 import { fieldAt, stringAt, stringsAt } from '../../json/fields.ts'
 import type { JsonValue } from '../../json.ts'
@@ -5,7 +6,7 @@ import type { Claim } from '../unsupported.ts'
 import { digestHex, readJson, unlessMalformed } from '../untrusted.ts'
 import { parseCertificate } from '../x509/certificate.ts'
 import { findSigningProfile, PROFILE_VERSION } from './aws-signer.ts'
-import { CborTag, type CborValue, decodeCbor } from './cbor.ts'
+import { type CborValue, decodeCbor } from './cbor.ts'
 import { LABEL } from './cose.ts'
 import { isTrustedIdentity, listSigningProfiles } from './identity.ts'
 import { parseObject } from './json.ts'
@@ -52,7 +53,7 @@ function readJwsClaim(bytes: Bytes): NotaryClaim {
 
 function readCoseClaim(bytes: Bytes): NotaryClaim {
   const decoded = decodeCbor(bytes)
-  const [header, unsigned, payload] = toList(decoded instanceof CborTag ? decoded.value : decoded)
+  const [header, unsigned, payload] = toList(decoded instanceof Tagged ? decoded.value : decoded)
   const signed = isBytes(header) ? unlessMalformed(() => decodeCbor(header)) : undefined
   const get = (label: number | string): CborValue | undefined =>
     [unsigned, signed].map((each) => each instanceof Map && each.get(label)).find(Boolean)

@@ -1,4 +1,5 @@
-import { type Bytes, concat } from '../../bytes.ts'
+import { encode, Tagged } from 'cborg'
+import type { Bytes } from '../../bytes.ts'
 import {
   MAX_CERTIFICATES,
   MAX_SIGNATURE_BYTES,
@@ -8,7 +9,7 @@ import { UnsupportedForm } from '../unsupported.ts'
 import { malformed } from '../untrusted.ts'
 import { parsePublishedCertificate } from '../x509/published.ts'
 import { readAttributes, TIMESTAMP_SIGNATURE, unsupportedValue } from './attributes.ts'
-import { CborTag, type CborValue, decodeCbor, encodeHead, encodeString } from './cbor.ts'
+import { type CborValue, decodeCbor } from './cbor.ts'
 import type { NotaryAlgorithm, NotaryEnvelope } from './types.ts'
 
 type Labels = ReadonlyMap<number | string, CborValue>
@@ -54,13 +55,7 @@ export function openCose(bytes: Bytes): NotaryEnvelope {
     format: 'COSE',
     algorithm,
     payload,
-    message: concat(
-      encodeHead(4, 4),
-      encodeString('Signature1'),
-      encodeString(protectedBytes),
-      encodeString(new Uint8Array()),
-      encodeString(payload),
-    ),
+    message: encode(['Signature1', protectedBytes, new Uint8Array(), payload]),
     signature,
     ...readAttributes(attributesOf(signed)),
     certificates: certificatesOf(header.get(LABEL.certificates)),
@@ -69,7 +64,7 @@ export function openCose(bytes: Bytes): NotaryEnvelope {
 }
 
 function partsOf(value: CborValue): [Bytes, Labels, Bytes, Bytes] {
-  if (!(value instanceof CborTag) || value.tag !== COSE_SIGN1 || !Array.isArray(value.value)) {
+  if (!(value instanceof Tagged) || value.tag !== COSE_SIGN1 || !Array.isArray(value.value)) {
     throw malformed('COSE is not a tagged COSE_Sign1')
   }
   const parts: readonly CborValue[] = value.value
@@ -89,7 +84,7 @@ function attributesOf(signed: Labels) {
     get: (name: string) => signed.get(name),
     time: (name: string) => {
       const value = signed.get(name)
-      const seconds = value instanceof CborTag && value.tag === EPOCH_TIME ? value.value : undefined
+      const seconds = value instanceof Tagged && value.tag === EPOCH_TIME ? value.value : undefined
       if (typeof seconds !== 'number' || Math.abs(seconds) > MAX_EPOCH_SECONDS) {
         throw malformed(`attribute ${name} is not an epoch time`)
       }

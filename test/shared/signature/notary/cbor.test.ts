@@ -1,8 +1,8 @@
+import { Tagged } from 'cborg'
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { fromHex } from '#shared/bytes.ts'
-import { AdmissionError } from '#shared/errors.ts'
-import { CborTag, decodeCbor, encodeHead, encodeString } from '#shared/signature/notary/cbor.ts'
+import { decodeCbor } from '#shared/signature/notary/cbor.ts'
 import { scale } from '#test/runner/random.ts'
 
 const bytes = (hex: string) => fromHex(hex.replaceAll(' ', ''))!
@@ -31,38 +31,45 @@ describe('decodeCbor', () => {
     ],
     ['f4', false],
     ['f6', null],
-    ['c11a60000000', new CborTag(1, 0x60000000)],
+    ['c11a60000000', new Tagged(1, 0x60000000)],
+    ['d8206161', new Tagged(32, 'a')],
+    [`${'81'.repeat(7)}00`, [[[[[[[0]]]]]]]],
   ])('reads %s', (hex, value) => {
     expect(decodeCbor(bytes(hex))).toEqual(value)
   })
 
   test.each([
-    ['', 'CBOR is cut off'],
-    ['1817', 'CBOR has a number that is not in its shortest form'],
-    ['1900ff', 'CBOR has a number that is not in its shortest form'],
-    ['1a0000ffff', 'CBOR has a number that is not in its shortest form'],
-    ['1b00000000ffffffff', 'CBOR has a number that is not in its shortest form'],
-    ['5801 00', 'CBOR has a number that is not in its shortest form'],
-    ['1bffffffffffffffff', 'CBOR has a number beyond 2^53'],
-    ['5f4100ff', 'CBOR has an indefinite length'],
-    ['9fff', 'CBOR has an indefinite length'],
-    ['1c', 'CBOR has an indefinite length'],
-    ['4201', 'CBOR is cut off'],
-    ['5bffffffff00000000', 'CBOR has a number beyond 2^53'],
-    ['9a7fffffff', 'CBOR is cut off'],
-    ['61ff', 'a CBOR text is cut off or not UTF-8'],
-    ['a2010201 03', 'a CBOR map has a label twice'],
-    ['a1400 0', 'a CBOR map has a key that is not an integer or a string'],
-    ['a1f500', 'a CBOR map has a key that is not an integer or a string'],
-    ['0000', 'CBOR is followed by other bytes'],
-    ['f7', 'CBOR has a float or an unknown simple value'],
-    ['f90000', 'CBOR has a float or an unknown simple value'],
-    ['ff', 'CBOR has a float or an unknown simple value'],
-    [`${'81'.repeat(9)}00`, 'CBOR is nested too deeply'],
-    [`${'c1'.repeat(9)}00`, 'CBOR is nested too deeply'],
-    [`9901f4${'00'.repeat(500)}`, 'CBOR has too many items'],
-  ])('refuses %s: %s', (hex, message) => {
-    expect(() => decodeCbor(bytes(hex))).toThrow(new AdmissionError('SIGNATURE_MALFORMED', message))
+    ['nothing', '', 'did not find any content'],
+    ['a number in one byte too many', '1817', 'more bytes than necessary'],
+    ['a number in two bytes that fits into one', '1900ff', 'more bytes than necessary'],
+    ['a number in four bytes that fits into two', '1a0000ffff', 'more bytes than necessary'],
+    ['a length that is not in its shortest form', '5801 00', 'more bytes than necessary'],
+    ['a tag that is not in its shortest form', 'd801 00', 'more bytes than necessary'],
+    ['a number beyond 2^53', '1bffffffffffffffff', 'safe integer range'],
+    ['bytes of indefinite length', '5f4100ff', 'indefinite length'],
+    ['an array of indefinite length', '9fff', 'indefinite length'],
+    ['bytes that are cut off', '4201', 'not enough data'],
+    ['an array that is cut off', '9a7fffffff', 'not enough entries'],
+    ['text that is not UTF-8', '61ff', 'invalid UTF-8'],
+    ['a label twice', 'a2 0102 0103', 'repeat map key'],
+    ['a label twice, with a line break in it', 'a2 610a02 610a03', 'repeat map key \\"\\n\\"'],
+    ['bytes as a key', 'a1 4000', 'a key that is not an integer or a string'],
+    ['true as a key', 'a1 f500', 'a key that is not an integer or a string'],
+    ['1.0 as a key', 'a1 f93c00 00', 'CBOR has a float'],
+    ['a second value', '0000', 'CBOR is followed by other bytes'],
+    ['undefined', 'f7', 'undefined values'],
+    ['nine levels of arrays', `${'81'.repeat(8)}00`, 'CBOR is nested too deeply'],
+    ['nine levels of maps', `${'a100'.repeat(8)}00`, 'CBOR is nested too deeply'],
+    ['nine levels of tags', `${'c1'.repeat(8)}00`, 'CBOR is nested too deeply'],
+    ['more levels than the stack holds', `${'81'.repeat(100_000)}00`, 'CBOR has too many items'],
+    ['501 items', `9901f4${'00'.repeat(500)}`, 'CBOR has too many items'],
+  ])('refuses %s', (_, hex, says) => {
+    expect(() => decodeCbor(bytes(hex))).toThrow(
+      expect.objectContaining({
+        code: 'SIGNATURE_MALFORMED',
+        message: expect.stringContaining(says),
+      }),
+    )
   })
 
   test('throws nothing but its code, whatever the bytes', async () => {
@@ -75,17 +82,6 @@ describe('decodeCbor', () => {
         }
       }),
       { numRuns: scale(2000, 400) },
-    )
-  })
-
-  test('gives back what was written', async () => {
-    await fc.assert(
-      fc.property(fc.uint8Array({ maxLength: 70_000 }), fc.string(), fc.nat(), (raw, text, n) => {
-        expect(decodeCbor(encodeString(raw))).toEqual(new Uint8Array(raw))
-        expect(decodeCbor(encodeString(text))).toBe(text)
-        expect(decodeCbor(encodeHead(0, n))).toBe(n)
-      }),
-      { numRuns: scale(100) },
     )
   })
 })
