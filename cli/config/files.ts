@@ -7,6 +7,7 @@ import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
 import { LOGIN_NAMES } from '#shared/deployment/logins.ts'
 import { AdmissionError, type Diagnostic, toAdmissionError } from '#shared/errors.ts'
 import { MAX_CLUSTER_CA_CHARS } from '#shared/limits/cluster.ts'
+import { findBlocksOf } from '#shared/pem.ts'
 import type { ExceptionLimit } from '#shared/policy/compile/exception-limit.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { importVerifyingKey } from '#shared/signature/keys/key.ts'
@@ -125,8 +126,6 @@ function checkWholeConfig(yaml: YamlFile): ParsedConfig {
   }
 }
 
-export const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
-
 /**
  * Inlines the CA files of registries and clusters into the config, for embedding in function bundles.
  * Throws `CONFIG_INVALID` listing every file that is missing or has no certificate.
@@ -177,7 +176,7 @@ function extractCertificates(text: string): string {
   if (text.length > MAX_CLUSTER_CA_CHARS) {
     throw invalid(`has more than ${MAX_CLUSTER_CA_CHARS} characters`)
   }
-  const found = text.match(CERTIFICATE) ?? []
+  const found = findBlocksOf('CERTIFICATE', text).map((block) => block.text)
   if (found.length === 0) throw invalid('holds no PEM certificate')
   for (const pem of found) {
     try {

@@ -1,10 +1,11 @@
-import { type Bytes, fromBase64, fromUtf8, toBase64, toHex } from '../bytes.ts'
+import { type Bytes, fromUtf8, toBase64, toHex } from '../bytes.ts'
 import { withDoubles } from '../cel/doubles.ts'
 import { type Library, overload, string } from '../cel/run/implementation.ts'
 import { CelError, type CelResult } from '../cel/values.ts'
 import { AdmissionError } from '../errors.ts'
 import type { JsonObject } from '../json.ts'
 import { MAX_CERTIFICATE_BYTES } from '../limits/signature.ts'
+import { decodePem, findPemBlocks } from '../pem.ts'
 import { type DerElement, TAG } from '../signature/der.ts'
 import { malformed } from '../signature/untrusted.ts'
 import { ascii, DerReader, dottedOid, readTime, smallInteger } from '../signature/x509/reader.ts'
@@ -27,12 +28,11 @@ export const X509_LIBRARY: Library = {
   x509_decode_string: overload('x509.decode', [string], decode),
 }
 
-const BLOCK = /(?:^|\n)-----BEGIN ([A-Z0-9 ]{1,64})-----([^-]*)-----END \1-----/
-
 function decode(text: string): CelResult {
-  const [, label, body = ''] = BLOCK.exec(text) ?? []
-  const der = fromBase64(body.replace(/\s/g, ''))
-  if (label === undefined || der === undefined) return new CelError('failed to decode PEM block')
+  const block = findPemBlocks(text).find(({ startsLine, isClosed }) => startsLine && isClosed)
+  const der = block && decodePem(block)
+  if (block === undefined || der === undefined) return new CelError('failed to decode PEM block')
+  const { label } = block
   if (label !== 'CERTIFICATE' && label !== 'CERTIFICATE REQUEST') {
     return new CelError('PEM block neither contains a CERTIFICATE or CERTIFICATE REQUEST')
   }

@@ -4,11 +4,12 @@ import { AdmissionError } from '#shared/errors.ts'
 import { fieldAt } from '#shared/json/fields.ts'
 import { type JsonValue, parseJson } from '#shared/json.ts'
 import { MAX_SCRYPT_BYTES } from '#shared/limits/signing.ts'
+import { findPemBlocks } from '#shared/pem.ts'
 
 /** The most scrypt passes (parameter `p`) that a key file may ask for. cosign uses one. */
 const MAX_SCRYPT_PASSES = 16
 
-const COSIGN_KEY = /-----BEGIN ENCRYPTED (?:SIGSTORE|COSIGN) PRIVATE KEY-----([^-]*)-----END/
+const COSIGN_LABEL = /^ENCRYPTED (SIGSTORE|COSIGN) PRIVATE KEY$/
 const ENCRYPTED_PEM = /-----BEGIN ENCRYPTED PRIVATE KEY-----|^Proc-Type: 4,ENCRYPTED/m
 /** A PEM block without headers. */
 const BLOCK = /(-----BEGIN [A-Z0-9 ]+-----)([A-Za-z0-9+/=\s]+)(-----END [A-Z0-9 ]+-----)/g
@@ -30,7 +31,7 @@ export async function openPrivateKey(
   password: () => Promise<string>,
 ): Promise<KeyObject> {
   const text = withOwnLines(written)
-  const [, boxed] = COSIGN_KEY.exec(text) ?? []
+  const boxed = findPemBlocks(text).find(({ label }) => COSIGN_LABEL.test(label))?.body
   const wrongPassword = `wrong password for ${name}`
   if (boxed !== undefined) {
     const { salt, nonce, ciphertext, cost } = readBox(boxed, name)

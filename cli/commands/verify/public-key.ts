@@ -7,6 +7,7 @@ import { createAddressPolicy } from '#shared/http/address.ts'
 import { withoutLimits } from '#shared/http/context.ts'
 import { sameCode } from '#shared/http/errors.ts'
 import { createGuardedFetch } from '#shared/http/fetch.ts'
+import { findPemBlocks } from '#shared/pem.ts'
 import { importVerifyingKey } from '#shared/signature/keys/key.ts'
 import { publicKeyFromPem } from '#shared/signature/keys/pem.ts'
 import type { VerifyRun } from './run.ts'
@@ -16,9 +17,6 @@ const MAX_DOWNLOAD_BYTES = 1024 * 1024
 
 /** The whole download with its redirects, milliseconds: a slow proxy takes a few seconds. */
 const DOWNLOAD_TIMEOUT_MS = 30_000
-
-/** As for cosign, a block begins at the start of a line, so a key that is commented out is text. */
-const BLOCK = /^-----BEGIN [A-Z0-9 ]{1,64}-----[^-]*-----END [A-Z0-9 ]{1,64}-----/gm
 
 /** The public key in a file, as one PEM block. */
 export async function readPublicKey(file: string, run: VerifyRun): Promise<string> {
@@ -68,11 +66,12 @@ function extractKey(bytes: Uint8Array, source: string, { warn }: VerifyRun) {
   // The message for a policy would say that the key has leaked.
   if (text.includes('PRIVATE KEY-----'))
     throw badInput(`${source} is a private key; pass the public key`)
-  const [first = text, ...others] = text.match(BLOCK) ?? []
+  // As for cosign, a key that is commented out is text.
+  const [first, ...others] = findPemBlocks(text).filter(({ startsLine }) => startsLine)
   if (others.length > 0)
     warn(`${source} has ${others.length + 1} PEM blocks. As in cosign, only the first counts`)
   try {
-    return publicKeyFromPem(first)
+    return publicKeyFromPem(first?.text ?? text)
   } catch (thrown) {
     throw thrown instanceof AdmissionError ? badInput(`${source}: ${thrown.message}`) : thrown
   }

@@ -1,9 +1,9 @@
 import path from 'node:path'
-import { CERTIFICATE } from '#cli/config/files.ts'
 import { readTextIfThere } from '#cli/files/read.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
 import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
 import { listLogins } from '#shared/deployment/logins.ts'
+import { findBlocksOf } from '#shared/pem.ts'
 
 /** A CA file that lacks certificates which the kubeconfig trusts for the same server. */
 export interface OutdatedCaFile {
@@ -43,7 +43,7 @@ export async function findOutdatedCaFiles(
   for (const caFile of new Set(users.flatMap((user) => user.caFile ?? []))) {
     const file = locate(caFile)
     const saved = (await readTextIfThere(file)) ?? ''
-    const lacking = (ca.match(CERTIFICATE) ?? []).filter((each) => !hasAllCas(saved, each))
+    const lacking = listCertificates(ca).filter((each) => !hasAllCas(saved, each))
     if (lacking.length === 0) continue
     // Nothing is removed, since a colleague's kubeconfig may be older than the file.
     const content = `${[saved.trim(), ...lacking].join('\n').trim()}\n`
@@ -62,7 +62,12 @@ export async function findOutdatedCaFiles(
 /** Whether one PEM text has all certificates of the other, however their lines are broken. */
 export function hasAllCas(one: string, other: string): boolean {
   const compact = (text: string) => text.replace(/\s/g, '')
-  return other.match(CERTIFICATE)?.every((each) => compact(one).includes(compact(each))) ?? false
+  const wanted = listCertificates(other)
+  return wanted.length > 0 && wanted.every((each) => compact(one).includes(compact(each)))
+}
+
+function listCertificates(pem: string): string[] {
+  return findBlocksOf('CERTIFICATE', pem).map(({ text }) => text)
 }
 
 export function describeOutdated({ caFile }: OutdatedCaFile): string {

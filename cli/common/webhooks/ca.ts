@@ -5,8 +5,10 @@ import { resolveFrom } from '#cli/files/resolve.ts'
 import { toBase64, utf8 } from '#shared/bytes.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
+import { findBlocksOf } from '#shared/pem.ts'
 
-const PEM = /-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----/g
+/** The API server passes over a block with other characters, such as one that is commented out. */
+const BASE64_LINES = /^[A-Za-z0-9+/=\s]+$/
 
 /** A `caBundle` and the earliest expiry among its certificates. */
 export interface CaBundle {
@@ -32,19 +34,19 @@ export function getCaFile(
  */
 export async function readCaBundle(file: string, now: number): Promise<CaBundle> {
   const { text } = await readText(file, 'CONFIG_INVALID')
-  const blocks = text.match(PEM) ?? []
+  const blocks = findBlocksOf('CERTIFICATE', text).filter(({ body }) => BASE64_LINES.test(body))
   const errors: Diagnostic[] = []
   const ends: number[] = []
   for (const [index, block] of blocks.entries()) {
     const path = `${file}: certificate ${index + 1}`
-    const error = getError(block, now, ends)
+    const error = getError(block.text, now, ends)
     if (error !== undefined) errors.push({ path, message: error })
   }
   if (blocks.length === 0) errors.push({ path: file, message: 'holds no PEM certificate' })
   if (errors.length > 0) {
     throw new AdmissionError('CONFIG_INVALID', `${file} is not a valid caBundle`, { errors })
   }
-  const pem = blocks.map((block) => `${block.replaceAll('\r', '')}\n`).join('')
+  const pem = blocks.map((block) => `${block.text.replaceAll('\r', '')}\n`).join('')
   return { base64: toBase64(utf8(pem)), until: new Date(Math.min(...ends)).toISOString() }
 }
 

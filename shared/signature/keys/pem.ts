@@ -1,8 +1,7 @@
 import { type Bytes, fromBase64 } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
 import { MAX_KEY_CHARS } from '../../limits/signature.ts'
-
-const BLOCK = /-----BEGIN ([A-Z0-9 ]{1,64})-----([^-]*)-----END ([A-Z0-9 ]{1,64})-----/g
+import { findPemBlocks } from '../../pem.ts'
 
 /** Advice for each label of a PEM block that is not a public key. */
 const ADVICE: readonly (readonly [RegExp, string])[] = [
@@ -21,18 +20,17 @@ export function publicKeyFromPem(text: string): Bytes {
   if (text.length > MAX_KEY_CHARS) {
     throw invalid(`${text.length} characters; the limit is ${MAX_KEY_CHARS}`)
   }
-  const blocks = [...text.matchAll(BLOCK)]
+  const blocks = findPemBlocks(text)
   // Reported first: a user who pasted a private key needs to know.
-  const unfit = blocks.find(([, label]) => label !== 'PUBLIC KEY')
-  if (unfit !== undefined) throw invalid(adviceFor(unfit[1] ?? ''))
+  const unfit = blocks.find(({ label }) => label !== 'PUBLIC KEY')
+  if (unfit !== undefined) throw invalid(adviceFor(unfit.label))
   if (blocks.length > 1)
     throw invalid(`${blocks.length} PEM blocks, expected one; use an attestor per key`)
   const [block] = blocks
   if (block === undefined) throw invalid(withoutBlock(text))
-  const [whole, label, body, end] = block
-  if (end !== label) throw invalid('the BEGIN and END lines of the PEM block differ')
-  if (text.replace(whole, '').trim() !== '') throw invalid('text outside the PEM block')
-  const der = fromBase64((body ?? '').replaceAll(/[\r\n\t ]/g, ''))
+  if (!block.isClosed) throw invalid('the BEGIN and END lines of the PEM block differ')
+  if (text.trim() !== block.text) throw invalid('text outside the PEM block')
+  const der = fromBase64(block.body.replaceAll(/[\r\n\t ]/g, ''))
   if (der === undefined || der.length === 0) throw invalid('the PEM block is not base64')
   return der
 }

@@ -1,9 +1,10 @@
-import { type Bytes, fromBase64 } from '../../bytes.ts'
+import type { Bytes } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
 import { fieldAt } from '../../json/fields.ts'
 import type { JsonValue } from '../../json.ts'
 import { MAX_BLOB_BYTES } from '../../limits/registry.ts'
 import { MAX_CHAIN_CERTIFICATES } from '../../limits/signature.ts'
+import { decodePem, findBlocksOf } from '../../pem.ts'
 import type { RegistrySession } from '../../registry/types.ts'
 import { getStore, type ImageSubject, type LayerEvidence } from '../content.ts'
 import { type Enveloping, preAuthenticationEncoding, readEnveloping } from '../dsse.ts'
@@ -64,12 +65,9 @@ export function readBundleSigner(bundle: JsonValue): Claim {
 
 /** The certificates in the annotations of a cosign layer. */
 export function readLayerSigner({ certificate = '', chain = '' }: Partial<LayerEvidence>): Claim {
-  const blocks = certificate === '' ? [] : [...(certificate + chain).matchAll(PEM_BLOCK)]
-  return { certificates: blocks.flatMap(([, body = '']) => fromBase64(withoutSpace(body)) ?? []) }
+  const blocks = certificate === '' ? [] : findBlocksOf('CERTIFICATE', certificate + chain)
+  return { certificates: blocks.flatMap((block) => decodePem(block) ?? []) }
 }
-
-const PEM_BLOCK = /-----BEGIN CERTIFICATE-----([^-]*)-----END CERTIFICATE-----/g
-const withoutSpace = (text: string) => text.replace(/\s/g, '')
 
 /** A layer of a `.sig` or `.att` manifest. */
 export interface CosignLayer {

@@ -1,12 +1,10 @@
-import { fromBase64 } from '../../bytes.ts'
 import { AdmissionError, toAdmissionError } from '../../errors.ts'
 import { MAX_TRUST_STORE_CHARS } from '../../limits/signature.ts'
+import { decodePem, findPemBlocks } from '../../pem.ts'
 import { type Certificate, parseCertificate } from './certificate.ts'
 
 /** Certificates of one trust store: the largest public lists have about 150. */
 const MAX_TRUSTED_CERTIFICATES = 200
-
-const BLOCK = /-----BEGIN ([A-Z0-9 ]{1,64})-----([^-]*)-----END ([A-Z0-9 ]{1,64})-----/g
 
 /**
  * The certificates of a PEM bundle in its order, none for a text without any. Text between blocks
@@ -21,14 +19,14 @@ export function certificatesFromPem(
   if (text.length > MAX_TRUST_STORE_CHARS) {
     throw invalid(`${text.length} characters; the limit is ${MAX_TRUST_STORE_CHARS}`)
   }
-  const blocks = [...text.matchAll(BLOCK)]
-  if (blocks.some(([, label, , end]) => label !== 'CERTIFICATE' || end !== label)) {
+  const blocks = findPemBlocks(text)
+  if (blocks.some(({ label, isClosed }) => label !== 'CERTIFICATE' || !isClosed)) {
     throw invalid('a PEM block that is not a certificate')
   }
   if (text.split('-----BEGIN').length - 1 !== blocks.length) throw invalid('a damaged PEM block')
   if (blocks.length > MAX_TRUSTED_CERTIFICATES) throw invalid(`${blocks.length} certificates`)
-  return blocks.map(([, , body = ''], index) => {
-    const der = fromBase64(body.replace(/\s/g, ''))
+  return blocks.map((block, index) => {
+    const der = decodePem(block)
     if (der === undefined) throw invalid(`certificate ${index + 1} is not base64`)
     try {
       return parse(der)

@@ -1,10 +1,9 @@
 import { X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
 import { rootCertificates } from 'node:tls'
+import { findBlocksOf } from '#shared/pem.ts'
 import { adviseUpdate } from '#shared/tools/fleet/inspect/static-webhooks.ts'
 import type { CalledAddress } from '../called.ts'
-
-const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
 
 /**
  * Says why an API server that accepts the serving certificate would refuse the new one. Both texts
@@ -37,9 +36,9 @@ export function explainRefusedCertificate(
 }
 
 function parseCertificates(text: string): X509Certificate[] {
-  return (text.match(PEM) ?? []).flatMap((block) => {
+  return findBlocksOf('CERTIFICATE', text).flatMap((block) => {
     try {
-      return new X509Certificate(block)
+      return new X509Certificate(block.text)
     } catch {
       return []
     }

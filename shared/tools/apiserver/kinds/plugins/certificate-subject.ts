@@ -1,6 +1,7 @@
 import { fromBase64 } from '../../../../bytes.ts'
 import { AdmissionError } from '../../../../errors.ts'
 import { stringAt } from '../../../../json/fields.ts'
+import { decodePem, findBlocksOf } from '../../../../pem.ts'
 import { TAG } from '../../../../signature/der.ts'
 import { ATTRIBUTE_NAMES, type NameAttribute, parseName } from '../../../../signature/x509/name.ts'
 import { ascii, DerReader } from '../../../../signature/x509/reader.ts'
@@ -8,7 +9,6 @@ import { type AdmissionPlugin, forbiddenRequest, type RequestAttributes } from '
 import { written } from './requests.ts'
 
 const CLIENT_SIGNER = 'kubernetes.io/kube-apiserver-client'
-const PEM_BLOCK = /-----BEGIN CERTIFICATE REQUEST-----([^-]*)-----END/
 
 /** Refuses to have a client certificate signed for the group that bypasses authorization. */
 export const CERTIFICATE_SUBJECT_RESTRICTION: AdmissionPlugin = {
@@ -29,8 +29,8 @@ export const CERTIFICATE_SUBJECT_RESTRICTION: AdmissionPlugin = {
 function getSubject(request: RequestAttributes): NameAttribute[] {
   const unreadable = (cause: string) => forbiddenRequest(request, `failed to parse CSR: ${cause}`)
   const pem = fromBase64(stringAt(request.object, 'spec', 'request'))
-  const body = pem && PEM_BLOCK.exec(ascii(pem))?.[1]
-  const der = body && fromBase64(body.replace(/\s/g, ''))
+  const block = pem && findBlocksOf('CERTIFICATE REQUEST', ascii(pem))[0]
+  const der = block && decodePem(block)
   if (!der) throw unreadable('PEM block type must be CERTIFICATE REQUEST')
   try {
     const info = DerReader.only(der, 'the request').enter()
