@@ -44,3 +44,8 @@ function parseGroups(text: string, mayEndInIpv4: boolean): number[] | string {
   }
   return bytes
 }
+
+/** Takes off the brackets that an IPv6 address has in a URL. */
+export function unbracket(host: string): string {
+  return host.startsWith('[') && host.endsWith(']') ? host.slice(1, -1) : host
+}

@@ -29,6 +29,7 @@ export function jsonText(value: unknown): string {
   return NOT_ASCII.test(text) ? text.replaceAll(UNPRINTABLE, escapeCharacter) : text
 }
 
-function escapeCharacter(character: string): string {
+/** Writes the first UTF-16 code unit as the `\uXXXX` of JSON, YAML and JavaScript. */
+export function escapeCharacter(character: string): string {
   return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
 }

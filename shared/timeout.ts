@@ -138,6 +138,11 @@ export async function atMost<T>(work: Promise<T>, ms: number): Promise<T | undef
   return Promise.race([work, late]).finally(() => clearTimeout(timer))
 }
 
+/** Ends after `ms`. With 0, it lets timers and requests that are due run first. */
+export function sleep(ms: number): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, ms))
+}
+
 /** Ends after `ms`, or throws the signal's reason when that is aborted first. */
 export async function wait(ms: number, signal: AbortSignal): Promise<void> {
   let timer: ReturnType<typeof setTimeout> | undefined

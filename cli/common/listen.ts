@@ -3,6 +3,7 @@ import {
   type NodeServerOptions,
   startNodeServer,
 } from '#functions/runtimes/node.ts'
+import { unbracket } from '#shared/ip.ts'
 import { CommandError } from './errors.ts'
 
 /** The options with which the user chose the address, for messages. */
@@ -59,5 +60,5 @@ export function parsePort(flag: string, text: string): number {
 export function parseHost(flag: string, text: string | undefined): string | undefined {
   // Node treats an empty address, as from an unset variable, as every interface.
   if (text?.trim() === '') throw new CommandError(`${flag}: expected an address`)
-  return text?.replace(/^\[(.*)\]$/, '$1')
+  return text && unbracket(text)
 }

@@ -1,19 +1,9 @@
-import { concat, utf8 } from '#shared/bytes.ts'
+import { utf8 } from '#shared/bytes.ts'
+import { encodeDer as element, encodeInteger as integer } from '#shared/signature/der.ts'
 
 /** DER encoding (X.690), as much as a certificate needs. Every function returns one complete element. */
 
-/** An element with this tag around its content. */
-export function element(tag: number, ...content: readonly Uint8Array[]): Uint8Array {
-  const body = concat(...content)
-  return concat(Uint8Array.of(tag, ...length(body.length)), body)
-}
-
-function length(bytes: number): number[] {
-  if (bytes < 0x80) return [bytes]
-  const digits: number[] = []
-  for (let rest = bytes; rest > 0; rest >>>= 8) digits.unshift(rest & 0xff)
-  return [0x80 | digits.length, ...digits]
-}
+export { element, integer }
 
 export const sequence = (...items: readonly Uint8Array[]) => element(0x30, ...items)
 export const set = (...items: readonly Uint8Array[]) => element(0x31, ...items)
@@ -31,14 +21,6 @@ export const contextPrimitive = (number: number, content: Uint8Array) =>
 
 /** A BIT STRING; `unused` bits of the last byte do not count. */
 export const bits = (bytes: Uint8Array, unused = 0) => element(0x03, Uint8Array.of(unused), bytes)
-
-/** A non-negative INTEGER from its big-endian bytes, in the shortest form. */
-export function integer(bytes: Uint8Array): Uint8Array {
-  let start = 0
-  while (start < bytes.length - 1 && bytes[start] === 0) start++
-  const digits = bytes.subarray(start)
-  return (digits[0] ?? 0) >= 0x80 ? element(0x02, Uint8Array.of(0), digits) : element(0x02, digits)
-}
 
 /** An OBJECT IDENTIFIER from its dotted form. */
 export function oid(dotted: string): Uint8Array {

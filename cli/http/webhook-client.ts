@@ -6,6 +6,7 @@ import { checkServerIdentity } from 'node:tls'
 import { createGunzip } from 'node:zlib'
 import { type ProxiedRequest, ProxyRouter } from '#functions/adapters/http/proxy.ts'
 import { Collector } from '#shared/http/collector.ts'
+import { unbracket } from '#shared/ip.ts'
 import { stringifyJson } from '#shared/json.ts'
 import { MAX_WEBHOOK_HEADER_BYTES, MAX_WEBHOOK_REPLY_BYTES } from '#shared/limits/webhook.ts'
 import { abortAfter } from '#shared/timeout.ts'
@@ -48,10 +49,10 @@ export function createHttpsClient({
   const router = new ProxyRouter(process.env)
   const route = (url: URL, caBundle: string): https.RequestOptions => {
     const key = `${url.hostname} ${caBundle}`
-    const agent = agents.get(key) ?? router.attach(createAgent(unbracketed(url.hostname), caBundle))
+    const agent = agents.get(key) ?? router.attach(createAgent(unbracket(url.hostname), caBundle))
     agents.set(key, agent)
     const address = connectTo?.(url)
-    return { agent, ...(address && { hostname: unbracketed(address.host), port: address.port }) }
+    return { agent, ...(address && { hostname: unbracket(address.host), port: address.port }) }
   }
   const send: HttpsWebhookClient['send'] = async (call) => {
     const started = performance.now()
@@ -80,10 +81,6 @@ export function createHttpsClient({
       for (const agent of agents.values()) agent.destroy()
     },
   }
-}
-
-function unbracketed(host: string): string {
-  return host.replace(/^\[(.*)\]$/, '$1')
 }
 
 function createAgent(hostname: string, caBundle: string): https.Agent {

@@ -1,3 +1,5 @@
+import { sleep } from '#shared/timeout.ts'
+
 /** How long work runs before it yields to the event loop: the browsers' limit for a long task. */
 const SLICE_MS = 50
 
@@ -25,7 +27,7 @@ function getCheckpoint(signal: AbortSignal): () => Promise<void> {
   let pauseAt = 0
   return async () => {
     if (performance.now() >= pauseAt) {
-      await new Promise((resolve) => setTimeout(resolve))
+      await sleep(0)
       pauseAt = performance.now() + SLICE_MS
     }
     signal.throwIfAborted()

@@ -1,6 +1,7 @@
 import { withoutCommands } from '#shared/ci-commands.ts'
 import { toAdmissionError } from '#shared/errors.ts'
 import type { LogPort } from '#shared/ports.ts'
+import { escapeCharacter } from '#shared/text.ts'
 
 /** Logs an internal error. `doing` names the work, as `toAdmissionError` takes it. */
 export function logError(log: LogPort, thrown: unknown, doing: string): void {
@@ -17,10 +18,7 @@ const CONTROLS = /[\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]/g
  */
 export function createJsonLog(write: (line: string) => void): LogPort {
   return (record) => {
-    const line = toLine(record).replace(
-      CONTROLS,
-      (found) => `\\u${found.charCodeAt(0).toString(16).padStart(4, '0')}`,
-    )
+    const line = toLine(record).replace(CONTROLS, escapeCharacter)
     write(withoutCommands(line))
   }
 }

@@ -8,6 +8,7 @@ import {
 } from '#shared/limits/review.ts'
 import { MIB } from '#shared/limits/units.ts'
 import type { Download, LogPort, Reservation } from '#shared/ports.ts'
+import { sleep } from '#shared/timeout.ts'
 
 /** The memory for large responses, as a share of that for the reviews themselves. */
 const RESPONSE_MEMORY_SHARE = 1 / 2
@@ -104,7 +105,7 @@ export class ResponseMemory<R extends Review> {
       while (!this.#grant(claim)) {
         const leftMs = review.endsAt - DEADLINE_RESERVE_MS - this.#options.now()
         if (leftMs <= GIVE_UP_MS || this.#hasEnded(review)) throw this.#refuse(review)
-        await pause()
+        await sleep(LOOK_AGAIN_MS)
       }
     } finally {
       this.#waiting.delete(claim)
@@ -209,7 +210,7 @@ export class ResponseMemory<R extends Review> {
           'stopped, because it has stalled while other reviews wait for its memory; try again'
         return review.cancel(new AdmissionError('TOO_MANY_REVIEWS', message, CANCELLED))
       }
-      await pause()
+      await sleep(LOOK_AGAIN_MS)
     }
   }
 
@@ -285,8 +286,6 @@ export class ResponseMemory<R extends Review> {
 
 /** We have ended the calls ourselves, so `softfail` must not take that for an outage. */
 const CANCELLED = { reason: 'cancelled' } as const
-
-const pause = () => new Promise((resolve) => setTimeout(resolve, LOOK_AGAIN_MS))
 
 const toMib = (bytes: number) => Math.ceil(bytes / MIB)
 

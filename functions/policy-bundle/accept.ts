@@ -7,6 +7,7 @@ import { createPolicyIndex } from '#shared/policy/analysis/create-index.ts'
 import { loadRuntime, preparePolicy } from '#shared/policy/prepare.ts'
 import { type CompiledPolicy, getDraft, policyId, policyKey } from '#shared/policy/types.ts'
 import { resolveKeyReference } from '#shared/signature/keys/kms-reference.ts'
+import { sleep } from '#shared/timeout.ts'
 import { applyConfig, type Built } from './config/apply.ts'
 import { refused } from './errors.ts'
 import { type Audience, getAudience, type PolicyPayload, readPayload } from './payload.ts'
@@ -75,7 +76,7 @@ async function prepare(
   const { policies } = deployment
   const checked = new Set<unknown>()
   for (const [index, policy] of policies.entries()) {
-    if (index % BATCH === BATCH - 1) await yieldToEventLoop()
+    if (index % BATCH === BATCH - 1) await sleep(0)
     await checkRuns(withoutChecked(policy, checked))
   }
   // The function makes the index itself, so that every bundle gets one, and none can bring a wrong one.
@@ -194,10 +195,6 @@ async function toDeployment(
     if (!(thrown instanceof AdmissionError)) throw thrown
     throw refused(thrown.message)
   }
-}
-
-function yieldToEventLoop(): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, 0))
 }
 
 const SHARED_LISTS = ['matchConditions', 'images', 'variables', 'validations'] as const

@@ -1,4 +1,5 @@
 import { REVIEW_COST_BYTES as COST } from '../limits/review.ts'
+import { endOfString } from './parse.ts'
 
 /**
  * The most memory that a JSON text and its parsed value take, in bytes. The length alone says
@@ -24,7 +25,7 @@ export function estimateMemory(text: string): number {
   return bytes
 }
 
-const [QUOTE, BACKSLASH, OPEN_BRACE, CLOSE_BRACE] = [0x22, 0x5c, 0x7b, 0x7d]
+const [QUOTE, OPEN_BRACE, CLOSE_BRACE] = [0x22, 0x7b, 0x7d]
 
 /** What a character outside strings adds, by its code. */
 const MARK_BYTES = new Uint8Array(128)
@@ -36,16 +37,6 @@ for (const [marks, bytes] of [
   ['.eE', COST.double],
 ] as const) {
   for (const mark of marks) MARK_BYTES[mark.charCodeAt(0)] = bytes
-}
-
-/** The index of the quote that closes the string at `start`, or the text's length. */
-function endOfString(text: string, start: number): number {
-  for (let end = text.indexOf('"', start + 1); end >= 0; end = text.indexOf('"', end + 1)) {
-    let before = end - 1
-    while (text.charCodeAt(before) === BACKSLASH) before--
-    if ((end - before) % 2 === 1) return end
-  }
-  return text.length
 }
 
 const INDEX_KEY = /(?:\d|\\u003\d){1,4}"\s*:/y

@@ -75,7 +75,7 @@ function scan(text: string, { maxDepth, maxValues }: Bounds): number | undefined
     const c = text.charCodeAt(i)
     if (c === QUOTE) {
       i = endOfString(text, i)
-      if (i < 0) return undefined
+      if (i === text.length) return undefined
     } else if (c === 0x3a) members++
     else if (c === 0x2c) {
       if (++values > maxValues) return undefined
@@ -96,15 +96,15 @@ function scan(text: string, { maxDepth, maxValues }: Bounds): number | undefined
   return members
 }
 
-/** Index of the closing quote of the string that opens at `start`, or −1. */
-function endOfString(text: string, start: number): number {
+/** Index of the closing quote of the string that opens at `start`, or the text's length. */
+export function endOfString(text: string, start: number): number {
   for (let end = text.indexOf('"', start + 1); end >= 0; end = text.indexOf('"', end + 1)) {
     let before = end - 1
     while (text.charCodeAt(before) === BACKSLASH) before--
     // Backslashes in pairs escape each other, not the quote.
     if ((end - before) % 2 === 1) return end
   }
-  return -1
+  return text.length
 }
 
 /** Index after the digits that follow `start`, which is a minus sign or the first digit. */
@@ -239,7 +239,7 @@ class Parser {
   #string(): string {
     const start = this.#at
     const end = endOfString(this.#text, start)
-    if (end < 0) throw this.#error('a string is not closed', start)
+    if (end === this.#text.length) throw this.#error('a string is not closed', start)
     const token = this.#text.slice(start, end + 1)
     this.#at = end + 1
     try {

@@ -1,3 +1,4 @@
+import { escapeCharacter } from '../text.ts'
 import { isJsonObject, JsonDouble, type JsonValue } from './value.ts'
 
 /** Writes compact JSON that `parseJson` reads back exactly, bigint and JsonDouble included. */
@@ -31,10 +32,7 @@ export function goJsonInOrder(value: JsonValue): string {
 /** A string as Go's JSON encoder writes it. */
 export function goJsonString(text: string): string {
   if (/^[\w ./:-]*$/.test(text)) return `"${text}"`
-  return JSON.stringify(text.toWellFormed()).replace(
-    /[<>&\u2028\u2029]/g,
-    (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  )
+  return JSON.stringify(text.toWellFormed()).replace(/[<>&\u2028\u2029]/g, escapeCharacter)
 }
 
 function sortedKeys(object: object): string[] {

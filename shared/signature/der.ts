@@ -105,8 +105,8 @@ export function ecdsaSignatureToDer(raw: Bytes, scalarBytes: number): Bytes | un
   )
 }
 
-/** A DER INTEGER in its shortest form. */
-function encodeInteger(scalar: Bytes): Bytes {
+/** A non-negative DER INTEGER from its big-endian bytes, in the shortest form. */
+export function encodeInteger(scalar: Uint8Array): Bytes {
   let start = 0
   while (start < scalar.length - 1 && scalar[start] === 0) start++
   const digits = scalar.subarray(start)
@@ -114,10 +114,10 @@ function encodeInteger(scalar: Bytes): Bytes {
   return encodeDer(TAG.integer, Uint8Array.from(sign), digits)
 }
 
-/** The DER element with this tag around the parts, at most 16 MiB of them. */
+/** The DER element with this tag around the parts. */
 export function encodeDer(tag: number, ...parts: readonly Uint8Array[]): Bytes {
   const length = parts.reduce((sum, part) => sum + part.length, 0)
-  const octets = [length >> 16, (length >> 8) & 0xff, length & 0xff]
+  const octets = [24, 16, 8, 0].map((shift) => (length >>> shift) & 0xff)
   while (octets[0] === 0) octets.shift()
   const head = length < 0x80 ? [length] : [0x80 + octets.length, ...octets]
   return concat(Uint8Array.of(tag, ...head), ...parts)

@@ -1,5 +1,6 @@
 import { Document, isMap, isSeq, visit } from 'yaml'
 import { withoutCommands } from '#shared/ci-commands.ts'
+import { escapeCharacter } from '#shared/text.ts'
 import { DOLLAR_CODE, FLUX_DOLLAR } from './substitution.ts'
 
 /**
@@ -58,7 +59,7 @@ function toYaml(
     },
   })
   const text = document.toString({ lineWidth: 0, doubleQuotedAsJSON: escapesBreaks })
-  return withoutCommands(text.replaceAll(UNPRINTABLE, escaped))
+  return withoutCommands(text.replaceAll(UNPRINTABLE, escapeCharacter))
 }
 
 function isMisread(text: string): boolean {
@@ -74,8 +75,4 @@ function isMisread(text: string): boolean {
     /^([-+]?0[bBoOxX][0-9a-fA-F]+|0b[-+][01]+)$/.test(plain) ||
     /^[-+]?(\.[0-9]+|[0-9]+(\.[0-9]*)?)([eE][-+]?[0-9]+)?$/.test(plain)
   )
-}
-
-function escaped(character: string): string {
-  return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
 }

@@ -1,6 +1,7 @@
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { formatDeployment } from '#shared/deployment/embedded.ts'
 import { createPolicyIndex } from '#shared/policy/analysis/create-index.ts'
+import { escapeCharacter } from '#shared/text.ts'
 import type { CompiledFile } from './compiled.ts'
 
 /**
@@ -35,6 +36,5 @@ export function embedDeployment(
  * would make V8 keep the whole file with two bytes for each.
  */
 function quote(text: string): string {
-  const toEscape = (unit: string) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`
-  return `'${text.replace(/['\\]/g, '\\$&').replace(/[^ -~]/g, toEscape)}'`
+  return `'${text.replace(/['\\]/g, '\\$&').replace(/[^ -~]/g, escapeCharacter)}'`
 }

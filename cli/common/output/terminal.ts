@@ -1,6 +1,7 @@
 import picocolors from 'picocolors'
 import type { Io } from '#cli/common/io.ts'
 import { withoutCommands } from '#shared/ci-commands.ts'
+import { escapeCharacter } from '#shared/text.ts'
 
 /** The SGR colour and weight sequences that picocolors emits; "conceal" is not among them. */
 const COLOR_SEQUENCE = '\u001b\\[(?:0|1|2|22|39|49|3[0-7]|9[0-7])m'
@@ -15,9 +16,7 @@ const EITHER = new RegExp(`(${COLOR_SEQUENCE})|${CONTROL_CHARACTER}`, 'gu')
  */
 export function escapeForTerminal(text: string, hasColors = true): string {
   return text.replace(EITHER, (found, own: string | undefined) =>
-    own === undefined || !hasColors
-      ? `\\u${found.charCodeAt(0).toString(16).padStart(4, '0')}${found.slice(1)}`
-      : found,
+    own === undefined || !hasColors ? escapeCharacter(found) + found.slice(1) : found,
   )
 }
 

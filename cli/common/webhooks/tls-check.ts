@@ -9,6 +9,7 @@ import {
   toDestination,
 } from '#functions/adapters/http/proxy-settings.ts'
 import type { EnvVars } from '#functions/adapters/variables.ts'
+import { unbracket } from '#shared/ip.ts'
 import { DAY_MS } from '#shared/limits/units.ts'
 import { abortAfter } from '#shared/timeout.ts'
 import { type Diagnosis, fail, ok, warn } from './diagnosis.ts'
@@ -168,5 +169,5 @@ function diagnoseUntrusted(
 }
 
 export function getHost(url: string): string {
-  return new URL(url).hostname.replace(/^\[|\]$/g, '')
+  return unbracket(new URL(url).hostname)
 }

@@ -9,6 +9,7 @@ import {
   parseJson,
   stringifyJson,
 } from '#shared/json.ts'
+import { sleep } from '#shared/timeout.ts'
 import {
   type AdmissionPlugin,
   type ChainContext,
@@ -186,7 +187,7 @@ async function postWithRetries(
     status: { allowed: false },
   }
   const call = { url: options.url, caBundle: btoa(options.ca), review, timeoutMs: TRY_TIMEOUT_MS }
-  const { wait = (ms) => new Promise((resolve) => setTimeout(resolve, ms)) } = options
+  const { wait = sleep } = options
   let pause = options.retryBackoff || RETRY_BACKOFF
   for (let tries = 1; ; tries++) {
     const { reply, isClosed } = await network.send(call)

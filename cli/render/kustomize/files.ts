@@ -6,6 +6,7 @@ import { fileReason } from '#cli/files/file-reason.ts'
 import { isWithin, resolveRealPath, statIfThere } from '#cli/files/paths.ts'
 import { type JsonValue, stringifyJson } from '#shared/json.ts'
 import { MIB } from '#shared/limits/units.ts'
+import { escapeCharacter } from '#shared/text.ts'
 import { readInputDocuments } from '#shared/tools/apiserver/input/documents.ts'
 
 /** One file that a kustomization names, bytes. A bundle of an operator's CRDs has about 15 MiB. */
@@ -93,6 +94,6 @@ export function parseDocuments(name: string, text: string): JsonValue[] {
 export function toYaml(value: JsonValue): string {
   return stringifyJson(value).replaceAll(
     /[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g,
-    (found) => `\\u${found.charCodeAt(0).toString(16).padStart(4, '0')}`,
+    escapeCharacter,
   )
 }

@@ -3,6 +3,7 @@ import type { Duplex } from 'node:stream'
 import type { ConnectionOptions } from 'node:tls'
 import { Cache } from '#shared/cache.ts'
 import { AdmissionError } from '#shared/errors.ts'
+import { unbracket } from '#shared/ip.ts'
 import { IDLE_CONNECTION_MS } from '#shared/limits/registry.ts'
 import type { FetchInit, FetchPort, FetchResponse } from '#shared/ports.ts'
 import type { EnvVars } from '../variables.ts'
@@ -185,7 +186,7 @@ function toRequestOptions(
   return {
     method,
     protocol,
-    host: hostname.startsWith('[') ? hostname.slice(1, -1) : hostname,
+    host: unbracket(hostname),
     port: port || (protocol === 'http:' ? 80 : 443),
     path: url.pathname + url.search,
     headers,

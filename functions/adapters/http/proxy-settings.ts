@@ -1,5 +1,6 @@
 import { BlockList, isIP } from 'node:net'
 import { domainToASCII } from 'node:url'
+import { unbracket } from '#shared/ip.ts'
 import type { EnvVars } from '../variables.ts'
 
 /** A failure of the proxy. Its message never holds the proxy's login, so callers may show it. */
@@ -154,8 +155,4 @@ function toDomain(name: string): (host: string) => boolean {
   if (domain === '') return () => false
   return (host) =>
     isIP(host) === 0 && (host.endsWith(`.${domain}`) || (bare === name && host === domain))
-}
-
-function unbracket(host: string): string {
-  return host.replace(/^\[(.*)\]$/, '$1')
 }

@@ -1,4 +1,5 @@
 import { utf8 } from '../../bytes.ts'
+import { unbracket } from '../../ip.ts'
 import { type Guard, instance, type Library, overload, string } from '../run/implementation.ts'
 import { CelError, CelMap, Opaque } from '../values.ts'
 import { parseIp } from './ip.ts'
@@ -265,8 +266,7 @@ function portStart(host: string): number {
 }
 
 function getHostname({ parts: { host } }: Url): string {
-  const name = host.slice(0, portStart(host))
-  return name.startsWith('[') && name.endsWith(']') ? name.slice(1, -1) : name
+  return unbracket(host.slice(0, portStart(host)))
 }
 
 const url: Guard<Url> = instance(Url)

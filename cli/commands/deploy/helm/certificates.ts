@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
 import { rootCertificates } from 'node:tls'
+import { unbracket } from '#shared/ip.ts'
 import { findBlocksOf } from '#shared/pem.ts'
 import { adviseUpdate } from '#shared/tools/fleet/inspect/static-webhooks.ts'
 import type { CalledAddress } from '../called.ts'
@@ -16,7 +17,7 @@ export function explainRefusedCertificate(
 ): string | undefined {
   const [before, after] = [parseCertificates(texts.before), parseCertificates(texts.after)]
   const [old, leaf] = [before[0], after[0]]
-  const host = url.hostname.replace(/^\[|\]$/g, '')
+  const host = unbracket(url.hostname)
   // A file without a certificate is reported later, by the check's Pod.
   if (old === undefined || leaf === undefined || !isForHost(old, host)) return undefined
   if (!isForHost(leaf, host))

@@ -1,3 +1,4 @@
+import { unbracket } from '#shared/ip.ts'
 import { fieldAt, getName, objectAt, objectsAt, stringAt, stringsAt } from '#shared/json/fields.ts'
 import { isJsonEqual, type JsonObject } from '#shared/json.ts'
 import { type CalledAddress, describeMove, type Lockout, listCalledAddresses } from '../called.ts'
@@ -83,7 +84,7 @@ function compareCertificateNames({ before, after }: Change): Explain | undefined
   const [old, next] = [findSpec(before, 'Certificate'), findSpec(after, 'Certificate')]
   if (old === undefined || next === undefined || isJsonEqual(old, next)) return undefined
   return ({ url, cluster }) => {
-    const host = url.hostname.replace(/^\[|\]$/g, '')
+    const host = unbracket(url.hostname)
     const hasHost = (spec: JsonObject) =>
       [...stringsAt(spec, 'dnsNames'), ...stringsAt(spec, 'ipAddresses')].some(
         (name) => name === host || name === host.replace(/^[^.]+/, '*'),

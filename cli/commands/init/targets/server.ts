@@ -1,5 +1,6 @@
 import { isIP } from 'node:net'
 import { CONTROLLER_FILE, SECRETS_FILE } from '#cli/common/variable-files.ts'
+import { unbracket } from '#shared/ip.ts'
 import { CONFIG_FILE, type Project } from '../files.ts'
 import { COUNTERSIGN, DEPLOY } from '../package-json.ts'
 import { createSecretsFile } from '../templates.ts'
@@ -16,7 +17,7 @@ const VALUES_FILE = 'values.yaml'
 /** Sets up `countersign serve` at the endpoint. The chart, unit and Containerfile stay in the package. */
 export async function setUpServer({ endpoint }: Project): Promise<TargetSetup> {
   const { hostname, port } = new URL(endpoint)
-  const host = hostname.replace(/^\[|\]$/g, '')
+  const host = unbracket(hostname)
   const name = `${isIP(host) === 0 ? 'DNS' : 'IP'}:${host}`
   // No other machine can call such an endpoint, so none needs to reach the server.
   const bind = /^(127\.[\d.]+|::1)$/.test(host) ? ` --listen ${host}` : ''

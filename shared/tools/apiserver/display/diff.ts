@@ -8,6 +8,7 @@ import {
   type JsonValue,
   stringifyJson,
 } from '../../../json.ts'
+import { escapeCharacter } from '../../../text.ts'
 import { resolve } from '../../../yaml/scalars.ts'
 
 /** One line of YAML that was kept, added or removed. */
@@ -142,8 +143,5 @@ function formatInline(value: JsonValue): string | undefined {
 function formatString(text: string): string {
   const isPlain = /^(--)?[\w/][\w ./:@=+-]*$/.test(text) && !/: |[: ]$/.test(text)
   if (isPlain && resolve(Object.assign(new Scalar(text), { source: text })) === text) return text
-  return JSON.stringify(text).replace(
-    /[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu,
-    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  )
+  return JSON.stringify(text).replace(/[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu, escapeCharacter)
 }

@@ -23,7 +23,7 @@ export function createHider(values: Iterable<string>, mask = '***'): (text: stri
     .flatMap((value) => [value, toBase64(utf8(value))])
     .sort((a, b) => b.length - a.length)
     .map((value) => {
-      const pattern = value.replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&')
+      const pattern = RegExp.escape(value)
       return value.length < DISTINCT_CHARS ? `(?<![a-z\\d])${pattern}(?![a-z\\d])` : pattern
     })
   if (patterns.length === 0) return (text) => text

@@ -1,4 +1,5 @@
 import { isCollection, isMap, isScalar, Scalar, type YAMLMap, type YAMLSeq } from 'yaml'
+import { escapeCharacter } from '../../../../text.ts'
 import { resolve } from '../../../../yaml/scalars.ts'
 import type { FieldEdit } from '../edit.ts'
 import {
@@ -124,10 +125,7 @@ function formatScalar(value: Value, { isJson }: EditedSource, replaced = ''): st
   if (replaced.startsWith("'") && value.search(UNPRINTABLE) < 0)
     return `'${value.replaceAll("'", "''")}'`
   if (!isJson && !replaced.startsWith('"') && isPlain(value)) return value
-  return JSON.stringify(value).replace(
-    UNPRINTABLE,
-    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  )
+  return JSON.stringify(value).replace(UNPRINTABLE, escapeCharacter)
 }
 
 function isPlain(text: string): boolean {
