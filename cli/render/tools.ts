@@ -1,8 +1,9 @@
 import { spawn } from 'node:child_process'
 import { accessSync, constants } from 'node:fs'
-import { mkdtemp, rm } from 'node:fs/promises'
+import { mkdtempDisposable } from 'node:fs/promises'
 import { availableParallelism, tmpdir } from 'node:os'
 import path from 'node:path'
+import pLimit from 'p-limit'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { isWithin, resolveRealPath, statIfThere } from '#cli/files/paths.ts'
 import { KIB, MIB } from '#shared/limits/units.ts'
@@ -47,8 +48,7 @@ interface Settings {
 export class ToolRunner {
   readonly #settings: Settings
   readonly #folders: string[]
-  readonly #waiting: (() => void)[] = []
-  #free = TOOLS_AT_ONCE
+  readonly #limit = pLimit(TOOLS_AT_ONCE)
 
   constructor(settings: Settings) {
     this.#settings = settings
@@ -67,19 +67,12 @@ export class ToolRunner {
   }
 
   /** Waits for a turn, and lends `work` an empty temporary folder. Call `run` inside it. */
-  async inFolder<Result>(work: (folder: string) => Promise<Result>): Promise<Result> {
-    if (this.#free > 0) this.#free--
-    else await new Promise<void>((resolve) => this.#waiting.push(resolve))
-    let folder: string | undefined
-    try {
-      folder = await mkdtemp(path.join(resolveRealPath(tmpdir()), 'countersign-render-'))
-      return await work(folder)
-    } finally {
-      if (folder !== undefined) await rm(folder, { recursive: true, force: true })
-      const next = this.#waiting.shift()
-      if (next) next()
-      else this.#free++
-    }
+  inFolder<Result>(work: (folder: string) => Promise<Result>): Promise<Result> {
+    return this.#limit(async () => {
+      const prefix = path.join(resolveRealPath(tmpdir()), 'countersign-render-')
+      await using folder = await mkdtempDisposable(prefix)
+      return await work(folder.path)
+    })
   }
 
   /** Never rejects. */

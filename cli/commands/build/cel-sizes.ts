@@ -1,4 +1,4 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { mkdtempDisposable, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import {
@@ -29,21 +29,17 @@ export const CEL_BUDGETS: Readonly<Record<CelBundleName, { bytes?: number; loadM
 
 /** Measures each CEL runtime bundle in turn, in a temporary folder. */
 export async function measureCelBundles(): Promise<CelBundle[]> {
-  const folder = await mkdtemp(path.join(tmpdir(), 'countersign-cel-'))
-  try {
-    const measured: CelBundle[] = []
-    for (const name of CEL_BUNDLE_NAMES) {
-      // Each of them is one file.
-      const code = Buffer.concat(readCompiledFiles(name).map(({ contents }) => contents))
-      const entry = path.join(folder, `${path.basename(name)}.mjs`)
-      await writeFile(entry, code)
-      const loadMs = await coldStartMs({ entry }, CEL_BUDGETS[name].loadMs)
-      measured.push(compareCel({ name, bytes: code.length, loadMs }))
-    }
-    return measured
-  } finally {
-    await rm(folder, { recursive: true })
+  await using folder = await mkdtempDisposable(path.join(tmpdir(), 'countersign-cel-'))
+  const measured: CelBundle[] = []
+  for (const name of CEL_BUNDLE_NAMES) {
+    // Each of them is one file.
+    const code = Buffer.concat(readCompiledFiles(name).map(({ contents }) => contents))
+    const entry = path.join(folder.path, `${path.basename(name)}.mjs`)
+    await writeFile(entry, code)
+    const loadMs = await coldStartMs({ entry }, CEL_BUDGETS[name].loadMs)
+    measured.push(compareCel({ name, bytes: code.length, loadMs }))
   }
+  return measured
 }
 
 /** Compares the measurements with the budget. */

@@ -1,4 +1,4 @@
-import { mkdtemp, rm } from 'node:fs/promises'
+import { mkdtempDisposable } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { type BundleName, REVIEW_LAMBDAS } from '#cli/common/build/compiled.ts'
@@ -28,7 +28,8 @@ export async function measureFirstAnswers(
   names: readonly BundleName[],
 ): Promise<Partial<Record<BundleName, number>>> {
   const lambdas = REVIEW_LAMBDAS.filter((name) => names.includes(name))
-  const outDir = await mkdtemp(path.join(tmpdir(), 'countersign-reference-'))
+  await using folder = await mkdtempDisposable(path.join(tmpdir(), 'countersign-reference-'))
+  const outDir = folder.path
   const registry = await startRegistry()
   try {
     const { deployment, env, pod, review, imageReview } = await createReference(registry)
@@ -55,7 +56,6 @@ export async function measureFirstAnswers(
     return measured
   } finally {
     await registry.close()
-    await rm(outDir, { recursive: true })
   }
 }
 

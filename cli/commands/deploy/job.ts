@@ -1,4 +1,4 @@
-import { mkdtemp, rm } from 'node:fs/promises'
+import { mkdtempDisposable } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import type { Io } from '#cli/common/io.ts'
@@ -53,12 +53,8 @@ export async function withScratchFile<Result>(
   name: string,
   work: (file: string) => Promise<Result>,
 ): Promise<Result> {
-  const folder = await mkdtemp(path.join(tmpdir(), 'countersign-deploy-'))
-  try {
-    return await work(path.join(folder, name))
-  } finally {
-    await rm(folder, { recursive: true, force: true })
-  }
+  await using folder = await mkdtempDisposable(path.join(tmpdir(), 'countersign-deploy-'))
+  return await work(path.join(folder.path, name))
 }
 
 export const TURN_CHECK_OFF =

@@ -1,4 +1,4 @@
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtempDisposable, readFile, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import type { Updater } from 'tuf-js'
@@ -88,12 +88,8 @@ export function readTargets(
 }
 
 async function withTempFolder<T>(work: (scratch: string) => Promise<T>): Promise<T> {
-  const scratch = await mkdtemp(path.join(tmpdir(), 'countersign-trust-'))
-  try {
-    return await work(scratch)
-  } finally {
-    await rm(scratch, { recursive: true, force: true })
-  }
+  await using scratch = await mkdtempDisposable(path.join(tmpdir(), 'countersign-trust-'))
+  return await work(scratch.path)
 }
 
 async function download(
