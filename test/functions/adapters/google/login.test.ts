@@ -1,3 +1,4 @@
+import { generateKeyPairSync } from 'node:crypto'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -71,6 +72,8 @@ const KEY = {
   login: { serviceAccountKeyEnv: 'KEY' },
   env: { KEY: JSON.stringify(SERVICE_ACCOUNT_KEY) },
 }
+const withKey = (pem: string) => inFile({ ...SERVICE_ACCOUNT_KEY, private_key: pem })
+const PKCS8 = { type: 'pkcs8', format: 'pem' } as const
 const ROLE = { login: { workloadIdentityProvider: PROVIDER }, env: AWS_ROLE }
 const METADATA = { login: { metadataServer: true } }
 
@@ -184,6 +187,11 @@ describe('a login to Google', () => {
     }
   })
 
+  test('takes a private key with CRLF and blanks around it', async () => {
+    const pem = ` \n${SERVICE_ACCOUNT_KEY.private_key.replaceAll('\n', '\r\n')} `
+    expect(await (await start(withKey(pem))).logIn()).toMatchObject({ principal: ACCOUNT })
+  })
+
   test('reads the token file again for each exchange', async () => {
     const { google, clock, write, logIn } = await start(inFile(federated()))
     await logIn()
@@ -201,6 +209,17 @@ describe('a login to Google', () => {
       says: 'the file in GOOGLE_APPLICATION_CREDENTIALS cannot be read (ENOENT)',
     },
     { name: 'a damaged file', ...inFile('{"a": "s3cr3t'), says: 'is not a Google credential file' },
+    ...Object.entries({
+      'an EC key': generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey.export(PKCS8),
+      'a key of 1024 bits': generateKeyPairSync('rsa', { modulusLength: 1024 }).privateKey.export(
+        PKCS8,
+      ),
+      'junk in a key': SERVICE_ACCOUNT_KEY.private_key.replace('\nM', '\ns3cr3t!M'),
+    }).map(([name, pem]) => ({
+      name,
+      ...withKey(String(pem)),
+      says: 'has no RSA key of at least 2048 bits',
+    })),
     { name: 'half a user', ...inFile({ ...USER, client_id: 1 }), says: 'has no client_id' },
     { name: 'an empty token file', ...inFile(federated(), { token: '\n' }), says: 'has no token' },
     {
@@ -257,6 +276,11 @@ describe('a login to Google', () => {
       ...ROLE,
       env: { ...AWS_ROLE, AWS_SECRET_ACCESS_KEY: 'other' },
       says: 'sts.googleapis.com/v1/token: answered 400 invalid_grant',
+    },
+    {
+      name: "another account's name in a key",
+      ...inFile({ ...SERVICE_ACCOUNT_KEY, client_email: TARGET }),
+      says: 'answered 400 invalid_grant',
     },
     {
       name: 'another token',
