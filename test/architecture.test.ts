@@ -115,10 +115,19 @@ describe('architecture', () => {
     expect(found.flat()).toEqual([])
   })
 
+  const findFilesWith = async (call: string, among: readonly string[]) => {
+    const texts = await Promise.all(among.map((file) => readFile(path.join(ROOT, file), 'utf8')))
+    return among.filter((_, at) => texts[at]?.includes(call))
+  }
+
   test('only abortAfter calls AbortSignal.timeout, which does not know the command clock', async () => {
-    const texts = await Promise.all(files.map((file) => readFile(path.join(ROOT, file), 'utf8')))
-    const callers = files.filter((_, at) => texts[at]?.includes('AbortSignal.timeout('))
-    expect(callers).toEqual(['shared/timeout.ts'])
+    expect(await findFilesWith('AbortSignal.timeout(', files)).toEqual(['shared/timeout.ts'])
+  })
+
+  // The compiler checks functions/ together with cli/, and so cannot tell.
+  test("no function calls getOrInsert, which Lambda's Node 24 lacks", async () => {
+    const ofFunctions = files.filter((file) => file.startsWith('functions/'))
+    expect(await findFilesWith('.getOrInsert', ofFunctions)).toEqual([])
   })
 
   test.each(SINGLE_IMPORTER)('%s has one importer in the product at most', (name) => {

@@ -38,14 +38,11 @@ export class Exclusions {
 
   /** Lists the rules that apply in a folder, nearest first. */
   #rulesIn(folder: string): Rules[] {
-    let rules = this.#filed.get(folder)
-    if (rules === undefined) {
+    return this.#filed.getOrInsertComputed(folder, () => {
       const parent = path.dirname(folder)
       const isTop = parent === folder || existsSync(path.join(folder, '.git'))
-      rules = [...this.#read(folder), ...(isTop ? [] : this.#rulesIn(parent))]
-      this.#filed.set(folder, rules)
-    }
-    return rules
+      return [...this.#read(folder), ...(isTop ? [] : this.#rulesIn(parent))]
+    })
   }
 
   #read(folder: string): Rules[] {

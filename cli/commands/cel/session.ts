@@ -155,14 +155,11 @@ export class CelSession {
   }
 
   #environment(profile: PolicyRequest['profile']): Environment {
-    const known = this.#environments.get(profile)
-    if (known !== undefined) return known
-    const made =
+    return this.#environments.getOrInsertComputed(profile, () =>
       profile === 'kubernetes'
         ? kubernetesEnvironment(this.#minor, this.#regex)
-        : kyvernoEnvironment(this.#regex)
-    this.#environments.set(profile, made)
-    return made
+        : kyvernoEnvironment(this.#regex),
+    )
   }
 
   // --- the specification

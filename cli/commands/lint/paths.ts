@@ -94,11 +94,7 @@ function isSame(a: string, b: string): boolean {
 /** Groups the files by the test whose folder they are in. All other files form one group. */
 function byTest(files: readonly string[], tests: readonly string[]): string[][] {
   const deepestFirst = tests.map((test) => path.dirname(test)).sort((a, b) => b.length - a.length)
-  const groups = new Map<string | undefined, string[]>()
-  for (const file of files) {
-    const folder = deepestFirst.find((each) => isBelow(file, each))
-    groups.set(folder, [...(groups.get(folder) ?? []), file])
-  }
+  const groups = Map.groupBy(files, (file) => deepestFirst.find((each) => isBelow(file, each)))
   return [...groups.values()]
 }
 

@@ -34,11 +34,7 @@ export interface LayoutEntry {
  */
 export function createLayoutFetch(folder: string, otherwise: FetchPort): FetchPort {
   const layouts = new Map<string, Promise<Layout>>()
-  const layoutAt = (root: string) => {
-    const known = layouts.get(root) ?? readLayout(root)
-    layouts.set(root, known)
-    return known
-  }
+  const layoutAt = (root: string) => layouts.getOrInsertComputed(root, () => readLayout(root))
   return async (address, init) => {
     const url = new URL(address)
     const root = findLayout(folder, url, init)

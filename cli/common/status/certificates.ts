@@ -19,9 +19,7 @@ export function createCertificateReader(io: Io, config: Config, timeoutMs: numbe
     const key = `${origin} ${caBundle}`
     const signal = abortAfter(timeoutMs, io.signal)
     const target = { env: io.env, now: Date.now, signal, ...(caBundle && { ca: atob(caBundle) }) }
-    const checked = known.get(key) ?? checkTls(target, origin)
-    known.set(key, checked)
-    return checked
+    return known.getOrInsertComputed(key, () => checkTls(target, origin))
   }
 
   return async (cluster: ClusterConfig, caBundle: string | undefined) => {

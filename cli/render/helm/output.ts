@@ -78,8 +78,7 @@ export function toRenderedFile(
   // For each line of the text, the template and the line of its output.
   const owners: { output: TemplateOutput; line: number }[] = []
   for (const { source, file, text } of parts) {
-    const output = outputs.get(source) ?? new TemplateOutput(file, from)
-    outputs.set(source, output)
+    const output = outputs.getOrInsertComputed(source, () => new TemplateOutput(file, from))
     for (const [index, line] of text.split(LINE_END).slice(0, -1).entries())
       owners.push({ output, line: index < HEADER_LINES ? 0 : output.lines.push(line) })
   }

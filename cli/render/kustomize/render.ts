@@ -218,9 +218,9 @@ export class KustomizationRenderer {
   }
 
   async #build(root: Root): Promise<Substituted | { failure: string }> {
-    const started = this.#builds.get(root.buildKey) ?? this.#buildOnce(root)
-    this.#builds.set(root.buildKey, started)
-    const result = await started
+    const result = await this.#builds.getOrInsertComputed(root.buildKey, () =>
+      this.#buildOnce(root),
+    )
     if ('failure' in result) return result
     const known = this.#outputs.get(root.key)
     if (known) return known
@@ -261,12 +261,10 @@ export class KustomizationRenderer {
 
   /** The text only serves to find lines and comments, so a file that has gone counts as empty. */
   #read(real: string): ScanFile {
-    let file = this.#texts.get(real)
-    if (file === undefined) {
-      file = { name: this.#tree.nameOf(real), text: readIfThere(real) }
-      this.#texts.set(real, file)
-    }
-    return file
+    return this.#texts.getOrInsertComputed(real, () => ({
+      name: this.#tree.nameOf(real),
+      text: readIfThere(real),
+    }))
   }
 }
 

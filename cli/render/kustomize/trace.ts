@@ -63,14 +63,11 @@ export class Tracer {
   }
 
   #index(key: unknown, files: readonly ScanFile[]): Index {
-    let index = this.#indexes.get(key)
-    if (index === undefined) {
+    return this.#indexes.getOrInsertComputed(key, () => {
       const manifests = files.flatMap((file) => [...readManifests(file)])
       const objects = manifests.filter((each) => 'object' in each)
-      index = grouped(objects, ({ object }) => stringAt(object, 'kind'))
-      this.#indexes.set(key, index)
-    }
-    return index
+      return grouped(objects, ({ object }) => stringAt(object, 'kind'))
+    })
   }
 }
 

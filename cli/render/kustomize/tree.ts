@@ -108,9 +108,7 @@ export class KustomizationTree {
     const apply = (target: Root | string, holder = '') => {
       if (typeof target === 'string') plain.add(target)
       else applied.add(target)
-      const keys = targets.get(holder) ?? []
-      keys.push(typeof target === 'string' ? target : target.key)
-      targets.set(holder, keys)
+      targets.getOrInsert(holder, []).push(typeof target === 'string' ? target : target.key)
     }
     const applyUnchanged = (folder: string, isRecursive: boolean, holder?: string) => {
       for (const real of this.#listApplied(folder, isRecursive)) {
@@ -204,9 +202,7 @@ export class KustomizationTree {
   }
 
   #toUnchangedRoot(folder: string): Root {
-    const root = this.#applied.get(folder) ?? this.#toRoot(this.#get(folder), folder)
-    this.#applied.set(folder, root)
-    return root
+    return this.#applied.getOrInsertComputed(folder, () => this.#toRoot(this.#get(folder), folder))
   }
 
   #toFluxRoot(folder: string, flux: FluxKustomization): Root {
@@ -250,12 +246,9 @@ export class KustomizationTree {
   }
 
   #get(folder: string): Kustomization {
-    let checked = this.#checked.get(folder)
-    if (checked === undefined) {
-      checked = checkKustomization(folder, this.#getScope(folder))
-      this.#checked.set(folder, checked)
-    }
-    return checked
+    return this.#checked.getOrInsertComputed(folder, () =>
+      checkKustomization(folder, this.#getScope(folder)),
+    )
   }
 
   /** A folder behind a link may be in no repository. The guard then refuses it. */

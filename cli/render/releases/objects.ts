@@ -50,16 +50,13 @@ export class ObjectIndex {
   }
 
   #read(kind: string) {
-    let index = this.#kinds.get(kind)
-    if (index === undefined) {
+    return this.#kinds.getOrInsertComputed(kind, () => {
       const entries = listManifests(this.#files, [kind]).flatMap((manifest) => {
         const name = `${getNamespace(manifest)}/${getName(manifest.object)}`
         return listScopes(manifest).map((scope) => ({ manifest, key: `${name} ${scope}` }))
       })
-      index = grouped(entries, ({ key }) => key)
-      this.#kinds.set(kind, index)
-    }
-    return index
+      return grouped(entries, ({ key }) => key)
+    })
   }
 }
 

@@ -72,9 +72,9 @@ export class GoTemplates {
       'templates/texts.yaml': `${NORMALIZE}${defined.join('')}\napiVersion: v1\nkind: Texts\ntexts:${rows}`,
     }
     const key = JSON.stringify(files)
-    const run = this.#runs.get(key) ?? this.#tools.inFolder((folder) => this.#run(files, folder))
-    this.#runs.set(key, run)
-    return run
+    return this.#runs.getOrInsertComputed(key, () =>
+      this.#tools.inFolder((folder) => this.#run(files, folder)),
+    )
   }
 
   async #run(files: Record<string, string>, folder: string): Promise<unknown[]> {

@@ -25,8 +25,5 @@ export interface ChartSource {
 
 /** Runs `make` once for each key. */
 export function once<T>(made: Map<string, T>, key: unknown, make: () => T): T {
-  const text = JSON.stringify(key)
-  const value = made.get(text) ?? make()
-  made.set(text, value)
-  return value
+  return made.getOrInsertComputed(JSON.stringify(key), () => make())
 }

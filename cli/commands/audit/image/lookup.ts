@@ -69,11 +69,10 @@ export async function createLookup(
 
   function askOnce<T>(ask: (image: string, login: Login) => Promise<T>) {
     const answers = new Map<string, Promise<Answer<T>>>()
-    return (image: string): Promise<Answer<T>> => {
-      const answer = answers.get(image) ?? limit(() => tryLogins(image, (as) => ask(image, as)))
-      answers.set(image, answer)
-      return answer
-    }
+    return (image: string): Promise<Answer<T>> =>
+      answers.getOrInsertComputed(image, () =>
+        limit(() => tryLogins(image, (as) => ask(image, as))),
+      )
   }
 
   return {

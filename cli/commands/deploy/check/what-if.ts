@@ -62,9 +62,7 @@ export function createWhatIf(
   return {
     /** Runs the what-if in a cluster, once. */
     async listNewPods(read: ReadCluster): Promise<NewPods> {
-      const result = results.get(read) ?? limit(run, read)
-      results.set(read, result)
-      await result
+      const result = await results.getOrInsertComputed(read, () => limit(run, read))
       refuseInterrupted(io.signal)
       return result
     },

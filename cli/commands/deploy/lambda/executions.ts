@@ -51,9 +51,7 @@ export class Executions {
   }
 
   #getQueue(key: string, open: () => Promise<Queue>): Promise<Queue> {
-    const queue = this.#queues.get(key) ?? open()
-    this.#queues.set(key, queue)
-    return queue
+    return this.#queues.getOrInsertComputed(key, () => open())
   }
 
   async #openForFunction(deployed: LambdaFunction): Promise<Queue> {

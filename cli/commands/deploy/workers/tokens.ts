@@ -47,9 +47,7 @@ export async function connectWithTokens(job: Job, endpoint: string, fetch: Fetch
   }
 
   function getTokens(cluster: ClusterConfig): Promise<string[]> {
-    const found = tokens.get(cluster.name) ?? findTokens(cluster)
-    tokens.set(cluster.name, found)
-    return found
+    return tokens.getOrInsertComputed(cluster.name, () => findTokens(cluster))
   }
 
   async function sendOnce(cluster: ClusterConfig, pod: JsonObject): Promise<CheckReply> {

@@ -61,8 +61,7 @@ export class RequestSketch {
   }
 
   evaluate(node: Node): Value {
-    if (!this.#values.has(node)) this.#values.set(node, this.#evaluate(node))
-    return this.#values.get(node)
+    return this.#values.getOrInsertComputed(node, () => this.#evaluate(node))
   }
 
   #evaluate(node: Node): Value {
