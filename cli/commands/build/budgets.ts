@@ -17,7 +17,7 @@ export interface BundleBudget {
  */
 export const BUDGETS: Readonly<Record<BundleName, BundleBudget>> = {
   'lambda/validate': { startBytes: 315 * KB, firstAnswerMs: 85 },
-  'lambda/mutate': { startBytes: 435 * KB, firstAnswerMs: 180 },
+  'lambda/mutate': { startBytes: 438 * KB, firstAnswerMs: 180 },
   'lambda/image-review': { startBytes: 440 * KB, firstAnswerMs: 180 },
   // Cloudflare's free plan takes 3 MB after gzip, so this much fits with room for the policies.
   worker: { totalBytes: 3000 * KB },

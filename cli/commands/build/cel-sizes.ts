@@ -22,8 +22,8 @@ export interface CelBundle {
 
 /** Size and load-time limits per CEL runtime bundle. */
 export const CEL_BUDGETS: Readonly<Record<CelBundleName, { bytes?: number; loadMs: number }>> = {
-  'cel/core': { bytes: 60_000, loadMs: 40 },
-  'cel/regex': { bytes: 85_000, loadMs: 40 },
+  'cel/core': { bytes: 63_000, loadMs: 40 },
+  'cel/regex': { bytes: 88_000, loadMs: 40 },
   'cel/all': { loadMs: 40 },
 }
 

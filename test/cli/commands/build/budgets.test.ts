@@ -22,8 +22,8 @@ describe('compare', () => {
     [{ ...fits, aheadBytes: 166_000 }, ['316 KB loaded at the start, at most 315 KB']],
     [{ ...fits, firstAnswerMs: 85.04 }, ['85.0 ms to the first answer, at most 85 ms']],
     [
-      { ...fits, name: 'lambda/mutate', eagerBytes: 415_001, firstAnswerMs: 180 },
-      ['435 KB loaded at the start, at most 435 KB'],
+      { ...fits, name: 'lambda/mutate', eagerBytes: 418_001, firstAnswerMs: 180 },
+      ['438 KB loaded at the start, at most 438 KB'],
     ],
     [{ ...fits, name: 'worker', totalBytes: 3_000_000 }, []],
     [{ ...fits, name: 'worker', totalBytes: 3_001_000 }, ['3001 KB in all, at most 3000 KB']],
@@ -34,11 +34,11 @@ describe('compare', () => {
 
 describe('compareCel', () => {
   test.each<[Parameters<typeof compareCel>[0], string[]]>([
-    [{ name: 'cel/core', bytes: 60_000, loadMs: 40 }, []],
-    [{ name: 'cel/core', bytes: 61_000, loadMs: 1 }, ['61 KB, at most 60 KB']],
+    [{ name: 'cel/core', bytes: 63_000, loadMs: 40 }, []],
+    [{ name: 'cel/core', bytes: 64_000, loadMs: 1 }, ['64 KB, at most 63 KB']],
     [
-      { name: 'cel/regex', bytes: 86_000, loadMs: 40.2 },
-      ['86 KB, at most 85 KB', '40.2 ms to load, at most 40 ms'],
+      { name: 'cel/regex', bytes: 89_000, loadMs: 40.2 },
+      ['89 KB, at most 88 KB', '40.2 ms to load, at most 40 ms'],
     ],
     [{ name: 'cel/all', bytes: 1_000_000, loadMs: 40 }, []],
   ])('%j is over budget by %j', (measured, over) => {
