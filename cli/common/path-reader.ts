@@ -64,7 +64,7 @@ export class PathReader {
   }
 
   async #readFolder(folder: string): Promise<TextFile[]> {
-    const files = await listFiles(folder, WALK)
+    const files = listFiles(folder, WALK)
     if (!files.some((file) => MANIFEST_NAME.test(file)))
       throw badInput(`${folder} has no .yaml, .yml or .json file`)
     const read: TextFile[] = []
@@ -97,6 +97,6 @@ async function startsLikeManifest(file: string): Promise<boolean> {
 /** Links to folders are not followed, since they would submit an object twice. */
 const WALK: WalkOptions = {
   skips: (entry) => entry.name.startsWith('.') || entry.name === 'node_modules' || entry.isFIFO(),
-  followsLinks: false,
+  links: 'list',
   code: 'CONFIG_INVALID',
 }

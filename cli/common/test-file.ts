@@ -190,9 +190,9 @@ async function testsIn(where: string, name: string): Promise<string[]> {
     throw new CommandError(`cannot read ${where}: no such file or folder`)
   }
   if (found.isFile()) return [where]
-  const files = await listFiles(where, {
+  const files = listFiles(where, {
     skips: ({ name }) => name === 'node_modules',
-    followsLinks: true,
+    links: 'skip loops',
     code: 'CONFIG_INVALID',
   })
   // A test saved as `.YAML` would otherwise never run, and nothing would say so.

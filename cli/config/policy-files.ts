@@ -1,7 +1,7 @@
-import { readdir, stat } from 'node:fs/promises'
-import path from 'node:path'
+import { stat } from 'node:fs/promises'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { countErrors, readText, type TextFile, unreadable } from '#cli/files/read.ts'
+import { listFiles } from '#cli/files/walk.ts'
 import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
 import type { PolicyError } from '#shared/policy/types.ts'
 import { fileNote, POLICY_NAME, warnAboutSkippedFiles } from './left-out.ts'
@@ -10,7 +10,7 @@ import { fileNote, POLICY_NAME, warnAboutSkippedFiles } from './left-out.ts'
  * In a ConfigMap volume, each file is a link into `..data`, which links to a dated folder. Reading
  * those too would load every policy three times.
  */
-const KUBELET_FOLDER = /(^|[\\/])\.\.(data(_tmp)?|\d{4}(_\d\d){5}\.\d+)([\\/]|$)/
+const KUBELET_FOLDER = /^\.\.(data(_tmp)?|\d{4}(_\d\d){5}\.\d+)$/
 
 /** The files that were read, with warnings about empty and skipped ones. */
 export interface PolicyFolder {
@@ -40,7 +40,7 @@ export async function readPolicyFolder(where: string): Promise<PolicyFolder> {
   try {
     if ((await stat(where)).isFile())
       return withNotes([await readText(where, 'POLICY_INVALID')], [], [])
-    const { wanted, others } = await listPolicyFolder(where)
+    const { wanted, others } = listPolicyFolder(where)
     const leftOut = await warnAboutSkippedFiles(others)
     return withNotes(await readAll(where, wanted), others, leftOut)
   } catch (thrown) {
@@ -50,10 +50,13 @@ export async function readPolicyFolder(where: string): Promise<PolicyFolder> {
 }
 
 /** The paths below a folder, sorted: those with the name of a policy file, and the others. */
-export async function listPolicyFolder(folder: string) {
-  const all = await readdir(folder, { recursive: true })
-  const names = all.filter((name) => !KUBELET_FOLDER.test(name)).sort()
-  const files = names.map((name) => path.join(folder, name))
+export function listPolicyFolder(folder: string) {
+  const files = listFiles(folder, {
+    skips: ({ name }) => KUBELET_FOLDER.test(name),
+    links: 'refuse loops',
+    listsFolders: true,
+    code: 'POLICY_INVALID',
+  }).sort()
   return {
     wanted: files.filter((file) => POLICY_NAME.test(file)),
     others: files.filter((file) => !POLICY_NAME.test(file)),

@@ -166,9 +166,9 @@ async function classifyPaths(
 }
 
 async function sortFolder(folder: string, into: SortedPaths): Promise<void> {
-  const all = await listFiles(folder, {
+  const all = listFiles(folder, {
     skips: ({ name }) => TOOL_FOLDER.test(name),
-    followsLinks: true,
+    links: 'skip loops',
     code: 'POLICY_INVALID',
   })
   const roles = new Map<string, Role>()

@@ -41,7 +41,7 @@ export async function listInputs(paths: readonly string[]): Promise<Inputs> {
       files.set(typed, { name: typed, typed })
       continue
     }
-    const listed = await listPolicyFolder(typed).catch((thrown) => refuseUnreadable(typed, thrown))
+    const listed = listPolicyFolder(typed)
     // These tests have policies and exceptions that no cluster gets.
     const isInput = (name: string) => !TEST_FOLDER.test(path.relative(typed, name))
     for (const name of listed.wanted.filter(isInput)) {

@@ -2,6 +2,7 @@ import { readdirSync } from 'node:fs'
 import path from 'node:path'
 import { quoteForShell } from '#cli/common/output/shell.ts'
 import { isWithin, statIfThere, toDiskPath } from '#cli/files/paths.ts'
+import { listFiles } from '#cli/files/walk.ts'
 import { objectsAt, stringAt } from '#shared/json/fields.ts'
 import { readInputDocuments } from '#shared/tools/apiserver/input/documents.ts'
 import { NAMES_POLICY, readTextOrEmpty } from './mentions.ts'
@@ -36,9 +37,9 @@ export function findCharts(files: readonly string[]): string[] {
 
 export function chartNamesPolicy(folder: string): boolean {
   if (!statIfThere(folder)?.isDirectory()) return false
-  return readdirSync(folder, { recursive: true, encoding: 'utf8' })
+  return listFiles(folder, { skips: () => false, links: 'skip loops', code: 'CONFIG_INVALID' })
     .filter((name) => /\.(ya?ml|json|tpl)$/.test(name))
-    .some((name) => NAMES_POLICY.test(readTextOrEmpty(path.join(folder, name))))
+    .some((name) => NAMES_POLICY.test(readTextOrEmpty(name)))
 }
 
 export function formatHelmCommand(folder: string): string {

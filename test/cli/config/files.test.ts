@@ -7,6 +7,7 @@ import { loadPolicyFolder } from '#cli/common/policy-folder/load.ts'
 import { readConfig } from '#cli/config/files.ts'
 import { readPolicyFiles } from '#cli/config/policy-files.ts'
 import { readText } from '#cli/files/read.ts'
+import { listFiles } from '#cli/files/walk.ts'
 import { MAX_POLICY_BYTES } from '#shared/limits/inputs.ts'
 
 let folder: string
@@ -248,12 +249,44 @@ describe('readPolicyFiles', () => {
     })
   })
 
+  test.each([
+    ['the folder', '..'],
+    ['a folder above it', '../..'],
+  ])('links that lead back to %s are refused', async (_, target) => {
+    for (const stage of ['prod', 'staging']) {
+      await write(`policies/${stage}/a.yaml`, '')
+      await symlink(target, path.join(folder, 'policies', stage, 'common'))
+    }
+    await expect(readPolicyFiles(path.join(folder, 'policies'), noNote)).rejects.toThrow(
+      `${path.join(folder, 'policies/prod/common')} is a link to a folder that contains it`,
+    )
+  })
+
+  test('a link to another folder is followed', async () => {
+    await write('policies/a.yaml', 'a')
+    await write('common/b.yaml', 'b')
+    await symlink('../common', path.join(folder, 'policies/common'))
+    const files = await readPolicyFiles(path.join(folder, 'policies'), noNote)
+    expect(files.map(({ text }) => text)).toEqual(['a', 'b'])
+  })
+
   test('a folder that is not there is refused', async () => {
     await expect(readPolicyFiles(path.join(folder, 'none'), noNote)).rejects.toMatchObject({
       code: 'POLICY_INVALID',
       message: `cannot read ${path.join(folder, 'none')}: no such file or folder`,
     })
   })
+})
+
+test('a walk that skips loops ends among folders that all link to each other', async () => {
+  const names = [...'abcdefghijkl']
+  for (const from of names) {
+    await write(`${from}/${from}.yaml`, '')
+    for (const to of names) await symlink(`../${to}`, path.join(folder, from, to))
+  }
+  const options = { skips: () => false, links: 'skip loops', code: 'CONFIG_INVALID' } as const
+  const found = listFiles(folder, options).map((file) => path.basename(file, '.yaml'))
+  expect(new Set(found)).toEqual(new Set(names))
 })
 
 describe('loadPolicyFolder', () => {

@@ -1,5 +1,5 @@
 import { createReadStream } from 'node:fs'
-import { readdir, readFile, stat } from 'node:fs/promises'
+import { readFile, stat } from 'node:fs/promises'
 import path from 'node:path'
 import { badInput } from '#cli/common/errors.ts'
 import { readBoundedBytes, STDIN } from '#cli/common/input.ts'
@@ -14,6 +14,7 @@ import {
 } from '#cli/common/library/source.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { isStrayFile, isToolFile } from '#cli/files/tool-files.ts'
+import { listFiles } from '#cli/files/walk.ts'
 import { PassedOver } from '#cli/sources/omissions.ts'
 import { isDigest, sha256Digest } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
@@ -103,8 +104,8 @@ async function readLocalLibrary(
 async function folderFiles(folder: string): Promise<ScanFile[]> {
   const files: ScanFile[] = []
   let size = 0
-  for (const name of (await readdir(folder, { recursive: true })).filter(isLibraryFile).sort()) {
-    const file = path.join(folder, name)
+  const all = listFiles(folder, { skips: () => false, links: 'skip loops', code: 'CONFIG_INVALID' })
+  for (const file of all.filter((each) => isLibraryFile(path.relative(folder, each))).sort()) {
     const found = await stat(file)
     if (!found.isFile()) continue
     size += found.size
