@@ -40,6 +40,17 @@ const BROWSER_ENTRIES = ['main', 'worker'].map((name) => `cli/pages/playground/$
 
 const MODULE_ENTRY = 'cli/module/countersign.ts'
 
+/**
+ * Who may write a file without `writeWhole`: those that fill a temporary folder or standard output,
+ * and the build, which swaps whole folders.
+ */
+const OWN_WRITERS =
+  /^cli\/(files\/write|standard-stream|common\/build\/folders|render\/.*|config\/trust\/(fetcher|refresh)|commands\/(build\/cel-sizes|demo\/functions|simulate\/own\/bundles))\.ts$/
+
+/** Finds an import from `node:fs` that can write a file, and a file that is opened to be written. */
+const WRITES_FILES =
+  /import (\w+|\* as \w+|\{[^}]*\b((write|append|copy)File|createWriteStream|f?truncate|rename|cp|promises)(Sync)?\b[^}]*\}) from 'node:fs|\bopen(Sync)?\(.*, '(r\+|[wa]x?\+?)'/
+
 const isOurs = (name: string) => /^(shared|functions|cli)\//.test(name)
 
 describe('architecture', () => {
@@ -128,6 +139,21 @@ describe('architecture', () => {
   test("no function calls getOrInsert, which Lambda's Node 24 lacks", async () => {
     const ofFunctions = files.filter((file) => file.startsWith('functions/'))
     expect(await findFilesWith('.getOrInsert', ofFunctions)).toEqual([])
+  })
+
+  test("only writeWhole writes users' files, and nothing follows links with a recursive readdir", async () => {
+    const own = files.filter((file) => file.startsWith('cli/'))
+    const texts = await Promise.all(own.map((file) => readFile(path.join(ROOT, file), 'utf8')))
+    const having = (pattern: RegExp) => own.filter((_, at) => pattern.test(texts[at] ?? ''))
+    expect(having(WRITES_FILES)).toContain('cli/files/write.ts')
+    expect(having(WRITES_FILES).filter((file) => !OWN_WRITERS.test(file))).toEqual([])
+    expect(having(/\b(read|open)dir(Sync)?\([^{]*\{[^}]*recursive: true/)).toEqual([])
+  })
+
+  test('the library that locks is loaded only when a file is edited', () => {
+    const atOnce = imports.filter(({ isType, isDynamic }) => !isType && !isDynamic)
+    const others = files.filter((file) => file !== 'cli/files/lock.ts')
+    expect(reachableFrom(others, atOnce)).not.toContain('proper-lockfile')
   })
 
   test.each(SINGLE_IMPORTER)('%s has one importer in the product at most', (name) => {

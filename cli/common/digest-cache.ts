@@ -1,6 +1,6 @@
 import { readFile, stat } from 'node:fs/promises'
 import path from 'node:path'
-import { writeWhole } from '#cli/files/write.ts'
+import { SECRET_MODE, writeWhole } from '#cli/files/write.ts'
 import { type Bytes, isDigest, sha256Digest } from '#shared/bytes.ts'
 
 /** Downloads, kept by their digests. A folder that is damaged or cannot be written only costs a download. */
@@ -46,9 +46,9 @@ export class DigestCache {
     const file = this.#locate(digest)
     if (file === undefined) return
     // What was downloaded may be private.
-    const write = () => writeWhole([{ file, content, mode: 0o600 }], { folderMode: 0o700 })
-    lastWrite = lastWrite.then(write).catch(() => undefined)
-    await lastWrite
+    await writeWhole([{ file, content, mode: SECRET_MODE, folderMode: 0o700 }]).catch(
+      () => undefined,
+    )
   }
 
   #locate(digest: string): string | undefined {
@@ -56,6 +56,3 @@ export class DigestCache {
     return path.join(this.#folder, digest.replace(':', '-'))
   }
 }
-
-/** Writes take turns: of two that create the same folder, one would fail and remove it again. */
-let lastWrite: Promise<void> = Promise.resolve()

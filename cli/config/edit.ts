@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { parse, parseDocument } from 'yaml'
-import { replaceText } from '#cli/files/write.ts'
+import { planText } from '#cli/files/edit.ts'
+import { type NewContent, writeWhole } from '#cli/files/write.ts'
 import { parseYaml, type YamlFile } from '#cli/files/yaml.ts'
 import { rewriteYaml } from '#cli/files/yaml-rewrite.ts'
 import type { Config } from '#shared/deployment/config.ts'
@@ -23,14 +24,19 @@ export function editConfig(yaml: YamlFile, changes: readonly ConfigChange[]): st
   return changes.reduce((text, change) => applyChange(yaml.file, text, change), yaml.text)
 }
 
-/** Writes the changes to the file, and returns the new config. It writes no invalid one, but throws `CONFIG_INVALID`. */
+/**
+ * Writes the changes to the file, and returns the new config. It writes no invalid one, but throws
+ * `CONFIG_INVALID`, and `ChangedFileError` if the file is no longer `yaml`. The files in `needed`
+ * are written just before it, or not at all.
+ */
 export async function saveConfig(
   yaml: YamlFile,
   changes: readonly ConfigChange[],
+  needed: readonly NewContent[] = [],
 ): Promise<Config> {
   const text = editConfig(yaml, changes)
   const config = checkConfig(parseYaml({ file: yaml.file, text }))
-  if (text !== yaml.text) await replaceText(yaml.file, text)
+  await writeWhole(text === yaml.text ? needed : [...needed, await planText(yaml, text)])
   return config
 }
 

@@ -59,6 +59,22 @@ const withoutSupportsColor = {
 }
 
 /**
+ * proper-lockfile loads two packages that patch `fs` and `process` and listen to signals, so that
+ * the first Ctrl-C would kill a command. It needs neither, because a lock that is left goes stale.
+ */
+const withoutProcessHooks = {
+  name: 'without-process-hooks',
+  setup({ onResolve, onLoad }) {
+    onResolve({ filter: /^(graceful-fs|signal-exit)$/ }, ({ path: name, importer }) =>
+      importer.includes('proper-lockfile') ? { path: name, namespace: 'stand-in' } : undefined,
+    )
+    onLoad({ filter: /./, namespace: 'stand-in' }, ({ path: name }) => ({
+      contents: `module.exports = ${name === 'signal-exit' ? '() => {}' : "{ ...require('node:fs') }"}`,
+    }))
+  },
+}
+
+/**
  * The server is a file of its own, which cli/main.ts loads. It is required, because to import it
  * Node would first search all of it for exports.
  */
@@ -116,7 +132,7 @@ export async function buildCli(buildName) {
       banner: { js: BANNER },
       splitting: true,
       chunkNames: '[name]-[hash]',
-      plugins: [withoutSupportsColor, separateServer, undividedCore],
+      plugins: [withoutSupportsColor, withoutProcessHooks, separateServer, undividedCore],
     }),
     build({
       ...options,
@@ -126,7 +142,7 @@ export async function buildCli(buildName) {
       outExtension: { '.js': '.cjs' },
       banner: { js: SERVER_BANNER },
       define: { ...options.define, 'import.meta.url': '__url' },
-      plugins: [withoutSupportsColor, onlyServerCommands(SERVER_COMMANDS)],
+      plugins: [withoutSupportsColor, withoutProcessHooks, onlyServerCommands(SERVER_COMMANDS)],
     }),
   ])
   // `npm link` sets this mode only once, and every build writes the file anew.

@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs'
 import path from 'node:path'
-import ignore from 'ignore'
 import { badInput } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
+import { planIgnoring } from '#cli/common/keep-from-git.ts'
 import type { LoginWord } from '#cli/common/logins/login-rbac.ts'
 import {
   CONTROLLER_FILE,
@@ -10,8 +10,9 @@ import {
   readVariableFile,
   SECRETS_FILE,
 } from '#cli/common/variable-files.ts'
-import { readTextIfThere } from '#cli/files/read.ts'
-import { writeWhole } from '#cli/files/write.ts'
+import { redoIfChanged } from '#cli/files/edit.ts'
+import { readBytesIfThere } from '#cli/files/read.ts'
+import { SECRET_MODE, writeWhole } from '#cli/files/write.ts'
 import type { Config, StoredVariable } from '#shared/deployment/config.ts'
 
 export const STORES = ['env-file', 'secrets-manager'] as const
@@ -77,18 +78,13 @@ function inFile(file: string, variable: string): Place {
   return {
     title: `${variable} in ${file}`,
     read: async () => (await readVariableFile(path.dirname(file), path.basename(file)))?.[variable],
-    async write(value) {
-      const content = await editVariableFile(file, variable, value)
-      await keepFromGit(file)
-      await writeWhole([{ file, content, ...(!existsSync(file) && { mode: 0o600 }) }])
-    },
+    write: (value) =>
+      redoIfChanged(async () => {
+        const replaces = (await readBytesIfThere(file)) ?? null
+        const content = await editVariableFile(file, variable, value)
+        const mode = replaces === null ? SECRET_MODE : undefined
+        // A project that `init` did not write may not ignore the file yet.
+        await writeWhole([...(await planIgnoring(file)), { file, content, replaces, mode }])
+      }),
   }
-}
-
-/** A project that `init` did not write may not ignore the file yet. */
-async function keepFromGit(secret: string): Promise<void> {
-  const file = path.join(path.dirname(secret), '.gitignore')
-  const [text = '', name] = [await readTextIfThere(file), path.basename(secret)]
-  if (ignore().add(text).ignores(name)) return
-  await writeWhole([{ file, content: `${text}${/(^|\n)$/.test(text) ? '' : '\n'}/${name}\n` }])
 }

@@ -1,9 +1,10 @@
-import { rm, writeFile } from 'node:fs/promises'
+import { rm } from 'node:fs/promises'
 import path from 'node:path'
 import * as z from 'zod'
 import { UNCHECKED_FILE } from '#cli/common/build/requirements/types.ts'
 import { ENDPOINT } from '#cli/config/schema/endpoint.ts'
 import { readTextIfThere } from '#cli/files/read.ts'
+import { writeWhole } from '#cli/files/write.ts'
 import {
   type AwsChoices,
   readAwsChoices,
@@ -94,7 +95,7 @@ class Stacks implements LambdaTemplate<LambdaFunction> {
 
   hold(): Promise<void> {
     const text = 'This build has not passed the check of `countersign deploy`.\n'
-    return writeFile(this.#getUncheckedFile(), text)
+    return writeWhole([{ file: this.#getUncheckedFile(), content: text }])
   }
 
   release(): Promise<void> {

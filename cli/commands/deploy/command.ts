@@ -8,6 +8,7 @@ import { findPlaceholders } from '#cli/common/placeholder.ts'
 import { selectPolicyFiles } from '#cli/common/policy-folder/load.ts'
 import { saveConfig } from '#cli/config/edit.ts'
 import { readConfig } from '#cli/config/files.ts'
+import { redoIfChanged } from '#cli/files/edit.ts'
 import { statIfThere } from '#cli/files/paths.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
 import { readYaml } from '#cli/files/yaml.ts'
@@ -114,7 +115,7 @@ async function deploy(io: Io, args: readonly string[], flags: Flags): Promise<Ex
   const record = async (assigned: Deployed['endpoint'], next: string) => {
     const changes = assigned === undefined ? [] : planEndpoint(config.endpoint, assigned)
     if (changes.length === 0) return false
-    config = await saveConfig(await readYaml(configFile), changes)
+    config = await redoIfChanged(async () => saveConfig(await readYaml(configFile), changes))
     io.out(
       `Recorded the endpoint in ${configFile}; commit that. The functions hold a copy of the config, so ${next}.\n`,
     )

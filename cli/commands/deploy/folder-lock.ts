@@ -1,9 +1,10 @@
-import { mkdir, rm, writeFile } from 'node:fs/promises'
+import { rm } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import path from 'node:path'
 import { CommandError } from '#cli/common/errors.ts'
-import { fileReason } from '#cli/files/file-reason.ts'
+import { redoIfChanged } from '#cli/files/edit.ts'
 import { readTextIfThere } from '#cli/files/read.ts'
+import { writeWhole } from '#cli/files/write.ts'
 
 /** It holds the process's ID and the machine's name. Git ignores its folder. */
 const LOCK_FILE = 'dist/deploy.lock'
@@ -17,19 +18,16 @@ export async function withFolderLock<Result>(
   work: () => Promise<Result>,
 ): Promise<Result> {
   const file = path.join(folder, LOCK_FILE)
-  const [, pid, host] = /^(\d+) (.*)/.exec((await readTextIfThere(file)) ?? '') ?? []
-  if (host === hostname() && !isRunning(Number(pid))) await rm(file, { force: true })
-  try {
-    await mkdir(path.dirname(file), { recursive: true })
-    await writeFile(file, `${process.pid} ${hostname()}\n`, { flag: 'wx' })
-  } catch (cause) {
-    if (Object(cause).code !== 'EEXIST')
-      throw new CommandError(`cannot write ${file}: ${fileReason(cause)}`, { cause })
-    const who = pid === undefined ? '' : ` (process ${pid} on ${host})`
-    throw new CommandError(
-      `another deployment is running in this folder${who}. Wait until it has ended. If it was killed, delete ${file}`,
-    )
-  }
+  await redoIfChanged(async () => {
+    const replaces = (await readTextIfThere(file)) ?? null
+    const [, pid, host] = /^(\d+) (.*)/.exec(replaces ?? '') ?? []
+    if (pid !== undefined && (host !== hostname() || isRunning(Number(pid)))) {
+      throw new CommandError(
+        `another deployment is running in this folder (process ${pid} on ${host}). Wait until it has ended. If it was killed, delete ${file}`,
+      )
+    }
+    await writeWhole([{ file, content: `${process.pid} ${hostname()}\n`, replaces }])
+  })
   try {
     return await work()
   } finally {

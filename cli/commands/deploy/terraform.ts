@@ -1,10 +1,11 @@
 import { createHash } from 'node:crypto'
-import { mkdir, rm, writeFile } from 'node:fs/promises'
+import { rm } from 'node:fs/promises'
 import path from 'node:path'
 import { SERVING_FILE } from '#cli/common/build/requirements/types.ts'
 import { CommandError } from '#cli/common/errors.ts'
 import { ENDPOINT } from '#cli/config/schema/endpoint.ts'
 import { readBytesIfThere } from '#cli/files/read.ts'
+import { writeWhole } from '#cli/files/write.ts'
 import type { Deployed, Job } from './job.ts'
 import { createConflictError } from './lambda/aliases.ts'
 import { deployToLambda, refuseUnchecked } from './lambda/deploy.ts'
@@ -91,10 +92,8 @@ class TerraformModule implements LambdaTemplate<ModuleFunction> {
       const { region, name } = parseArn(arn)
       return [`${region}/${name}`, { version, statements }]
     })
-    for (const file of this.#servingFiles) {
-      await mkdir(path.dirname(file), { recursive: true })
-      await writeFile(file, JSON.stringify(Object.fromEntries(entries)))
-    }
+    const content = JSON.stringify(Object.fromEntries(entries))
+    await writeWhole([...this.#servingFiles].map((file) => ({ file, content })))
   }
 
   async release(): Promise<void> {

@@ -1,8 +1,10 @@
 import { readFile } from 'node:fs/promises'
 import path from 'node:path'
+import { planIgnoring } from '#cli/common/keep-from-git.ts'
 import { newToken } from '#cli/common/logins/token.ts'
 import { createDevCertificates, type DevCertificates } from '#cli/emulators/tls.ts'
-import { writeWhole } from '#cli/files/write.ts'
+import { isThere } from '#cli/files/folders.ts'
+import { SECRET_MODE, writeWhole } from '#cli/files/write.ts'
 
 /** The certificates and token of `dev` are saved so that registered webhooks survive restarts. */
 export interface DevIdentity {
@@ -37,13 +39,16 @@ export async function loadIdentity(folder: string, hosts: readonly string[]): Pr
     hosts,
     issuedAt: Date.now(),
   }
-  const files = [
-    // Keep the folder out of git, wherever it is.
-    { file: path.join(folder, '.gitignore'), content: '*\n' },
-    { file, content: JSON.stringify(issued), mode: 0o600 },
+  const ignoreFile = path.join(folder, '.gitignore')
+  // The keys stay out of Git wherever the folder is, and it may be one of the user's own.
+  const ignoring = (await isThere(ignoreFile))
+    ? await planIgnoring(file)
+    : [{ file: ignoreFile, content: '*\n', folderMode: 0o700 }]
+  await writeWhole([
+    ...ignoring,
+    { file, content: JSON.stringify(issued), mode: SECRET_MODE },
     { file: caFile, content: issued.certificates.ca },
-  ]
-  await writeWhole(files, { folderMode: 0o700 })
+  ])
   return { ...issued, caFile }
 }
 

@@ -3,7 +3,7 @@ import path from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { packTar } from 'modern-tar'
 import picomatch from 'picomatch'
-import { isThere } from '#cli/files/write.ts'
+import { isThere } from '#cli/files/folders.ts'
 
 /** npm packs these whatever `files` says. */
 const ALWAYS_PACKED = ['package.json', 'README.md', 'LICENSE']

@@ -3,12 +3,13 @@ import { lstat, readdir } from 'node:fs/promises'
 import path from 'node:path'
 import type { ExitCode, Io } from '#cli/common/io.ts'
 import { hashToken, newToken } from '#cli/common/logins/token.ts'
-import { saveToken } from '#cli/common/logins/token-files.ts'
+import { getTokenFile, planToken } from '#cli/common/logins/token-files.ts'
 import { print, warnOnStderr } from '#cli/common/output/print.ts'
 import { renderDefaultDeny } from '#cli/common/sample-policies/default-deny.ts'
 import { describeAssumedRuns } from '#cli/common/sample-policies/identity.ts'
 import { renderPolicy, SIGNING_KEY } from '#cli/common/sample-policies/init.ts'
-import { isThere } from '#cli/files/write.ts'
+import { isThere } from '#cli/files/folders.ts'
+import { SECRET_MODE } from '#cli/files/write.ts'
 import {
   CONFIG_FILE,
   DEFAULT_DENY_FILE,
@@ -37,7 +38,7 @@ import { readSigner } from './signer.ts'
 import { planDeployment } from './steps.ts'
 import { STACK_KEYS } from './targets/aws.ts'
 import { CERTIFICATE } from './targets/server.ts'
-import { type NewFile, SECRET_MODE, writeNew } from './write.ts'
+import { type NewFile, writeNew } from './write.ts'
 
 const EXAMPLE_ENDPOINT = 'https://admission.example.com'
 const MIN_NODE = 26
@@ -95,10 +96,10 @@ export async function createProject(
   // Git follows no link here. A target refuses one, because its steps keep secrets in files.
   const isAppended = hasIgnoreFile && (plan !== undefined || (await lstat(ignoreFile)).isFile())
   const configFile = path.join(folder, CONFIG_FILE)
-  await writeNew(folder, files, isAppended ? ignored : undefined, async () => {
-    const file = await saveToken(configFile, project.cluster, token)
-    files.push({ name: path.relative(folder, file), text: token, mode: SECRET_MODE })
-  })
+  const saved = await planToken(configFile, project.cluster, token)
+  await writeNew(folder, files, isAppended ? ignored : undefined, saved)
+  const tokenFile = getTokenFile(configFile, project.cluster)
+  files.push({ name: path.relative(folder, tokenFile), text: token, mode: SECRET_MODE })
   const written = files.map(({ name }) => path.join(folder, name))
   const steps = plan && [...changeDirectory(folder), ...plan.steps]
   const data = { cluster: project.cluster, token, files: written, ...(steps && { steps }) }

@@ -1,3 +1,4 @@
+import { SECRET_MODE } from '#cli/files/write.ts'
 import {
   describeAddingClusters,
   describeDefaultDeny,
@@ -17,7 +18,7 @@ import { setUpAws } from './targets/aws.ts'
 import { setUpCloudflare } from './targets/cloudflare.ts'
 import { setUpServer } from './targets/server.ts'
 import { setUpTerraform } from './targets/terraform.ts'
-import { type NewFile, SECRET_MODE } from './write.ts'
+import type { NewFile } from './write.ts'
 
 const TARGETS = {
   aws: setUpAws,

@@ -1,7 +1,8 @@
 import { randomBytes } from 'node:crypto'
 import { SECRETS_FILE } from '#cli/common/variable-files.ts'
+import { SECRET_MODE } from '#cli/files/write.ts'
 import { SEAL_VARIABLE } from './files.ts'
-import { type NewFile, SECRET_MODE } from './write.ts'
+import type { NewFile } from './write.ts'
 
 export function createJsonFile(name: string, value: object): NewFile {
   return { name, text: `${JSON.stringify(value, null, 2)}\n` }

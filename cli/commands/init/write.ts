@@ -1,9 +1,9 @@
-import { appendFile, lstat, writeFile } from 'node:fs/promises'
+import { lstat } from 'node:fs/promises'
 import path from 'node:path'
 import { CommandError } from '#cli/common/errors.ts'
-import { fileReason } from '#cli/files/file-reason.ts'
-import { isThere, makeFolder, missingFolders, removeAll } from '#cli/files/write.ts'
-import { AdmissionError } from '#shared/errors.ts'
+import { isThere } from '#cli/files/folders.ts'
+import { readBytes } from '#cli/files/read.ts'
+import { type NewContent, writeWhole } from '#cli/files/write.ts'
 import { CONFIG_FILE, IGNORE_FILE } from './files.ts'
 
 /** A file of a new project, with a path relative to the project. */
@@ -13,43 +13,36 @@ export interface NewFile {
   mode?: number
 }
 
-/** Only the owner may read a file with this mode. */
-export const SECRET_MODE = 0o600
-
 /**
- * Writes all of the files or none, runs `save`, and appends `moreIgnored` to the existing .gitignore.
+ * Writes all of the files and `others` or none, and adds `moreIgnored` to the existing .gitignore.
  * Throws `CommandError` with every file that already exists.
  */
 export async function writeNew(
   folder: string,
   files: readonly NewFile[],
   moreIgnored?: string,
-  save?: () => Promise<unknown>,
+  others: readonly NewContent[] = [],
 ): Promise<void> {
   await assertNoneExist(folder, files)
-  const ignoreFile = path.join(folder, IGNORE_FILE)
-  if (moreIgnored !== undefined && !(await lstat(ignoreFile)).isFile()) {
-    const message = `${ignoreFile} is not a regular file, so Git would not ignore the project's secrets; nothing was written`
+  const ignoring = moreIgnored === undefined ? [] : [await planIgnoreFile(folder, moreIgnored)]
+  const created = files.map(({ name, text, mode }) => ({
+    file: path.join(folder, name),
+    content: text,
+    mode,
+    replaces: null,
+  }))
+  await writeWhole([...ignoring, ...created, ...others])
+}
+
+async function planIgnoreFile(folder: string, more: string): Promise<NewContent> {
+  const file = path.join(folder, IGNORE_FILE)
+  if (!(await lstat(file)).isFile()) {
+    const message = `${file} is not a regular file, so Git would not ignore the project's secrets; nothing was written`
     throw new CommandError(message)
   }
-  const created: string[] = []
-  try {
-    for (const { name, text, mode = 0o644 } of files) {
-      const file = path.join(folder, name)
-      created.push(...(await missingFolders(path.dirname(file))))
-      await makeFolder(path.dirname(file))
-      await writeFile(file, text, { mode, flag: 'wx' })
-      created.push(file)
-    }
-    await save?.()
-    // The existing file may not end with a line break.
-    if (moreIgnored !== undefined) await appendFile(ignoreFile, `\n${moreIgnored}`)
-  } catch (thrown) {
-    await removeAll(created)
-    if (thrown instanceof AdmissionError) throw thrown
-    const message = `cannot write to ${folder}: ${fileReason(thrown)}`
-    throw new CommandError(message, { cause: thrown })
-  }
+  const replaces = await readBytes(file, 'CONFIG_INVALID')
+  // The existing file may not end with a line break.
+  return { file, content: Buffer.concat([replaces, Buffer.from(`\n${more}`)]), replaces }
 }
 
 async function assertNoneExist(folder: string, files: readonly NewFile[]): Promise<void> {

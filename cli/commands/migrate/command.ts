@@ -8,9 +8,10 @@ import { formatOption, print } from '#cli/common/output/print.ts'
 import { createProgressReporter } from '#cli/common/output/progress.ts'
 import { quoteForShell } from '#cli/common/output/shell.ts'
 import { escapePlain } from '#cli/common/output/terminal.ts'
+import { isThere } from '#cli/files/folders.ts'
 import { refuseOverwrite } from '#cli/files/overwrite.ts'
 import { readTextIfThere } from '#cli/files/read.ts'
-import { isThere, type NewContent, writeWhole } from '#cli/files/write.ts'
+import { type NewContent, writeWhole } from '#cli/files/write.ts'
 import { counted, numberText } from '#shared/numbers.ts'
 import { isNamespace } from '#shared/policy/names.ts'
 import { listHints } from '#shared/tools/migrate/hints.ts'
@@ -114,8 +115,7 @@ async function run(
       files.map(({ file }) => file),
       inputs.files.map(({ name }) => name),
     )
-    if (!options.overwrite) await refuseChanges(files)
-    await writeWhole(files)
+    await writeWhole(options.overwrite ? files : await refuseChanges(files))
   }
   const inOut = <T extends { file: string }>(each: T) => ({
     ...each,
@@ -160,14 +160,21 @@ const COUNTED: Record<MigrationStep, [one: string, several: string]> = {
   checking: ['policy', 'policies'],
 }
 
-async function refuseChanges(files: readonly NewContent[]): Promise<void> {
-  const changed: string[] = []
-  for (const { file, content } of files) {
-    if ((await isThere(file)) && (await readTextIfThere(file)) !== content) changed.push(file)
+/** Returns the files so that they replace nothing but their equals. */
+async function refuseChanges(files: readonly NewContent[]): Promise<NewContent[]> {
+  const checked: NewContent[] = []
+  for (const each of files) {
+    const found = (await isThere(each.file)) ? await readTextIfThere(each.file) : undefined
+    checked.push({ ...each, replaces: found ?? null })
   }
-  if (changed.length === 0) return
+  const changed = checked.filter(
+    ({ content, replaces }) => replaces !== null && replaces !== content,
+  )
+  if (changed.length === 0) return checked
   const more = changed.length > 1 ? ` and ${counted(changed.length - 1, 'other file')}` : ''
-  throw badInput(`refusing to overwrite ${changed[0]}${more}: use --overwrite, or another --out`)
+  throw badInput(
+    `refusing to overwrite ${changed[0]?.file}${more}: use --overwrite, or another --out`,
+  )
 }
 
 const HELP = `

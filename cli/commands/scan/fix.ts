@@ -64,7 +64,7 @@ async function save({ name, before, after }: Change): Promise<void> {
   if ((statSync(name).mode & WRITE_BITS) === 0) throw new Error('it is read-only')
   const bytes = readFileSync(name)
   if (decodeText(bytes) !== before) throw new Error('it has changed since it was read')
-  await writeWhole([{ file: name, content: encodeLike(bytes, after) }])
+  await writeWhole([{ file: name, content: encodeLike(bytes, after), replaces: bytes }])
 }
 
 /** git compares bytes and follows no links, so the diff has the byte order mark and real path. */

@@ -1,7 +1,9 @@
 import { createHash } from 'node:crypto'
-import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { type LayoutEntry, layoutRoot, parseManifest, REF_NAME } from '#cli/common/local/layouts.ts'
+import { redoIfChanged } from '#cli/files/edit.ts'
+import { readTextIfThere } from '#cli/files/read.ts'
+import { writeWhole } from '#cli/files/write.ts'
 import { readStart } from '#shared/http/body.ts'
 import { getRedirect } from '#shared/http/fetch.ts'
 import type { FetchPort } from '#shared/ports.ts'
@@ -59,9 +61,8 @@ async function store(
   { root, reference }: Destination,
   { digest, bytes, type }: { digest: string; bytes: Buffer; type: string },
 ): Promise<void> {
-  const blobs = path.join(root, 'blobs', 'sha256')
-  await mkdir(blobs, { recursive: true })
-  await writeFile(path.join(blobs, digest.slice('sha256:'.length)), bytes)
+  const file = path.join(root, 'blobs', 'sha256', digest.slice('sha256:'.length))
+  await writeWhole([{ file, content: bytes }])
   if (reference === undefined) return
   const tag = DIGEST.test(reference) ? undefined : reference
   const entry: LayoutEntry = {
@@ -71,12 +72,12 @@ async function store(
     size: bytes.length,
     ...(tag !== undefined && { annotations: { [REF_NAME]: tag } }),
   }
-  await addToIndex(root, entry)
+  await redoIfChanged(() => addToIndex(root, entry))
 }
 
 async function addToIndex(root: string, entry: LayoutEntry): Promise<void> {
   const file = path.join(root, 'index.json')
-  const text = await readFile(file, 'utf8').catch(() => undefined)
+  const text = await readTextIfThere(file)
   // Written below, or by another tool in the format of the specification.
   const before: LayoutEntry[] = text === undefined ? [] : (JSON.parse(text).manifests ?? [])
   const tag = entry.annotations?.[REF_NAME]
@@ -85,9 +86,12 @@ async function addToIndex(root: string, entry: LayoutEntry): Promise<void> {
   const isMoved = (each: LayoutEntry) => tag !== undefined && each.annotations?.[REF_NAME] === tag
   if (before.some(isSame)) return
   const manifests = [...before.filter((each) => !isMoved(each)), entry]
-  await writeFile(path.join(root, 'oci-layout'), JSON.stringify({ imageLayoutVersion: '1.0.0' }))
-  await writeFile(
-    file,
-    `${JSON.stringify({ schemaVersion: 2, mediaType: OCI_INDEX, manifests }, null, 2)}\n`,
-  )
+  const content = `${JSON.stringify({ schemaVersion: 2, mediaType: OCI_INDEX, manifests }, null, 2)}\n`
+  await writeWhole([
+    {
+      file: path.join(root, 'oci-layout'),
+      content: JSON.stringify({ imageLayoutVersion: '1.0.0' }),
+    },
+    { file, content, replaces: text ?? null },
+  ])
 }

@@ -1,11 +1,11 @@
 import { findCluster } from '#cli/common/deployment.ts'
 import type { Io } from '#cli/common/io.ts'
 import { hashToken, newToken } from '#cli/common/logins/token.ts'
-import { saveToken } from '#cli/common/logins/token-files.ts'
+import { getTokenFile, planToken } from '#cli/common/logins/token-files.ts'
 import { print } from '#cli/common/output/print.ts'
-import { type ConfigChange, editConfig, saveConfig } from '#cli/config/edit.ts'
-import { checkConfig } from '#cli/config/files.ts'
-import { parseYaml, readYaml, type YamlFile } from '#cli/files/yaml.ts'
+import { type ConfigChange, saveConfig } from '#cli/config/edit.ts'
+import { redoIfChanged } from '#cli/files/edit.ts'
+import { readYaml, type YamlFile } from '#cli/files/yaml.ts'
 import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
 import { expandEndpoint, getClusterEndpoint } from '#shared/deployment/endpoints.ts'
 import { fieldAt, objectsAt, stringAt } from '#shared/json/fields.ts'
@@ -22,33 +22,31 @@ import { formatSteps, listFirstSteps, listRotationSteps } from './steps.ts'
 
 /** `tokens new`. It adds the cluster if the config lacks it. */
 export async function createFirst(io: Io, options: TokenOptions): Promise<void> {
-  const yaml = await readYaml(options.config)
-  const name = options.cluster
-  const entry = findEntry(yaml, name)
-  if (entry !== undefined && entry.hashes.length > 0)
-    throw invalid(
-      yaml,
-      `cluster ${name} already has a token; to add a new one, run \`tokens rotate\``,
-    )
-  const issued = await issue(yaml, name, (hash) =>
-    entry === undefined ? toNewCluster(yaml, name, hash) : toHashesChange(entry, [hash]),
-  )
+  const issued = await issue(options, (yaml, hash) => {
+    const name = options.cluster
+    const entry = findEntry(yaml, name)
+    if (entry !== undefined && entry.hashes.length > 0)
+      throw invalid(
+        yaml,
+        `cluster ${name} already has a token; to add a new one, run \`tokens rotate\``,
+      )
+    return entry === undefined ? toNewCluster(yaml, name, hash) : toHashesChange(entry, [hash])
+  })
   report(io, options, issued, listFirstSteps(options, issued.cluster))
 }
 
 /** `tokens rotate`. */
 export async function rotate(io: Io, options: TokenOptions): Promise<void> {
-  const yaml = await readYaml(options.config)
-  const entry = requireEntry(yaml, options.cluster)
-  if (entry.hashes.length >= MAX_TOKENS) {
-    throw invalid(
-      yaml,
-      `cluster ${options.cluster} has ${entry.hashes.length} active tokens, which is the maximum. Run ${formatCommand(options, 'tokens revoke', '--unused')}, which keeps the token that the cluster uses, and works even if you have lost the other one. Then rotate again`,
-    )
-  }
-  const issued = await issue(yaml, options.cluster, (hash) =>
-    toHashesChange(entry, [...entry.hashes, hash]),
-  )
+  const issued = await issue(options, (yaml, hash) => {
+    const entry = requireEntry(yaml, options.cluster)
+    if (entry.hashes.length >= MAX_TOKENS) {
+      throw invalid(
+        yaml,
+        `cluster ${options.cluster} has ${entry.hashes.length} active tokens, which is the maximum. Run ${formatCommand(options, 'tokens revoke', '--unused')}, which keeps the token that the cluster uses, and works even if you have lost the other one. Then rotate again`,
+      )
+    }
+    return toHashesChange(entry, [...entry.hashes, hash])
+  })
   report(io, options, issued, listRotationSteps(options, issued.cluster))
 }
 
@@ -70,18 +68,19 @@ interface Issued {
   cluster: ClusterConfig
 }
 
-/** No token is saved for a config that is invalid, and no hash is written before its token is saved. */
+/** The token is saved only together with its hash. */
 async function issue(
-  yaml: YamlFile,
-  name: string,
-  toChange: (hash: string) => ConfigChange,
+  { config: configFile, cluster: name }: TokenOptions,
+  toChange: (yaml: YamlFile, hash: string) => ConfigChange,
 ): Promise<Issued> {
   const token = newToken()
-  const changes = [toChange(await hashToken(token))]
-  checkConfig(parseYaml({ file: yaml.file, text: editConfig(yaml, changes) }))
-  const file = await saveToken(yaml.file, name, token)
-  const config = await saveConfig(yaml, changes)
-  return { token, file, config, cluster: findCluster(config, name, yaml.file) }
+  const hash = await hashToken(token)
+  const config = await redoIfChanged(async () => {
+    const yaml = await readYaml(configFile)
+    return saveConfig(yaml, [toChange(yaml, hash)], await planToken(configFile, name, token))
+  })
+  const file = getTokenFile(configFile, name)
+  return { token, file, config, cluster: findCluster(config, name, configFile) }
 }
 
 function report(io: Io, options: TokenOptions, issued: Issued, steps: readonly string[]): void {

@@ -8,6 +8,7 @@ import { confirm } from '#cli/common/output/confirm.ts'
 import { print, warnOnStderr } from '#cli/common/output/print.ts'
 import { editConfig, saveConfig } from '#cli/config/edit.ts'
 import { checkConfig } from '#cli/config/files.ts'
+import { redoIfChanged } from '#cli/files/edit.ts'
 import { parseYaml, readYaml } from '#cli/files/yaml.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { toAdmissionError } from '#shared/errors.ts'
@@ -64,10 +65,17 @@ export async function revoke(io: Io, options: TokenOptions): Promise<void> {
   const job = { io, options, cluster, hashes }
   const drop = options.all ? dropAll : options.unused ? dropUnused : dropOlder
   const { kept, next } = await drop(job)
-  // A question may have stood for long.
-  if ((await readYaml(options.config)).text !== yaml.text)
-    throw invalid(yaml, 'the file has changed meanwhile, so nothing was revoked: run this again')
-  await saveConfig(yaml, [toHashesChange(entry, kept.length > 0 ? kept : discarded)])
+  // A question may have stood for long. An edit of something else must not hold up a revocation.
+  await redoIfChanged(async () => {
+    const current = await readYaml(options.config)
+    const found = requireEntry(current, name)
+    if (found.hashes.join() !== hashes.join())
+      throw invalid(
+        yaml,
+        `the tokens of ${name} have changed meanwhile, so nothing was revoked: run this again`,
+      )
+    await saveConfig(current, [toHashesChange(found, kept.length > 0 ? kept : discarded)])
+  })
   await restoreSaved(job, kept)
   const revoked = hashes.length - kept.length
   const data = { cluster: name, revoked, config: yaml.file }

@@ -6,6 +6,7 @@ import { checkConfig } from '#cli/config/files.ts'
 import { readPolicyFolder } from '#cli/config/policy-files.ts'
 import { getPolicyOptions } from '#cli/config/policy-settings.ts'
 import { loadPublicGoodSeed, TRUSTED_ROOT } from '#cli/config/trust/seed.ts'
+import { redoIfChanged } from '#cli/files/edit.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
 import { readYaml } from '#cli/files/yaml.ts'
 import { fromUtf8 } from '#shared/bytes.ts'
@@ -106,9 +107,11 @@ export async function addToConfig(configFile: string, target: Target): Promise<b
   const trustedRoot = toEntryPath(target.file)
   if (trustedRoot === undefined) return false
   const mirror = target.mirror === PUBLIC_GOOD ? undefined : target.mirror
-  const yaml = await readYaml(configFile)
-  const { length } = checkConfig(yaml).trust ?? []
   const value = { mirror, trustedRoot, root: toEntryPath(target.root) }
-  await saveConfig(yaml, [{ path: ['trust', length], value }])
+  await redoIfChanged(async () => {
+    const yaml = await readYaml(configFile)
+    const { length } = checkConfig(yaml).trust ?? []
+    await saveConfig(yaml, [{ path: ['trust', length], value }])
+  })
   return true
 }

@@ -1,8 +1,9 @@
+import path from 'node:path'
 import type { ImagePolicyWebhookSetup } from '#cli/common/webhooks/image-review.ts'
 import type { ClusterSetup } from '#cli/common/webhooks/setup.ts'
 import { getClusterNotePath } from '#cli/common/webhooks/setup.ts'
 import { readTextIfThere } from '#cli/files/read.ts'
-import { writeWhole } from '#cli/files/write.ts'
+import { SECRET_MODE, writeWhole } from '#cli/files/write.ts'
 import { unreachable } from '#shared/errors.ts'
 import { kubernetesYaml } from '#shared/tools/kubernetes-yaml.ts'
 import {
@@ -223,19 +224,13 @@ export function toYaml({ comments, objects }: Pick<OutputFile, 'comments' | 'obj
   return `${head}${documents.join('---\n')}`
 }
 
-import path from 'node:path'
-
-/** Files with secrets are readable only by their owner. */
-const SECRET_MODE = 0o600
-const FILE_MODE = 0o644
-
 /** Writes every file below the folder, or none. Throws `CONFIG_INVALID` with the one that cannot be written. */
 export async function writeFiles(folder: string, files: readonly OutputFile[]): Promise<void> {
   await writeWhole(
     files.map((file) => ({
       file: path.join(folder, file.name),
       content: toYaml(file),
-      mode: file.isSecret ? SECRET_MODE : FILE_MODE,
+      mode: file.isSecret ? SECRET_MODE : undefined,
     })),
   )
 }

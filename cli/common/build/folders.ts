@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { mkdir, readdir, readFile, realpath, rename, rm, stat, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { CommandError } from '#cli/common/errors.ts'
-import { missingFolders, removeAll } from '#cli/files/write.ts'
+import { missingFolders, removeAll } from '#cli/files/folders.ts'
 
 /** A function bundle to be written: its output folder and files. */
 export interface NewBundle {

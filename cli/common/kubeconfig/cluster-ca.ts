@@ -12,6 +12,8 @@ export interface OutdatedCaFile {
   file: string
   /** Its text with those certificates added. */
   content: string
+  /** Its text as it was read, or null if there is no file. */
+  replaces: string | null
   /** `clusters add` made it, and it vouches for no other server. */
   isOwn: boolean
   /** The kubeconfig still has all of its CAs, as at the start of a rotation. */
@@ -42,7 +44,8 @@ export async function findOutdatedCaFiles(
   const outdated: OutdatedCaFile[] = []
   for (const caFile of new Set(users.flatMap((user) => user.caFile ?? []))) {
     const file = locate(caFile)
-    const saved = (await readTextIfThere(file)) ?? ''
+    const replaces = (await readTextIfThere(file)) ?? null
+    const saved = replaces ?? ''
     const lacking = listCertificates(ca).filter((each) => !hasAllCas(saved, each))
     if (lacking.length === 0) continue
     // Nothing is removed, since a colleague's kubeconfig may be older than the file.
@@ -52,6 +55,7 @@ export async function findOutdatedCaFiles(
       caFile,
       file,
       content,
+      replaces,
       isOwn,
       isExtended: saved === '' || hasAllCas(ca, saved),
     })

@@ -2,9 +2,11 @@ import { existsSync } from 'node:fs'
 import { lstat, readdir, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { CommandError } from '#cli/common/errors.ts'
+import { redoIfChanged } from '#cli/files/edit.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
-import { readText, readTextIfThere } from '#cli/files/read.ts'
-import { isThere, type NewContent, writeWhole } from '#cli/files/write.ts'
+import { isThere } from '#cli/files/folders.ts'
+import { readBytesIfThere, readText, readTextIfThere } from '#cli/files/read.ts'
+import { type NewContent, SECRET_MODE, writeWhole } from '#cli/files/write.ts'
 import { hashToken } from './token.ts'
 
 // The tokens that are saved beside a config. `tokens/NAME.token` holds a cluster's latest, and
@@ -12,7 +14,6 @@ import { hashToken } from './token.ts'
 // A project may also have stored `NAME.token` beside the config: a token, or a link to the latest.
 
 const FOLDER = 'tokens'
-const SECRET_MODE = 0o600
 const FOLDER_MODE = 0o700
 /** So many digits of its hash name a replaced token: enough to find it in the config. */
 const HASH_DIGITS = 12
@@ -35,34 +36,46 @@ export function getTokenFile(configFile: string, name: string): string {
   return path.join(path.dirname(configFile), FOLDER, `${name}.token`)
 }
 
-/**
- * Saves a cluster's token where only its owner reads it and Git ignores it, and returns the file.
- * The token that was there is kept. Call it before the hash is written to the config, so that a
- * failure loses no token. Throws `AdmissionError`.
- */
+/** Writes the files of `planToken`, and returns that of the token. Throws `AdmissionError`. */
 export async function saveToken(configFile: string, name: string, token: string): Promise<string> {
+  await redoIfChanged(async () => writeWhole(await planToken(configFile, name, token)))
+  return getTokenFile(configFile, name)
+}
+
+/**
+ * Plans to save a cluster's token where only its owner reads it and Git ignores it. The token that
+ * was there is kept. Throws `AdmissionError`.
+ */
+export async function planToken(
+  configFile: string,
+  name: string,
+  token: string,
+): Promise<NewContent[]> {
   const file = getTokenFile(configFile, name)
   const folder = path.dirname(file)
   const files = await planIgnoreFile(path.join(folder, '.gitignore'))
-  const old = (await isThere(file)) ? await readSaved(file) : undefined
-  if (old !== undefined && old.token !== '' && old.token !== token) {
+  const replaces = (await isThere(file)) ? ((await readBytesIfThere(file)) ?? null) : null
+  const old = replaces && (await readSaved(file))
+  if (old && old.token !== '' && old.token !== token) {
     const kept = path.join(folder, `${name}_${old.hash.slice(0, HASH_DIGITS)}.token`)
     files.push({ file: kept, content: `${old.token}\n`, mode: SECRET_MODE })
   }
-  files.push({ file, content: `${token}\n`, mode: SECRET_MODE })
-  await writeWhole(files, { folderMode: FOLDER_MODE })
-  return file
+  files.push({ file, content: `${token}\n`, mode: SECRET_MODE, replaces })
+  return files.map((each) => ({ ...each, folderMode: FOLDER_MODE }))
 }
 
 async function planIgnoreFile(file: string): Promise<NewContent[]> {
   const found = await lstat(file).catch(() => undefined)
-  if (found === undefined) return [{ file, content: `${IGNORE_RULES}/.gitignore\n` }]
+  if (found === undefined)
+    return [{ file, content: `${IGNORE_RULES}/.gitignore\n`, replaces: null }]
   if (!found.isFile())
     throw new CommandError(`${file} is not a regular file, so Git would not ignore the token`)
   const text = (await readTextIfThere(file)) ?? ''
   // The last rule that matches decides.
   const rules = text.split(/\r?\n/).filter((line) => line === '*.token' || line.startsWith('!'))
-  return rules.at(-1) === '*.token' ? [] : [{ file, content: `${text}\n${IGNORE_RULES}` }]
+  return rules.at(-1) === '*.token'
+    ? []
+    : [{ file, content: `${text}\n${IGNORE_RULES}`, replaces: text }]
 }
 
 /**

@@ -1,9 +1,7 @@
-import { writeFile } from 'node:fs/promises'
 import { Option } from 'commander'
 import picocolors from 'picocolors'
-import { badInput } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
-import { fileReason } from '#cli/files/file-reason.ts'
+import { writeWhole } from '#cli/files/write.ts'
 import { KIB } from '#shared/limits/units.ts'
 import { escapeOutput } from './terminal.ts'
 
@@ -16,12 +14,14 @@ export function outputFileOption(): Option {
 
 /**
  * Writes the output of `render` to a file, without colours, or to standard output if the file is
- * absent or `-`. Untrusted text is escaped by `escapeOutput`. Throws `CommandError`.
+ * absent or `-`. Untrusted text is escaped by `escapeOutput`. With `isNew`, it replaces no file.
+ * Throws `CONFIG_INVALID`.
  */
 export async function writeOutput(
   io: Io,
   file: string | undefined,
   render: (io: Io) => Iterable<string>,
+  { isNew = false } = {},
 ): Promise<void> {
   if (file === undefined || file === '-') {
     for (const batch of toBatches(io, render(io))) {
@@ -30,13 +30,9 @@ export async function writeOutput(
     }
     return
   }
-  try {
-    const plain = { ...io, colors: picocolors.createColors(false) }
-    await writeFile(file, toBatches(plain, render(plain)))
-  } catch (thrown) {
-    if (!(thrown instanceof Error && 'syscall' in thrown)) throw thrown
-    throw badInput(`cannot write ${file}: ${fileReason(thrown)}`)
-  }
+  const plain = { ...io, colors: picocolors.createColors(false) }
+  const content = toBatches(plain, render(plain))
+  await writeWhole([{ file, content, isRedirect: true, replaces: isNew ? null : undefined }])
 }
 
 function* toBatches(io: Io, parts: Iterable<string>): Generator<string> {

@@ -125,7 +125,7 @@ describe('init', () => {
     const where = path.join(folder, 'file/below')
     expect([code, err]).toEqual([
       2,
-      `countersign init: cannot write to ${where}: a parent in the path is not a folder\n`,
+      `countersign init: cannot write ${path.join(where, 'countersign.yaml')}: a parent in the path is not a folder\n`,
     ])
   })
 

@@ -75,9 +75,12 @@ export async function printExceptions(io: Io, options: ExceptionFlags): Promise<
     refuseInterrupted(io.signal)
     io.presetExitCode(exitCode)
     if (drafts.all.length > 0)
-      await writeOutput(io, options.outputFile ?? '-', () => [
-        renderExceptions(drafts.all, expiresAt, remarks),
-      ])
+      await writeOutput(
+        io,
+        options.outputFile ?? '-',
+        () => [renderExceptions(drafts.all, expiresAt, remarks)],
+        { isNew: true },
+      )
     say(summarize(drafts.all, exitCode))
     for (const line of remarks.values()) say(line)
     for (const line of describeResult(drafts.all, left, report, targets)) say(line)

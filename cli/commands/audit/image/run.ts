@@ -86,7 +86,7 @@ export async function auditImage(io: Io, options: ImageFlags): Promise<ExitCode>
   const block = await draftBlock(report, found, deployment, used)
   // The block comes before the what-if, which can take minutes that an incident does not have.
   io.presetExitCode(2)
-  await writeOutput(io, outputFile, () => [block.text])
+  await writeOutput(io, outputFile, () => [block.text], { isNew: true })
   say(describeBlock(block, report, deployment))
   const effects = await show('trying the block', foreseeEffects(block, inputs, listed, found))
   say(effects.lines)

@@ -98,7 +98,9 @@ export async function auditSigners(io: Io, options: SignersFlags): Promise<ExitC
     const policies = await draftPolicies(open, deployment.policies, roots)
     const last = options.defaultDeny ? draftDefaultDeny(deployment.policies, say) : []
     if (policies.length + last.length > 0)
-      await writeOutput(io, outputFile, () => [renderPolicies(policies, report, project, last)])
+      await writeOutput(io, outputFile, () => [renderPolicies(policies, report, project, last)], {
+        isNew: true,
+      })
     for (const line of [...describeCoverage(policies, open), ...describeGaps(report)]) say(line)
     for (const line of describePolicies(policies, report, project, outputFile)) say(line)
     for (const line of await describeOneSidedPolicies(project.policies, project.copies)) say(line)

@@ -9,11 +9,11 @@ import {
   findOutdatedCaFiles,
 } from '#cli/common/kubeconfig/cluster-ca.ts'
 import { hashToken, newToken } from '#cli/common/logins/token.ts'
-import { removeTokens, saveToken } from '#cli/common/logins/token-files.ts'
+import { planToken, removeTokens } from '#cli/common/logins/token-files.ts'
 import { loadPolicyFolder } from '#cli/common/policy-folder/load.ts'
 import { saveConfig } from '#cli/config/edit.ts'
 import { checkConfig, readPolicySettings } from '#cli/config/files.ts'
-import { writeWhole } from '#cli/files/write.ts'
+import { ChangedFileError, type NewContent, writeWhole } from '#cli/files/write.ts'
 import { readYaml, type YamlFile } from '#cli/files/yaml.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
@@ -212,15 +212,17 @@ async function planCluster(run: AddRun, plan: Plan, selected: Selected): Promise
   // The config comes last, so that it never names a token or a file that is not there.
   plan.apply = async () => {
     const current = await readYaml(flags.config)
+    // The plan holds for the entry that it has read, and a question may have stood for long.
+    const now = readDocument(current).clusters.find((each) => each.name === name)
+    if (!isDeepStrictEqual(now, entry)) throw new ChangedFileError(flags.config)
     const changes = listChanges(current, wanted)
     await writeWhole(caFiles)
     for (const step of steps) await step(preview(current, changes).config)
+    const needed: NewContent[] =
+      token === undefined ? [] : await planToken(flags.config, name, token)
     if (keys.caFile && found.ca)
-      await writeWhole([
-        { file: path.join(path.dirname(flags.config), keys.caFile), content: found.ca },
-      ])
-    if (token !== undefined) await saveToken(flags.config, name, token)
-    await saveConfig(current, changes)
+      needed.push({ file: path.join(path.dirname(flags.config), keys.caFile), content: found.ca })
+    await saveConfig(current, changes, needed)
     if (replaces !== undefined) await removeTokens(flags.config, replaces)
   }
 }

@@ -9,6 +9,7 @@ import { PLACEHOLDER_CLUSTER } from '#cli/common/placeholder.ts'
 import { type ConfigChange, saveConfig } from '#cli/config/edit.ts'
 import { checkConfig } from '#cli/config/files.ts'
 import { listVariables } from '#cli/config/schema/controller.ts'
+import { redoIfChanged } from '#cli/files/edit.ts'
 import { readYaml, type YamlFile } from '#cli/files/yaml.ts'
 import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
@@ -69,10 +70,13 @@ export async function removeEntry(
   file: string,
   cluster: ClusterConfig,
 ): Promise<void> {
-  const yaml = await readYaml(file)
-  const before = checkConfig(yaml)
   const token = newToken()
-  const config = await saveConfig(yaml, listRemovals(yaml, cluster.name, await hashToken(token)))
+  const { before, config } = await redoIfChanged(async () => {
+    const yaml = await readYaml(file)
+    const before = checkConfig(yaml)
+    const changes = listRemovals(yaml, cluster.name, await hashToken(token))
+    return { before, config: await saveConfig(yaml, changes) }
+  })
   try {
     await removeTokens(file, cluster.name)
     if (before.clusters.length === 1) await saveToken(file, PLACEHOLDER_CLUSTER, token)

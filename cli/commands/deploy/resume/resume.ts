@@ -1,7 +1,8 @@
-import { rm, writeFile } from 'node:fs/promises'
+import { rm } from 'node:fs/promises'
 import path from 'node:path'
 import { refuseInterrupted } from '#cli/common/errors.ts'
 import { quoteForShell } from '#cli/common/output/shell.ts'
+import { writeWhole } from '#cli/files/write.ts'
 import type { Job } from '../job.ts'
 import {
   findBeside,
@@ -114,7 +115,7 @@ export async function withImports(
   if (imports.length === 0) return apply()
   const file = path.join(folder, IMPORTS_FILE)
   const blocks = imports.map(({ address, id }) => ({ to: address, id }))
-  await writeFile(file, JSON.stringify({ import: blocks }))
+  await writeWhole([{ file, content: JSON.stringify({ import: blocks }) }])
   for (const { address } of imports)
     io.err(`note: the plan imports ${address}, which exists in AWS but is not in the state\n`)
   await apply().finally(() => rm(file, { force: true }))

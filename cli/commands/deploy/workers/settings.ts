@@ -1,6 +1,6 @@
-import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { readTextIfThere } from '#cli/files/read.ts'
+import { writeWhole } from '#cli/files/write.ts'
 import { listAt, objectAt, stringAt, withFields } from '#shared/json/fields.ts'
 import { isJsonObject, type JsonObject, type JsonValue, parseJson } from '#shared/json.ts'
 import { findFlag, type Job } from '../job.ts'
@@ -69,7 +69,8 @@ export async function readSettings({ io, folder, args }: Job): Promise<Settings>
       const changed = withFields(own, { ...(changes.routes && { route: undefined }), ...changes })
       const all =
         env === '' ? changed : { ...top, env: { ...objectAt(top, 'env'), [env]: changed } }
-      await writeFile(file, JSON.stringify({ ...all, ...(keepsVars && { keep_vars: true }) }))
+      const content = JSON.stringify({ ...all, ...(keepsVars && { keep_vars: true }) })
+      await writeWhole([{ file, content }])
     },
     hasRoutes: routes.length > 0,
   }

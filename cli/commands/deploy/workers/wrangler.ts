@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto'
-import { writeFile } from 'node:fs/promises'
 import * as z from 'zod'
 import { CommandError, refuseInterrupted } from '#cli/common/errors.ts'
 import { readTextIfThere } from '#cli/files/read.ts'
+import { SECRET_MODE, writeWhole } from '#cli/files/write.ts'
 import { CHECK_KEY_VARIABLE } from '#shared/deployment/worker-version.ts'
 import { findFlag, isDryRun, type Job, TURN_CHECK_OFF, withScratchFile } from '../job.ts'
 import { ToolFailed } from '../tools.ts'
@@ -77,7 +77,7 @@ export function openWrangler({ io, tools, args }: Job, settings: string, { value
       const flags = [...config]
       // wrangler keeps the secrets that the file does not list.
       if (Object.keys(values).length > 0 && findFlag(args, '--secrets-file') === undefined) {
-        await writeFile(secrets, JSON.stringify(values), { mode: 0o600 })
+        await writeWhole([{ file: secrets, content: JSON.stringify(values), mode: SECRET_MODE }])
         flags.push('--secrets-file', secrets)
       }
       flags.push(...(type === 'deploy' ? args : splitArguments(args, DEPLOY_ONLY).without))

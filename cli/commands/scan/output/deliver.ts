@@ -1,9 +1,7 @@
-import { writeFile } from 'node:fs/promises'
-import { badInput, refuseInterrupted } from '#cli/common/errors.ts'
+import { refuseInterrupted } from '#cli/common/errors.ts'
 import type { ExitCode, Io } from '#cli/common/io.ts'
 import { printError } from '#cli/common/output/print.ts'
 import { packageVersion } from '#cli/common/package.ts'
-import { fileReason } from '#cli/files/file-reason.ts'
 import { isStream, statIfThere } from '#cli/files/paths.ts'
 import { writeWhole } from '#cli/files/write.ts'
 import { KIB } from '#shared/limits/units.ts'
@@ -60,14 +58,13 @@ function printChunks(io: Io, chunks: Iterable<string>, print = io.out): Promise<
 
 /** Replaces a file atomically, or writes into a pipe or a device. Throws `CONFIG_INVALID`. */
 export async function writeChunks(io: Io, file: string, chunks: Iterable<string>): Promise<void> {
-  const content = toBatches(chunks, io)
-  const isOpenAlready = /^\/dev\/(std|fd\/)/.test(file)
-  if (!isOpenAlready && !isStream(statIfThere(file))) return writeWhole([{ file, content }])
+  const write = () => writeWhole([{ file, content: toBatches(chunks, io) }])
   try {
-    await io.killable(() => writeFile(file, content, { flag: 'a' }))
+    // A pipe can block for ever.
+    await (isStream(statIfThere(file)) ? io.killable(write) : write())
   } catch (thrown) {
-    const hasReaderLeft = (thrown as NodeJS.ErrnoException).code === 'EPIPE'
-    if (!hasReaderLeft) throw badInput(`cannot write ${file}: ${fileReason(thrown)}`)
+    const hasReaderLeft = Object((thrown as Error).cause).code === 'EPIPE'
+    if (!hasReaderLeft) throw thrown
   }
 }
 

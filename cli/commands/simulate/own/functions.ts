@@ -11,7 +11,7 @@ import {
 import { createLayoutFetch } from '#cli/common/local/layouts.ts'
 import { createProjectClients } from '#cli/common/local/project-clients.ts'
 import { describeUnreadPullSecrets } from '#cli/common/logins/pull-secrets.ts'
-import { isThere } from '#cli/files/write.ts'
+import { isThere } from '#cli/files/folders.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { trustingFetch } from '#functions/adapters/network-node.ts'
 import type { Platform } from '#functions/adapters/ports.ts'

@@ -5,8 +5,9 @@ import { prepareImagePolicies } from '#cli/common/matching.ts'
 import { loadPolicyFolder } from '#cli/common/policy-folder/load.ts'
 import { getResult } from '#cli/common/printed-policy/conditions.ts'
 import { listMatchingSigners, readProject } from '#cli/common/printed-policy/project.ts'
+import { planText } from '#cli/files/edit.ts'
 import { readText } from '#cli/files/read.ts'
-import { replaceText } from '#cli/files/write.ts'
+import { writeWhole } from '#cli/files/write.ts'
 import { coversImage, listWiderGlobs } from '#shared/policy/analysis/glob-coverage.ts'
 import { addOtherNames } from '#shared/policy/analysis/other-names.ts'
 import { verifiesAnything } from '#shared/policy/analysis/signers.ts'
@@ -81,7 +82,7 @@ export async function addToFile(
     const { policies: others, copies } = task.project
     const oneSided = await describeOneSidedPolicies([...others, policy], copies, reference.text)
     refuseInterrupted(run.io.signal)
-    await replaceText(file, edited.file)
+    await writeWhole([await planText({ file, text }, edited.file)])
     printNotes(
       [...notes, ...describe(policy), ...oneSided, ...warnings, ...describePolicy(policy, task)],
       run,

@@ -70,7 +70,7 @@ async function printNewPolicy(trusted: Trusted, task: Task): Promise<ExitCode> {
   const { policy, notes } = await loadPolicy(text, run)
   const warnings = await tryPolicy(policy, trusted.pinned, task)
   refuseInterrupted(run.io.signal)
-  await writeOutput(run.io, options.outputFile, () => [text])
+  await writeOutput(run.io, options.outputFile, () => [text], { isNew: true })
   printNotes(
     [
       ...notes,

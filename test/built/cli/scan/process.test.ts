@@ -71,6 +71,11 @@ test('a loop keeps the list that it reads', async () => {
   expect(stdout).toMatch(/Passed.*Failed/s)
 })
 
+test('no library of the command takes over its signals or patches fs', async () => {
+  const found = await bash('grep -rlE "__signal_exit_emitter__|graceful-fs.queue" "$ROOT/dist/cli"')
+  expect(found).toMatchObject({ code: 1, stdout: '' })
+})
+
 test('NO_COLOR wins over CI', async () => {
   expect((await bash('CI=1 scan bad')).stdout).not.toContain('\u001b[')
 })

@@ -183,19 +183,40 @@ describe('tokens', () => {
   })
 
   test('what cannot be written is one clear line, the file stays as it is, and no copy of it is left', async () => {
-    // Takes the place of what is written before it takes the place of the file.
-    const long = path.join(folder, `${'x'.repeat(240)}.yaml`)
-    await writeFile(long, CONFIG)
-    const { code, out, err } = await countersign([
-      ...['tokens', 'rotate', '--cluster', 'prod-eu', '--config', long],
-    ])
-    expect({ code, out, err }).toEqual({
+    await writeFile(path.join(folder, 'tokens'), '')
+    expect(await tokens('rotate', '--cluster', 'prod-eu')).toEqual({
       code: 2,
       out: '',
-      err: `countersign tokens rotate: cannot write ${long}: the name is too long\n`,
+      err: `countersign tokens rotate: cannot write ${path.join(folder, 'tokens/.gitignore')}: there is a file of this name\n`,
     })
-    expect(await readFile(long, 'utf8')).toBe(CONFIG)
-    expect(await readdir(folder)).toEqual([path.basename(file), 'tokens', path.basename(long)])
+    expect(await text()).toBe(CONFIG)
+    expect(await readdir(folder)).toEqual([path.basename(file), 'tokens'])
+  })
+
+  test('commands at the same time keep the hash of each saved token', async () => {
+    const names = ['east', 'west', 'north']
+    await Promise.all(names.map((name) => tokens('new', '--cluster', name)))
+    for (const name of names) {
+      const saved = await readFile(path.join(folder, `tokens/${name}.token`), 'utf8')
+      expect(await hashesOf(name)).toEqual([hashOf(saved.trim())])
+    }
+  })
+
+  test.each([
+    ['another cluster', ['new', '--cluster', 'east'], 0],
+    ['the same cluster', ['revoke', '--cluster', 'prod-eu', '--all'], 2],
+  ])('revoke undoes no change of %s that is made while it asks', async (_, other, code) => {
+    await tokens('rotate', '--cluster', 'prod-eu')
+    let added: unknown
+    const ask = async () => {
+      await tokens(...other)
+      added = await hashesOf(other[2] ?? '')
+      return 'y'
+    }
+    const args = ['tokens', 'revoke', '--cluster', 'prod-eu', '--config', file]
+    expect((await countersign(args, { ask, env: { PATH: folder } })).code).toBe(code)
+    expect(await hashesOf(other[2] ?? '')).toEqual(added)
+    expect(await hashesOf('prod-eu')).toHaveLength(1)
   })
 
   test.each([

@@ -1,0 +1,16 @@
+import { mkdtempDisposable, readFile, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { expect, test } from 'vitest'
+import { loadIdentity } from '#cli/commands/dev/identity.ts'
+
+test.each([
+  ['a new folder is ignored whole', undefined, '*\n'],
+  ["a user's .gitignore keeps its rules", 'mine', 'mine\n/dev.json\n'],
+])('the keys of dev stay out of Git: %s', async (_, before, after) => {
+  await using folder = await mkdtempDisposable(path.join(tmpdir(), 'countersign-'))
+  const file = path.join(folder.path, '.gitignore')
+  if (before !== undefined) await writeFile(file, before)
+  await loadIdentity(folder.path, ['localhost'])
+  expect(await readFile(file, 'utf8')).toBe(after)
+})
