@@ -5,7 +5,7 @@ import path from 'node:path'
 
 const sources = ['cli', 'functions', 'shared', 'infra/scripts']
   .flatMap((folder) => readdirSync(folder, { recursive: true }).map((at) => path.join(folder, at)))
-  .filter((file) => /\.(ts|mjs)$/.test(file))
+  .filter((file) => file.endsWith('.ts'))
   .map((file) => readFileSync(file, 'utf8'))
   .join('\n')
 const imported = new Set(sources.match(/(?<=\b(?:from |import\()')(?:@[^/']+\/)?[^/']+/g))

@@ -18,7 +18,7 @@ if [ ! -f "$copy/built" ]; then
   node "$GITHUB_ACTION_PATH/drop-test-tools.mjs"
   # The libraries are devDependencies, which npm leaves out under NODE_ENV=production.
   npm ci --include=dev --ignore-scripts --no-audit --no-fund --loglevel=error
-  node infra/scripts/build.mjs --cli
+  node infra/scripts/build.ts --cli
   touch built
 fi
 echo "program=$copy/dist/cli/countersign.mjs" >>"$GITHUB_OUTPUT"

@@ -80,7 +80,7 @@ push_image() {
 # make_chart IMAGE: packages the chart with that image as its default.
 make_chart() {
   cp -R "$root/infra/server/chart" "$work/chart"
-  node "$root/infra/scripts/set-chart-image.mjs" "$work/chart/values.yaml" "$1"
+  node "$root/infra/scripts/set-chart-image.ts" "$work/chart/values.yaml" "$1"
   helm package "$work/chart" --version "$version" --app-version "$version" --destination "$work" >&2
   mv "$work/countersign-$version.tgz" "$out/$chart"
 }

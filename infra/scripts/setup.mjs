@@ -121,9 +121,9 @@ checkNode()
 if (isPreparing) refuseLinkToTemporaryClone()
 if (!isJustInstalled) install()
 if (process.argv.includes('--functions')) {
-  const { updateFunctions } = await import('./functions.mjs')
+  const { updateFunctions } = await import('./functions.ts')
   await updateFunctions()
 } else if (!process.argv.includes('--no-build')) {
-  buildIfNeeded('infra/scripts/build.mjs', 'dist')
+  buildIfNeeded('infra/scripts/build.ts', 'dist')
 }
-if (isPreparing) buildIfNeeded('infra/scripts/module.mjs', 'dist/module')
+if (isPreparing) buildIfNeeded('infra/scripts/module.ts', 'dist/module')

@@ -14,8 +14,8 @@ const cdk = createRequire(import.meta.url).resolve('aws-cdk-lib/package.json', {
 const outfile = path.join(cdk, '../../.countersign/stack.mjs')
 await mkdir(path.dirname(outfile), { recursive: true })
 // The package holds the compiled stack. A checkout compiles it now, since its sources may have changed.
-if (existsSync(path.join(here, '../scripts/templates.mjs'))) {
-  const { buildStack } = await import('../scripts/templates.mjs')
+if (existsSync(path.join(here, '../scripts/templates.ts'))) {
+  const { buildStack } = await import('../scripts/templates.ts')
   await buildStack(outfile)
 } else {
   await copyFile(path.join(here, '../../dist/templates/stack.mjs'), outfile)

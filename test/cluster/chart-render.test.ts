@@ -35,7 +35,7 @@ describe.skipIf(isMissing('helm'))('the chart', () => {
   })
 
   test('is what the plain manifests are rendered from: run npm run generate:manifests', async () => {
-    const script = path.join(ROOT, 'infra/scripts/manifests.mjs')
+    const script = path.join(ROOT, 'infra/scripts/manifests.ts')
     const { stdout } = succeeded(await workspace.run(process.execPath, [script]))
     expect(serverFile('kubernetes.yaml')).toBe(stdout)
   })

@@ -20,7 +20,7 @@ export async function renderPlaygroundPage(given: PlaygroundState): Promise<stri
   })
 }
 
-/** Reads what `infra/scripts/playground.mjs` wrote. The GitHub Action's build leaves it out. */
+/** Reads what `infra/scripts/playground.ts` wrote. The GitHub Action's build leaves it out. */
 async function readBuiltScript(): Promise<{ script: string; licences: string[] }> {
   const file = path.join(packageRoot(), 'dist/cli/playground.json')
   const text = await readFile(file, 'utf8').catch((thrown: unknown) => {

@@ -1,4 +1,4 @@
-// Reads the functions that the package holds. infra/scripts/functions.mjs compiles them.
+// Reads the functions that the package holds. infra/scripts/functions.ts compiles them.
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { brotliDecompressSync } from 'node:zlib'

@@ -15,7 +15,7 @@ const lock = (changes: object) => ({
 const FILES = {
   ...lock({}),
   'package.json': JSON.stringify({ version: '1.0.0', scripts: { prepare: 'build' } }),
-  'infra/scripts/build.mjs': 'build()\n',
+  'infra/scripts/build.ts': 'build()\n',
   'cli/main.ts': 'run()\n',
   'functions/validate.ts': 'validate()\n',
   'shared/policy/decide.ts': 'allow()\ndeny()\n',
@@ -63,7 +63,7 @@ test.each([
     { 'shared/policy/decide.ts': undefined, 'shared/policy/do.ts': 'allow()\ndeny()\n' },
   ],
   ['the version', { 'package.json': '{"version": "1.0.1"}' }],
-  ['a build script', { 'infra/scripts/build.mjs': 'minify()\n' }],
+  ['a build script', { 'infra/scripts/build.ts': 'minify()\n' }],
   ['a library', lock({ 'node_modules/hono': { version: '4.0.1' } })],
   ["a library's library", lock({ 'node_modules/hono/node_modules/ms': { version: '2.0.1' } })],
 ])('a change to %s makes another build', (_, changes) => {

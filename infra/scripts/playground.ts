@@ -1,8 +1,8 @@
 // Bundles the playground's script, which `countersign playground` puts into the page that it writes.
 import { writeFile } from 'node:fs/promises'
 import { build } from 'esbuild'
-import { root } from './checkout.mjs'
-import { describeLibrary, listLibraries, readLicences } from './libraries.mjs'
+import { root } from './checkout.ts'
+import { describeLibrary, listLibraries, readLicences } from './libraries.ts'
 
 /**
  * Writes the script with its worker inside, and the licences of the libraries in both, as JSON.

@@ -1,8 +1,8 @@
 // `npm audit` and `npm sbom` do not see a library that is bundled, so the package lists its own.
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { readJson } from './checkout.mjs'
-import { describeLibrary } from './libraries.mjs'
+import { readJson } from './checkout.ts'
+import { describeLibrary } from './libraries.ts'
 
 /** A CycloneDX SBOM of these libraries. It has no time or serial number, so one commit gives one text. */
 export function formatSbom(folders) {

@@ -8,9 +8,9 @@ import {
   CODE_FILE,
   INDEX_FILE,
 } from '../../cli/common/build/compiled.ts'
-import { defineBuild, nameBuild, readJson, root } from './checkout.mjs'
-import { listLibraries } from './libraries.mjs'
-import { formatLockFile } from './sbom.mjs'
+import { defineBuild, nameBuild, readJson, root } from './checkout.ts'
+import { listLibraries } from './libraries.ts'
+import { formatLockFile } from './sbom.ts'
 
 /** The window has to span the functions, to find what they share. A higher quality takes many seconds. */
 const BROTLI = {

@@ -1,5 +1,5 @@
 // Sets the default image in a chart's values, and keeps their comments:
-// node set-chart-image.mjs values.yaml REPOSITORY@DIGEST
+// node set-chart-image.ts values.yaml REPOSITORY@DIGEST
 import { readFileSync, writeFileSync } from 'node:fs'
 import { parseDocument } from 'yaml'
 

@@ -7,9 +7,9 @@ import {
   startReferenceServer,
 } from '../../../test/cluster/parts/api-documents.ts'
 import { Workspace } from '../../../test/cluster/parts/workspace.ts'
-import { root } from '../checkout.mjs'
-import { goSource } from './go-source.mjs'
-import { tableLines } from './lines.mjs'
+import { root } from '../checkout.ts'
+import { goSource } from './go-source.ts'
+import { tableLines } from './lines.ts'
 
 async function askServer() {
   const workspace = new Workspace()

@@ -4,8 +4,8 @@ import { chmod, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { build } from 'esbuild'
 import { SERVER_COMMANDS } from '../../cli/server-commands.ts'
-import { defineBuild, root } from './checkout.mjs'
-import { listLibraries } from './libraries.mjs'
+import { defineBuild, root } from './checkout.ts'
+import { listLibraries } from './libraries.ts'
 
 const outdir = path.join(root, 'dist/cli')
 

@@ -4,8 +4,8 @@ import { execFileSync } from 'node:child_process'
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { build } from 'esbuild'
-import { defineBuild, nameBuild, root } from './checkout.mjs'
-import { formatLicences, listLibraries } from './libraries.mjs'
+import { defineBuild, nameBuild, root } from './checkout.ts'
+import { formatLicences, listLibraries } from './libraries.ts'
 
 const outdir = path.join(root, 'dist/module')
 const typesFolder = path.join(outdir, 'types')

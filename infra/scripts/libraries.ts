@@ -1,7 +1,7 @@
 // Finds the libraries in a bundle, and reads what the lock file and their folders say about them.
 import { readdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
-import { readJson, root } from './checkout.mjs'
+import { readJson, root } from './checkout.ts'
 
 const { packages: LOCKED } = readJson('package-lock.json')
 

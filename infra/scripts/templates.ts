@@ -1,8 +1,8 @@
 // Compiles what the templates in infra/ need and an install does not bring, into dist/templates.
 import path from 'node:path'
 import { build } from 'esbuild'
-import { root } from './checkout.mjs'
-import { listLibraries } from './libraries.mjs'
+import { root } from './checkout.ts'
+import { listLibraries } from './libraries.ts'
 
 const OPTIONS = {
   absWorkingDir: root,
