@@ -63,17 +63,7 @@ function install() {
 }
 
 /** The inputs of the build. */
-const SOURCES = [
-  'cli',
-  'functions',
-  'shared',
-  'infra',
-  'test/bench',
-  'test/conformance',
-  'test/generator',
-  'package.json',
-  'package-lock.json',
-]
+const SOURCES = ['cli', 'functions', 'shared', 'infra', 'package.json', 'package-lock.json']
 
 function sourceFiles(where) {
   const full = path.join(root, where)

@@ -2,12 +2,10 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { homedir } from 'node:os'
 import path from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { isMissing } from '#test/cluster/parts/programs.ts'
 import { node24 } from '#test/contract/runtimes/node24.ts'
 
-/** The checkout, seen from the bundle in `dist/bench/`. */
-const ROOT = fileURLToPath(new URL('../../', import.meta.url))
+const ROOT = path.resolve(import.meta.dirname, '../../..')
 const CACHE = path.join(
   process.env.XDG_CACHE_HOME || path.join(homedir(), '.cache'),
   'countersign/peers',

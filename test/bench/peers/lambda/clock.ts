@@ -1,10 +1,8 @@
 import { copyFileSync, writeFileSync } from 'node:fs'
-import { createRequire } from 'node:module'
 import path from 'node:path'
 import type { LambdaOptions } from '#test/contract/runtimes/lambda.ts'
 
-// The path is not relative to this file, because the benchmarks are bundled into `dist/`.
-const ENTRY = createRequire(import.meta.url).resolve('#test/bench/peers/lambda/moved-clock.mjs')
+const ENTRY = path.join(import.meta.dirname, 'moved-clock.mjs')
 
 /** The clock of one built function. */
 export interface Clock {
