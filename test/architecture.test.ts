@@ -51,6 +51,10 @@ const OWN_WRITERS =
 const WRITES_FILES =
   /import (\w+|\* as \w+|\{[^}]*\b((write|append|copy)File|createWriteStream|f?truncate|rename|cp|promises)(Sync)?\b[^}]*\}) from 'node:fs|\bopen(Sync)?\(.*, '(r\+|[wa]x?\+?)'/
 
+/** What `lib` in tsconfig.json allows and Node 24 lacks. shared/tsconfig.json allows none of it. */
+const AFTER_NODE_24 =
+  /(?<!\.)\.(getOrInsert(Computed)?|(to|setFrom)(Base64|Hex))\b|\b(Uint8Array\.from(Base64|Hex)|Iterator\.concat)\b/
+
 const isOurs = (name: string) => /^(shared|functions|cli)\//.test(name)
 
 describe('architecture', () => {
@@ -126,19 +130,19 @@ describe('architecture', () => {
     expect(found.flat()).toEqual([])
   })
 
-  const findFilesWith = async (call: string, among: readonly string[]) => {
+  const findFilesWith = async (call: RegExp, among: readonly string[]) => {
     const texts = await Promise.all(among.map((file) => readFile(path.join(ROOT, file), 'utf8')))
-    return among.filter((_, at) => texts[at]?.includes(call))
+    return among.filter((_, at) => call.test(texts[at]!))
   }
 
   test('only abortAfter calls AbortSignal.timeout, which does not know the command clock', async () => {
-    expect(await findFilesWith('AbortSignal.timeout(', files)).toEqual(['shared/timeout.ts'])
+    expect(await findFilesWith(/AbortSignal\.timeout\(/, files)).toEqual(['shared/timeout.ts'])
   })
 
   // The compiler checks functions/ together with cli/, and so cannot tell.
-  test("no function calls getOrInsert, which Lambda's Node 24 lacks", async () => {
+  test("no function calls a method that Lambda's Node 24 lacks", async () => {
     const ofFunctions = files.filter((file) => file.startsWith('functions/'))
-    expect(await findFilesWith('.getOrInsert', ofFunctions)).toEqual([])
+    expect(await findFilesWith(AFTER_NODE_24, ofFunctions)).toEqual([])
   })
 
   test("only writeWhole writes users' files, and nothing follows links with a recursive readdir", async () => {
@@ -253,6 +257,16 @@ describe('the checks of the architecture', () => {
     ['functions/app.ts', 'cli/config/parse.ts', true],
   ])('an import from %s of %s goes upward: %s', (from, to, expected) => {
     expect(isUpward({ from, to })).toBe(expected)
+  })
+
+  test.each([
+    ['map.getOrInsertComputed(key, load)', true],
+    ['bytes?.toBase64()', true],
+    ['Uint8Array.fromHex(text)', true],
+    ['Iterator.concat(a, b)', true],
+    ['[...toHex(fromBase64(text))]', false],
+  ])('%s needs a Node after 24: %s', (code, expected) => {
+    expect(AFTER_NODE_24.test(code)).toBe(expected)
   })
 
   test('a circle that only a type closes is found', () => {
