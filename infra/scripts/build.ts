@@ -13,7 +13,7 @@ import { buildTemplates } from './templates.ts'
 
 const dist = path.join(root, 'dist')
 
-const buildName = await nameBuild()
+const buildName = nameBuild()
 const inCli = await buildCli(buildName)
 if (process.argv.includes('--cli')) process.exit()
 

@@ -2,7 +2,7 @@
 // loads, which for a small scan can be more than all the rest.
 import { chmod, rm } from 'node:fs/promises'
 import path from 'node:path'
-import { build } from 'esbuild'
+import { type BuildOptions, build, type Plugin } from 'esbuild'
 import { SERVER_COMMANDS } from '../../cli/server-commands.ts'
 import { defineBuild, root } from './checkout.ts'
 import { listLibraries } from './libraries.ts'
@@ -27,7 +27,7 @@ const SERVER_BANNER = `'use strict';const __url=require('node:url').pathToFileUR
  * esbuild makes a chunk for each set of `import()`s that share a file, which cuts the core into over
  * a hundred. If every `import()` also leads to the core, that set is the same for all of it.
  */
-const undividedCore = {
+const undividedCore: Plugin = {
   name: 'undivided-core',
   setup({ onResolve, onLoad, resolve }) {
     onResolve({ filter: /\.ts$/, namespace: 'file' }, async ({ kind, path: name, resolveDir }) => {
@@ -47,7 +47,7 @@ const undividedCore = {
 }
 
 /** `debug` would load this optional package from the user's project, in a version that nothing has tested. */
-const withoutSupportsColor = {
+const withoutSupportsColor: Plugin = {
   name: 'without-supports-color',
   setup({ onResolve, onLoad }) {
     onResolve({ filter: /^supports-color$/ }, ({ path: name }) => ({
@@ -78,7 +78,7 @@ const withoutProcessHooks = {
  * The server is a file of its own, which cli/main.ts loads. It is required, because to import it
  * Node would first search all of it for exports.
  */
-const separateServer = {
+const separateServer: Plugin = {
   name: 'separate-server',
   setup({ onResolve, onLoad }) {
     onResolve({ filter: /^\.\/server\.ts$/ }, ({ importer }) =>
@@ -94,11 +94,11 @@ const separateServer = {
 }
 
 /** Only the command that is named is ever loaded, so the server can do without the others. */
-const onlyServerCommands = (names) => ({
+const onlyServerCommands = (names: readonly string[]): Plugin => ({
   name: 'only-server-commands',
   setup({ onResolve }) {
     onResolve({ filter: /^\.\/commands\// }, ({ kind, path: name }) =>
-      kind === 'dynamic-import' && !names.includes(name.split('/')[2])
+      kind === 'dynamic-import' && !names.includes(name.split('/')[2] ?? '')
         ? { path: name, external: true }
         : undefined,
     )
@@ -106,7 +106,7 @@ const onlyServerCommands = (names) => ({
 })
 
 /** Writes the command with all its libraries into dist/cli, and returns the folders of those. */
-export async function buildCli(buildName) {
+export async function buildCli(buildName: string): Promise<string[]> {
   const options = {
     absWorkingDir: root,
     outdir,
@@ -121,7 +121,7 @@ export async function buildCli(buildName) {
     lineLimit: 200,
     metafile: true,
     logLevel: 'warning',
-  }
+  } satisfies BuildOptions
   await rm(outdir, { recursive: true, force: true })
   const results = await Promise.all([
     build({

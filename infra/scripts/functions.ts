@@ -4,11 +4,14 @@ import path from 'node:path'
 import { brotliCompressSync, constants } from 'node:zlib'
 import {
   BUNDLE_NAMES,
+  type BundleSizes,
   CEL_BUNDLE_NAMES,
   CODE_FILE,
+  type CompiledIndex,
   INDEX_FILE,
 } from '../../cli/common/build/compiled.ts'
 import { defineBuild, nameBuild, readJson, root } from './checkout.ts'
+import type { CodeFile } from './functions/chunks.ts'
 import { listLibraries } from './libraries.ts'
 import { formatLockFile } from './sbom.ts'
 
@@ -18,16 +21,27 @@ const BROTLI = {
   [constants.BROTLI_PARAM_QUALITY]: 6,
 }
 
+interface Bundle {
+  name: string
+  files: readonly CodeFile[]
+  /** The builds of the CEL runtime have none. */
+  sizes?: BundleSizes
+}
+
 /** Compiles the functions, unless they are those of the current sources. */
-export async function updateFunctions() {
-  const buildName = await nameBuild()
-  if (existsSync(path.join(root, INDEX_FILE)) && readJson(INDEX_FILE).build === buildName) return
+export async function updateFunctions(): Promise<void> {
+  const buildName = nameBuild()
+  if (
+    existsSync(path.join(root, INDEX_FILE)) &&
+    readJson<CompiledIndex>(INDEX_FILE).build === buildName
+  )
+    return
   console.error('Building dist/functions …')
   await buildFunctions(buildName)
 }
 
 /** Returns the folders of the libraries that are in them. */
-export async function buildFunctions(buildName) {
+export async function buildFunctions(buildName: string): Promise<string[]> {
   const { compileFunction } = await import('./functions/compile.ts')
   const { compileCel } = await import('./functions/cel.ts')
   const bundles = await Promise.all([
@@ -37,7 +51,7 @@ export async function buildFunctions(buildName) {
     })),
     ...CEL_BUNDLE_NAMES.map(async (name) => ({ name, ...(await compileCel(root, name)) })),
   ])
-  const libraries = []
+  const libraries: string[] = []
   for (const { name, metafile, files } of bundles) {
     const own = listLibraries(metafile)
     libraries.push(...own)
@@ -48,12 +62,13 @@ export async function buildFunctions(buildName) {
   return libraries
 }
 
-function writeBundles(bundles, buildName) {
-  const index = { build: buildName, files: {}, sizes: {} }
+function writeBundles(bundles: readonly Bundle[], buildName: string): void {
+  const places: Record<string, { name: string; start: number; end: number }[]> = {}
+  const sizes: Record<string, BundleSizes> = {}
   let end = 0
   for (const bundle of bundles) {
-    index.sizes[bundle.name] = bundle.sizes
-    index.files[bundle.name] = bundle.files.map(({ name, contents }) => {
+    if (bundle.sizes) sizes[bundle.name] = bundle.sizes
+    places[bundle.name] = bundle.files.map(({ name, contents }) => {
       const start = end
       end += Buffer.byteLength(contents)
       return { name, start, end }
@@ -65,5 +80,8 @@ function writeBundles(bundles, buildName) {
   mkdirSync(folder, { recursive: true })
   writeFileSync(path.join(root, CODE_FILE), brotliCompressSync(code, { params: BROTLI }))
   // The index comes last, so that a build that was interrupted is never used.
-  writeFileSync(path.join(root, INDEX_FILE), JSON.stringify(index))
+  writeFileSync(
+    path.join(root, INDEX_FILE),
+    JSON.stringify({ build: buildName, files: places, sizes }),
+  )
 }

@@ -1,6 +1,6 @@
 // Prints infra/server/kubernetes.yaml, which is the chart for an image that holds its config. It needs helm.
 import { execFileSync } from 'node:child_process'
-import { fileURLToPath } from 'node:url'
+import path from 'node:path'
 
 const HEADER = `# Countersign in a management cluster, for other clusters to call. Set the image to the one that you
 # built from the Containerfile, and create two Secrets: countersign-tls with the certificate, and
@@ -9,7 +9,7 @@ const HEADER = `# Countersign in a management cluster, for other clusters to cal
 `
 const VALUES = 'image.repository=registry.example.com/countersign,configInImage=true'
 
-const chart = fileURLToPath(new URL('../server/chart', import.meta.url))
+const chart = path.join(import.meta.dirname, '../server/chart')
 const rendered = execFileSync(
   'helm',
   [

@@ -22,19 +22,19 @@ const { metafile } = await build({
   platform: 'browser',
   target: 'es2023',
   format: 'esm',
-  define: defineBuild(await nameBuild()),
+  define: defineBuild(nameBuild()),
   minifyWhitespace: true,
   metafile: true,
   logLevel: 'warning',
 })
 writeFileSync(path.join(outdir, 'LICENSES.txt'), formatLicences(listLibraries(metafile)))
-declare([ENTRY])
+writeDeclarations([ENTRY])
 
 /**
  * Writes the declarations of these sources, then of those that the declarations import. Left to
  * follow imports itself, the compiler would spend seconds on the whole engine.
  */
-function declare(sources, done = []) {
+function writeDeclarations(sources: readonly string[], done: readonly string[] = []): void {
   const flags = '--ignoreConfig --declaration --emitDeclarationOnly --noCheck --noResolve --lib es5'
   const args = [...flags.split(' '), '--rootDir', '.', '--outDir', typesFolder, ...sources]
   execFileSync(process.execPath, ['node_modules/typescript/bin/tsc', ...args], {
@@ -43,15 +43,15 @@ function declare(sources, done = []) {
   })
   const declared = [...done, ...sources]
   const next = [...new Set(sources.flatMap(relink))].filter((each) => !declared.includes(each))
-  if (next.length > 0) declare(next, declared)
+  if (next.length > 0) writeDeclarations(next, declared)
 }
 
 /** Points a declaration's imports away from the sources, which a user's compiler would check. Returns those. */
-function relink(source) {
+function relink(source: string): string[] {
   const file = path.join(typesFolder, source.replace(/\.ts$/, '.d.ts'))
   const folder = path.posix.dirname(source)
-  const imported = []
-  const text = readFileSync(file, 'utf8').replace(/ from '([#.][^']+)\.ts'/g, (_, name) => {
+  const imported: string[] = []
+  const text = readFileSync(file, 'utf8').replace(/ from '([#.][^']+)\.ts'/g, (_, name: string) => {
     const target = name.startsWith('#') ? name.slice(1) : path.posix.join(folder, name)
     imported.push(`${target}.ts`)
     return ` from './${path.posix.relative(folder, target)}.js'`

@@ -8,13 +8,13 @@ import { describeLibrary, listLibraries, readLicences } from './libraries.ts'
  * Writes the script with its worker inside, and the licences of the libraries in both, as JSON.
  * Returns the folders of those libraries.
  */
-export async function buildPlayground(file) {
+export async function buildPlayground(file: string): Promise<string[]> {
   const worker = await bundled('playground/worker.ts')
   const page = await bundled('playground/main.ts', { WORKER_SOURCE: JSON.stringify(worker.code) })
   // esbuild escapes `</script`, but `<!--` also changes where HTML takes a script to end.
   const script = page.code.replaceAll('<!--', '\\x3c!--')
   const libraries = [...new Set([...worker.libraries, ...page.libraries])]
-  const own = { name: 'countersign', texts: readLicences('.') }
+  const own = { name: 'countersign', texts: readLicences('.'), source: undefined }
   const licences = [own, ...libraries.map(describeLibrary)]
     .map(({ name, texts, source }) =>
       [name, ...texts, ...(source ? [`Source: ${source}`] : [])].join('\n\n'),
@@ -24,7 +24,7 @@ export async function buildPlayground(file) {
   return libraries
 }
 
-async function bundled(entry, define = {}) {
+async function bundled(entry: string, define: Record<string, string> = {}) {
   const { outputFiles, metafile } = await build({
     absWorkingDir: root,
     entryPoints: [`cli/pages/${entry}`],

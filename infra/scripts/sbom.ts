@@ -1,12 +1,12 @@
 // `npm audit` and `npm sbom` do not see a library that is bundled, so the package lists its own.
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { readJson } from './checkout.ts'
+import { type Manifest, readManifest } from './checkout.ts'
 import { describeLibrary } from './libraries.ts'
 
 /** A CycloneDX SBOM of these libraries. It has no time or serial number, so one commit gives one text. */
-export function formatSbom(folders) {
-  const own = toComponent('application', readJson('package.json'))
+export function formatSbom(folders: readonly string[]): string {
+  const own = toComponent('application', readManifest('.'))
   const byUrl = new Map(
     folders
       .map((folder) => toComponent('library', describeLibrary(folder)))
@@ -24,7 +24,7 @@ export function formatSbom(folders) {
 }
 
 /** In an image, Syft reads neither an SBOM nor a lock file by default, but every package.json. */
-export function writeManifests(folders, outdir) {
+export function writeManifests(folders: readonly string[], outdir: string): void {
   rmSync(outdir, { recursive: true, force: true })
   for (const { name, version, license, source } of folders.map(describeLibrary)) {
     const folder = path.join(outdir, `${name}-${version}`)
@@ -35,9 +35,9 @@ export function writeManifests(folders, outdir) {
 }
 
 /** In a folder or a zip file, scanners look for a lock file. */
-export function formatLockFile(folders) {
-  const { name, version } = readJson('package.json')
-  const packages = { '': { name, version } }
+export function formatLockFile(folders: readonly string[]): string {
+  const { name, version } = readManifest('.')
+  const packages: Record<string, object> = { '': { name, version } }
   for (const folder of folders) {
     const { version, license, integrity } = describeLibrary(folder)
     packages[folder] = { version, license, integrity }
@@ -45,7 +45,10 @@ export function formatLockFile(folders) {
   return `${JSON.stringify({ name, version, lockfileVersion: 3, packages }, null, 2)}\n`
 }
 
-function toComponent(type, { name, version, license, integrity }) {
+function toComponent(
+  type: 'application' | 'library',
+  { name, version, license, integrity }: Manifest & { integrity?: string | undefined },
+) {
   const purl = `pkg:npm/${name.replace('@', '%40')}@${version}`
   const sha512 = /^sha512-(\S+)/.exec(integrity ?? '')?.[1]
   return {

@@ -2,6 +2,7 @@
 // both are up to date. `--no-build` stops after the dependencies, and `--functions` builds only the
 // functions. `--prepare` also builds the module, for npm's script of that name: the only one that
 // runs in an install from git, as by pre-commit.
+// This one script is JavaScript, so that a Node that is too old can run it and say so.
 import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import {

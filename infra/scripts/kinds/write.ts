@@ -15,7 +15,7 @@ async function askServer() {
   const workspace = new Workspace()
   try {
     const api = await startReferenceServer(workspace)
-    const { gitVersion } = JSON.parse(await api('GET', '/version'))
+    const { gitVersion }: { gitVersion: string } = JSON.parse(await api('GET', '/version'))
     return { gitVersion, documents: await readApiDocuments(api) }
   } finally {
     await workspace.close()
@@ -23,16 +23,16 @@ async function askServer() {
 }
 
 /** The model's defaults and rules are written for the types of one version. */
-async function checkVersion(gitVersion) {
+async function checkVersion(gitVersion: string): Promise<void> {
   const source = await readFile(path.join(root, 'shared/tools/apiserver/kinds/load.ts'), 'utf8')
-  const [, minor] = /TYPES_MINOR = (\d+)/.exec(source)
+  const minor = /TYPES_MINOR = (\d+)/.exec(source)?.[1]
   if (gitVersion.startsWith(`v1.${minor}.`)) return
   throw new Error(
     `kube-apiserver is ${gitVersion}, and the types are those of 1.${minor}: put the programs of 1.${minor} first in KUBEBUILDER_ASSETS, or change TYPES_MINOR`,
   )
 }
 
-async function tableText() {
+async function tableText(): Promise<string> {
   const { gitVersion, documents } = await askServer()
   await checkVersion(gitVersion)
   const { resources, types } = tableLines(documents, goSource(gitVersion))
@@ -55,6 +55,6 @@ ${types.join('\n')}
 try {
   await writeFile(path.join(root, 'shared/schema/table.ts'), await tableText())
 } catch (error) {
-  console.error(error.message)
+  console.error(Error.isError(error) ? error.message : error)
   process.exitCode = 1
 }

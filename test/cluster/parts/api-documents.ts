@@ -21,13 +21,31 @@ export interface OpenApiSchema {
   [extension: `x-kubernetes-${string}`]: unknown
 }
 
+interface DiscoveredResource {
+  name: string
+  kind: string
+  namespaced: boolean
+  verbs: string[]
+  /** These two are set if its kind is of another API, as that of `scale` is. */
+  group?: string
+  version?: string
+}
+
+interface Operation {
+  'x-kubernetes-action'?: string
+  'x-kubernetes-group-version-kind'?: GroupVersionKind
+}
+
 /** What an API server publishes about one version of a group. */
 export interface ApiDocuments {
   discovery: {
     groupVersion: string
-    resources: { name: string; kind: string; namespaced: boolean; verbs: string[] }[]
+    resources: DiscoveredResource[]
   }
-  openapi: { components: { schemas: Record<string, OpenApiSchema> } }
+  openapi: {
+    paths: Record<string, { post?: Operation }>
+    components: { schemas: Record<string, OpenApiSchema> }
+  }
 }
 
 /** An API server with the default APIs and MutatingAdmissionPolicy. */
