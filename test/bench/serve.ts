@@ -5,7 +5,7 @@ import type { Phase } from '#shared/admission/response.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { type Running, Workspace } from '#test/cluster/parts/workspace.ts'
 import { peakMb, readCpuMs } from './peers/proc.ts'
-import { CLI, findOtherCli, nodeProgram } from './peers/programs.ts'
+import { CLI, findOtherCli } from './peers/programs.ts'
 import { printVerdicts, type Verdict } from './peers/report.ts'
 import { compareWithFirst, measureInTurns } from './vendors/compare.ts'
 
@@ -39,25 +39,22 @@ export async function benchServe(checkout: string | undefined): Promise<number> 
     workspace.write('countersign.yaml', { ...config, policies: 'policies' })
     for (const [at, { text }] of files.entries()) workspace.write(`policies/${at}.yaml`, text)
     const verdicts: Verdict[] = []
-    for (const name of [process.execPath, '24']) {
-      const { file, version } = await nodeProgram(name)
-      const compare = async (title: string, unit: string, rounds: number, read: Read) => {
-        const series = await measureInTurns(builds, rounds, async ({ cli }) => {
-          const server = await start(workspace, [file, cli], reference)
-          const figure = await read(server)
-          server.child.kill('SIGKILL')
-          await server.ended
-          return figure
-        })
-        const cost = { title: `${title} on Node ${version}`, unit, maxRatio: MAX_RATIO }
-        verdicts.push(...compareWithFirst(cost, series))
-      }
-      await compare('CPU until serve listens', 'ms', STARTS, async ({ pid }) => readCpuMs(pid))
-      await compare(`Peak memory after ${PODS} Pods`, 'MB', 1, async ({ pid, port }) => {
-        await Promise.all(Array.from({ length: CONNECTIONS }, () => admitPods(port, reference)))
-        return peakMb(pid)
+    const compare = async (title: string, unit: string, rounds: number, read: Read) => {
+      const series = await measureInTurns(builds, rounds, async ({ cli }) => {
+        const server = await start(workspace, cli, reference)
+        const figure = await read(server)
+        server.child.kill('SIGKILL')
+        await server.ended
+        return figure
       })
+      const cost = { title, unit, maxRatio: MAX_RATIO }
+      verdicts.push(...compareWithFirst(cost, series))
     }
+    await compare('CPU until serve listens', 'ms', STARTS, async ({ pid }) => readCpuMs(pid))
+    await compare(`Peak memory after ${PODS} Pods`, 'MB', 1, async ({ pid, port }) => {
+      await Promise.all(Array.from({ length: CONNECTIONS }, () => admitPods(port, reference)))
+      return peakMb(pid)
+    })
     console.log('\nThe targets')
     return printVerdicts(verdicts) ? 0 : 1
   } finally {
@@ -68,9 +65,9 @@ export async function benchServe(checkout: string | undefined): Promise<number> 
 type Read = (server: Server) => Promise<number>
 
 /** The flags are in the spellings that every release knows. */
-function start(workspace: Workspace, [node, cli]: [string, string], { env }: Reference) {
+function start(workspace: Workspace, cli: string, { env }: Reference) {
   const args = [cli, 'serve', '--config=countersign.yaml', '--behind-proxy', '--port=0']
-  const running = workspace.start(node, args, { env })
+  const running = workspace.start(process.execPath, args, { env })
   return new Promise<Server>((resolve, reject) => {
     const findPort = (text: string) => {
       const port = /"event":"listening".*?"port":(\d+)/.exec(text)?.[1]

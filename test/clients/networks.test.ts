@@ -62,8 +62,8 @@ describeSigning('a network whose only way out is tinyproxy', ['tinyproxy'], () =
     AWS_EC2_METADATA_DISABLED: 'true',
     AWS_REGION: 'eu-central-1',
   })
-  const run = (line: string, env: object = {}, node = process.execPath) =>
-    workspace.run(node, [CLI, ...line.split(' ')], { env: { ...envOf(), ...env } })
+  const run = (line: string, env: object = {}) =>
+    workspace.run(process.execPath, [CLI, ...line.split(' ')], { env: { ...envOf(), ...env } })
   const read = (name: string) => readFileSync(path.join(workspace.folder, name), 'utf8')
   const reached = (by = outside) => [...new Set(by.requests.map(({ line }) => line))].sort()
   const tunnels = (...names: unknown[]) => names.map((name) => `CONNECT ${name}:443`).sort()
@@ -149,8 +149,8 @@ describeSigning('a network whose only way out is tinyproxy', ['tinyproxy'], () =
   })
 
   const NO_KEYS = { AWS_ACCESS_KEY_ID: '', AWS_SECRET_ACCESS_KEY: '' }
-  const verify = (env: object, node?: string) =>
-    run(`verify ${signed} --config countersign.yaml --key ${KEY} --insecure-ignore-tlog`, env, node)
+  const verify = (env: object) =>
+    run(`verify ${signed} --config countersign.yaml --key ${KEY} --insecure-ignore-tlog`, env)
 
   async function startValidate(env: Record<string, string>, node: string) {
     const lambda = await startLambda({
@@ -250,7 +250,7 @@ describeSigning('a network whose only way out is tinyproxy', ['tinyproxy'], () =
     ],
     ['a container', () => ({ AWS_CONTAINER_CREDENTIALS_FULL_URI: `${loginsUrl}/role` })],
   ])('under NODE_USE_ENV_PROXY, the credentials of %s come directly', async (_, env) => {
-    await passes(verify({ ...NO_KEYS, ...env(), NODE_USE_ENV_PROXY: '1' }, nodes['Node 24']))
+    await passes(verify({ ...NO_KEYS, ...env(), NODE_USE_ENV_PROXY: '1' }))
     expect(reached()).toEqual(tunnels(KMS, REGISTRY))
   })
 

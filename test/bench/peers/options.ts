@@ -11,7 +11,7 @@ export interface PeerOptions {
   beside: string | undefined
   /** A checkout of Kyverno's policy library. With it, only a Pod under its profile `restricted` is measured. */
   library: string | undefined
-  /** Paths of Node binaries, or `24` for a Node 24 from npm. */
+  /** Paths of Node binaries. */
   nodes: readonly string[]
   /** The share of the admissions and rounds of a full run. */
   scale: number
@@ -19,11 +19,11 @@ export interface PeerOptions {
 
 const NAMES = [...CASES.map(({ name }) => name), 'cel', 'audit', 'scan', 'lambda']
 
-export const USAGE = `Usage: npm run bench -- --peers [--short] [--case NAME]… [--node PATH|24]… [--beside CHECKOUT]
+export const USAGE = `Usage: npm run bench -- --peers [--short] [--case NAME]… [--node PATH]… [--beside CHECKOUT]
        npm run bench -- --peers [--short] --cluster-policies DIR [--beside CHECKOUT]
   --short   a fifth of the admissions, and too few to warm a JIT: for a first look
   --case    ${NAMES.join(', ')}; warm is all six (default: all)
-  --node    the Node that runs countersign serve (default: this one and 24)
+  --node    the Node that runs countersign serve (default: this one)
   --beside  another built checkout to measure in the case lambda, or with --cluster-policies
   --cluster-policies  a checkout of Kyverno's policy library: measures only a Pod under its profile restricted`
 
@@ -37,7 +37,7 @@ export function peerOptions(args: string[]): PeerOptions {
       beside: { type: 'string' },
       'cluster-policies': { type: 'string' },
       case: { type: 'string', multiple: true, default: NAMES },
-      node: { type: 'string', multiple: true, default: [process.execPath, '24'] },
+      node: { type: 'string', multiple: true, default: [process.execPath] },
     },
   })
   const unknown = values.case.find((name) => name !== 'warm' && !NAMES.includes(name))

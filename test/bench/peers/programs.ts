@@ -64,7 +64,7 @@ export interface NodeProgram {
   version: string
 }
 
-/** The Node that `--node` names. Throws if it does not run. */
+/** The Node at this path, or Lambda's for `24`. Throws if it does not run. */
 export async function nodeProgram(name: string): Promise<NodeProgram> {
   const program = name === '24' ? await node24() : name
   const ask = (what: string) => execFileSync(program, ['-p', what], { encoding: 'utf8' }).trim()

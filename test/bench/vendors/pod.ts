@@ -56,7 +56,7 @@ export async function measurePod(options: VendorOptions): Promise<Verdict[]> {
     const projects: Project[] = []
     for (const count of counts) projects.push(await build(nameCount(count), CLI, count))
     const image = await push({ isSigned: true })
-    console.log(`\nOne Pod under default deny, in both phases, on Node ${version}`)
+    console.log(`\nOne Pod under default deny, in both phases, with Lambda's Node ${version}`)
 
     const verdicts: Verdict[] = []
     const lambdas = await startAll(projects, ({ webhooks }) => startLambda(workspace, webhooks))
@@ -65,7 +65,7 @@ export async function measurePod(options: VendorOptions): Promise<Verdict[]> {
       verdicts.push(...compareWithFirst(COSTS.warm, await measureWarm(lambdas, image, scale)))
     if (cases.includes('serve')) {
       const servers = await startAll(projects, async ({ config }) => ({
-        send: await startServe(workspace, config, { node, env }),
+        send: await startServe(workspace, config, env),
       }))
       verdicts.push(...compareWithFirst(COSTS.serve, await measureWarm(servers, image, scale)))
     }

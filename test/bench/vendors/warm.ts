@@ -71,11 +71,16 @@ async function startInstance(workspace: Workspace, { node, entry, env }: LambdaF
 export async function startServe(
   workspace: Workspace,
   config: string,
-  { node, env }: Omit<LambdaFunction, 'entry'>,
+  env: LambdaFunction['env'],
 ): Promise<Send> {
   const port = await freePort()
   const pid = await serveLogged(workspace, port, [
-    ...['env', ...Object.entries(env).map(([name, value]) => `${name}=${value}`), node, CLI],
+    ...[
+      'env',
+      ...Object.entries(env).map(([name, value]) => `${name}=${value}`),
+      process.execPath,
+      CLI,
+    ],
     ...['serve', `--config=${config}`, '--behind-proxy', '--listen=127.0.0.1', `--port=${port}`],
   ])
   return async (_, events) => {
