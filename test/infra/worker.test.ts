@@ -5,29 +5,27 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { bundleFunctions } from '#cli/common/build/functions.ts'
 import { parseConfig } from '#cli/config/parse.ts'
 import { having } from '#test/cli/config/parse-setup.ts'
+import { COMPATIBILITY } from '#test/contract/runtimes/workerd.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
 import { ROOT, run, suite, tool, withoutTools } from './tools.ts'
 
 const CONFIG = 'infra/cloudflare'
 const CONTROLLER = { server: 'https://api.example.com', tokenEnv: 'TOKEN', audit: true }
 
-test('the Worker runs with what the tests run it with, behind its own domain only, and logs no addresses', async () => {
-  const [config, runner] = await Promise.all(
-    [`${CONFIG}/wrangler.jsonc`, 'test/contract/runtimes/workerd.ts'].map((file) =>
-      readFile(ROOT + file, 'utf8'),
-    ),
-  )
-  const { compatibilityDate } = /compatibilityDate: '(?<compatibilityDate>[^']+)'/.exec(runner!)!
-    .groups!
+test.each([
+  ['wrangler.jsonc', { observability: { logs: { invocation_logs: false } } }],
+  ['wrangler.controller.jsonc', {}],
+])('%s runs as in the tests, and neither opens nor logs another address', async (name, own) => {
+  const config = await readFile(`${ROOT}${CONFIG}/${name}`, 'utf8')
   // Comments are whole lines.
-  const settings = JSON.parse(config!.replace(/^\s*\/\/.*$/gm, ''))
+  const settings = JSON.parse(config.replace(/^\s*\/\/.*$/gm, ''))
   expect(settings).toMatchObject({
-    compatibility_date: compatibilityDate,
-    compatibility_flags: [],
+    compatibility_date: COMPATIBILITY.compatibilityDate,
+    compatibility_flags: COMPATIBILITY.compatibilityFlags,
     no_bundle: true,
     workers_dev: false,
     preview_urls: false,
-    observability: { logs: { invocation_logs: false } },
+    ...own,
   })
 })
 

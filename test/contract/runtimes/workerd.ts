@@ -27,6 +27,12 @@ export interface WorkerOptions {
   services?: Record<string, string>
 }
 
+/** The same as in the templates in infra/cloudflare. */
+export const COMPATIBILITY = {
+  compatibilityDate: '2026-12-25',
+  compatibilityFlags: ['no_nodejs_compat', 'no_nodejs_compat_v2'],
+}
+
 /** Runs a built Worker, every module of its folder, with these bindings. */
 export async function startWorker(
   entry: string,
@@ -91,7 +97,7 @@ function createRelay(outside: string | undefined, ca: string | undefined) {
     name: 'relay',
     modules: true as const,
     script: 'export default { fetch: (request, { TARGET }) => TARGET.fetch(request) }',
-    compatibilityDate: '2026-01-01',
+    ...COMPATIBILITY,
     serviceBindings: { TARGET },
   }
 }
@@ -108,5 +114,5 @@ async function readWorker(entry: string) {
       contents: await readFile(path.join(folder, name), 'utf8'),
     })),
   )
-  return { modulesRoot: folder, modules, compatibilityDate: '2026-01-01' }
+  return { modulesRoot: folder, modules, ...COMPATIBILITY }
 }
