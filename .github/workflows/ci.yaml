@@ -45,7 +45,7 @@ jobs:
       # A called workflow has its caller's event, which for a release is the push of a tag.
       FULL: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' || github.ref_type == 'tag') && 'true' || '' }}
     steps:
-      - uses: actions/checkout@d23441a48e516b6c34aea4fa41551a30e30af803 # v6.1.0
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
           # The tests of going back build earlier releases from their commits.
@@ -60,7 +60,7 @@ jobs:
         with:
           init-shell: none
       - if: env.NEEDS_PROGRAMS == 'true'
-        uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+        uses: actions/cache@55cc8345863c7cc4c66a329aec7e433d2d1c52a9 # v6.1.0
         with:
           path: ~/.cache/countersign/programs
           key: programs-bookworm-${{ hashFiles('.ci/programs', '.ci/kubernetes/**', 'test/clients/parts/aws-signer-judge/**') }}

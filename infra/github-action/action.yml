@@ -62,7 +62,7 @@ runs:
     - id: restore
       name: Restore charts
       if: ${{ steps.charts.outputs.folder != '' }}
-      uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+      uses: actions/cache/restore@55cc8345863c7cc4c66a329aec7e433d2d1c52a9 # v6.1.0
       with:
         path: ${{ steps.charts.outputs.folder }}
         key: ${{ steps.charts.outputs.prefix }}
@@ -98,7 +98,7 @@ runs:
     - id: save
       name: Save charts
       if: ${{ !cancelled() && steps.fetched.outputs.key != '' && steps.fetched.outputs.key != steps.restore.outputs.cache-matched-key }}
-      uses: actions/cache/save@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+      uses: actions/cache/save@55cc8345863c7cc4c66a329aec7e433d2d1c52a9 # v6.1.0
       with:
         path: ${{ steps.charts.outputs.folder }}
         key: ${{ steps.fetched.outputs.key }}
