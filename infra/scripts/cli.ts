@@ -62,7 +62,7 @@ const withoutSupportsColor: Plugin = {
  * proper-lockfile loads two packages that patch `fs` and `process` and listen to signals, so that
  * the first Ctrl-C would kill a command. It needs neither, because a lock that is left goes stale.
  */
-const withoutProcessHooks = {
+const withoutProcessHooks: Plugin = {
   name: 'without-process-hooks',
   setup({ onResolve, onLoad }) {
     onResolve({ filter: /^(graceful-fs|signal-exit)$/ }, ({ path: name, importer }) =>
