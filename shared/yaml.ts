@@ -1,12 +1,16 @@
-import { LineCounter } from 'yaml'
 import { AdmissionError } from './errors.ts'
 import { type JsonValue, parseJson } from './json.ts'
 import { MAX_LISTED_ERRORS } from './limits/review.ts'
 import { appendRest } from './listing.ts'
-import { parseNodes, readNodes } from './yaml/reader.ts'
+import { createCutter, toUnixLines } from './yaml/parts.ts'
+import { readYamlDocuments } from './yaml/reader.ts'
+import type { TextError } from './yaml/syntax.ts'
+import type { ReadOptions } from './yaml/values.ts'
 
 /** Values in one YAML document other than a policy, aliases expanded. Objects have far fewer. */
 const MAX_YAML_VALUES = 1_000_000
+
+const OPTIONS: ReadOptions = { maxValues: MAX_YAML_VALUES, repeats: 'none', isLenient: true }
 
 /**
  * The documents of a YAML text as the API server gets them from kubectl: YAML 1.1 with Go's rules
@@ -14,23 +18,12 @@ const MAX_YAML_VALUES = 1_000_000
  * applied, then JSON. Empty documents are left out. Throws `YAML_INVALID` with `line:column` of
  * every error; a key that occurs twice is one.
  */
-export function parseYaml(text: string): JsonValue[] {
-  const lines = new LineCounter()
-  const at = (offset: number) => {
-    const { line, col } = lines.linePos(offset)
-    return `${line}:${col}`
-  }
-  const documents = parseSyntax(text, lines)
-  const problems = documents
-    .flatMap(({ errors }) => errors)
-    .map(({ pos, message }) => ({ path: at(pos[0]), message }))
-  if (problems.length > 0) throw invalid(problems)
-  const read = documents.map((document) => readNodes(document, MAX_YAML_VALUES))
-  const unreadable = read
-    .flatMap((document) => document.errors)
-    .map(({ node, message }) => ({ path: at(node.range?.[0] ?? 0), message }))
-  if (unreadable.length > 0) throw invalid(unreadable)
-  return read.map(({ value }) => value).filter((value) => value !== null)
+export function parseYaml(written: string, options?: Partial<ReadOptions>): JsonValue[] {
+  const text = toUnixLines(written)
+  const documents = [...readYamlDocuments(text, { ...OPTIONS, ...options })]
+  const errors = documents.flatMap((each) => each.errors)
+  if (errors.length > 0) throw invalid(text, errors)
+  return documents.map(({ root }) => root?.value ?? null).filter((value) => value !== null)
 }
 
 /**
@@ -48,18 +41,15 @@ export function parseJsonOrYaml(text: string): JsonValue[] {
   }
 }
 
-function parseSyntax(text: string, lines: LineCounter) {
-  try {
-    return parseNodes(text, lines)
-  } catch (cause) {
-    // Nesting that exhausts the parser's stack lands here.
-    const message = `the text cannot be parsed: ${cause instanceof Error ? cause.name : 'error'}`
-    throw new AdmissionError('YAML_INVALID', message, { cause })
-  }
-}
-
-function invalid(errors: readonly { path: string; message: string }[]): AdmissionError {
-  const listed = errors.slice(0, MAX_LISTED_ERRORS)
+function invalid(text: string, errors: readonly TextError[]): AdmissionError {
+  const cut = createCutter({ text, line: 1, column: 1, syntax: 'yaml' })
+  const listed = errors
+    .toSorted((a, b) => a.offset - b.offset)
+    .slice(0, MAX_LISTED_ERRORS)
+    .map(({ message, offset }) => {
+      const { line, column } = cut(offset, offset)
+      return { path: `${line}:${column}`, message }
+    })
   const [first] = listed
   const reasons = appendRest([`${first?.path}: ${first?.message}`], errors.length)
   const message = `YAML is not valid at ${reasons.join(', ')}`

@@ -17,10 +17,10 @@ const SINGLE_IMPORTER = ['kms', 'ecr', 'ecr-public', 's3', 'eventbridge'].map(
   (name) => `@aws-sdk/client-${name}`,
 )
 
-/** Answers `yaml.parse` in a policy. The only way from a function to the YAML parser, which is too large to load at the start. */
+/** Answers `yaml.parse` in a policy. The only way from a function to the YAML reader, which few policies need. */
 const YAML_OF_POLICIES = 'shared/cluster/yaml.ts'
 
-/** Packages that the engine may use, all of them neutral of runtimes. `yaml` reads policies and is loaded by a function only when a policy parses YAML. */
+/** Packages that the engine may use, all of them neutral of runtimes. `yaml` edits and prints files, and no admission function loads it. */
 const SHARED_PACKAGES = [
   '@jmespath-community/jmespath',
   '@noble/curves',
@@ -191,10 +191,7 @@ describe('architecture', () => {
   })
 
   test('admission functions never load the packages that read and build policies', () => {
-    const loaded = reachableFrom(
-      entries,
-      imports.filter(({ to }) => to !== YAML_OF_POLICIES),
-    )
+    const loaded = reachableFrom(entries, imports)
     expect(loaded).toContain('hono')
     expect(['yaml', 'commander', 'zod'].filter((name) => loaded.has(name))).toEqual([])
   })

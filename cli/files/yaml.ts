@@ -10,9 +10,10 @@ import {
 import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
 import { type JsonValue, stringifyJson } from '#shared/json.ts'
 import { MAX_DOCUMENT_VALUES, MAX_YAML_ALIASES } from '#shared/limits/inputs.ts'
+import { MAX_LISTED_ERRORS } from '#shared/limits/review.ts'
 import { findLookalikes, lookalikeErrors } from '#shared/yaml/lookalikes.ts'
-import { parseNodes, readNodes } from '#shared/yaml/reader.ts'
-import { indentingTabs } from '#shared/yaml/tabs.ts'
+import { toUnixLines } from '#shared/yaml/parts.ts'
+import { readYamlDocuments } from '#shared/yaml/reader.ts'
 import { fileReason } from './file-reason.ts'
 import { countErrors, readText, type TextFile } from './read.ts'
 
@@ -28,6 +29,20 @@ const FIXES: { readonly [Code in YAMLParseError['code']]?: string } = {
   DUPLICATE_KEY: 'duplicate key: remove one of them',
   MULTIPLE_DOCS: 'a second document begins here: a config must be a single document',
   TAB_AS_INDENT: TAB,
+}
+
+/**
+ * The offsets of the tabs that indent lines with syntax errors, one for each line. The parser loses
+ * its way at such a tab, so its other errors say nothing.
+ */
+function indentingTabs(text: string, errors: readonly YAMLParseError[]): number[] {
+  const tabs = new Set<number>()
+  const indent = / *\t/y
+  for (const { pos } of errors.slice(0, MAX_LISTED_ERRORS)) {
+    indent.lastIndex = text.lastIndexOf('\n', pos[0]) + 1
+    if (indent.test(text)) tabs.add(indent.lastIndex - 1)
+  }
+  return [...tabs].sort((a, b) => a - b)
 }
 
 /** Everything that keeps a document from being read, aliases without an anchor included. */
@@ -89,7 +104,9 @@ export function parseYaml({ file, text }: TextFile): YamlFile {
  * false, for example. It reports no mistakes, because that program does.
  */
 export function parseAsKubectl(text: string): JsonValue[] {
-  const values = parseNodes(text).map((each) => readNodes(each, MAX_DOCUMENT_VALUES, 'any').value)
+  const options = { maxValues: MAX_DOCUMENT_VALUES, repeats: 'any', isLenient: true } as const
+  const documents = [...readYamlDocuments(toUnixLines(text), options)]
+  const values = documents.flatMap(({ root }) => (root === undefined ? [] : [root.value]))
   // Callers pass the documents to `JSON.stringify`, which takes no bigint.
   return JSON.parse(stringifyJson(values))
 }

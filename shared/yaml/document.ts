@@ -2,13 +2,14 @@ import { AdmissionError } from '../errors.ts'
 import { JsonSyntaxError } from '../json/parse.ts'
 import { type JsonValue, parseJson } from '../json.ts'
 import { MAX_DOCUMENT_CHARS, MAX_DOCUMENT_VALUES } from '../limits/inputs.ts'
+import { MAX_LISTED_ERRORS } from '../limits/review.ts'
 import { MIB } from '../limits/units.ts'
-import { readCommonYaml } from './common.ts'
 import { parseJsonNodes } from './json-text.ts'
-import { createCutter, type Repeats, type TextPart } from './parts.ts'
-import type { SourceNode } from './source-node.ts'
-import type { TextError } from './survey.ts'
-import { readUncommonYaml } from './uncommon.ts'
+import { findLookalikes } from './lookalikes.ts'
+import { createCutter, type Repeats, type TextPart, toUnixLines } from './parts.ts'
+import { readYamlDocuments, type YamlDocument } from './reader.ts'
+import { createNode, type SourceNode } from './source-node.ts'
+import type { TextError } from './syntax.ts'
 
 /** Lines of one document: the largest CRDs have tens of thousands. */
 export const MAX_DOCUMENT_LINES = 500_000
@@ -24,7 +25,7 @@ export type ParsedPart =
     }
   | { text: string; errors: readonly TextError[] }
 
-/** The library accepts these patterns, but kubectl rejects them or reads them differently. */
+/** kubectl rejects these patterns, or reads them otherwise than an editor shows them. */
 const REFUSED: readonly [RegExp, string][] = [
   [/^---/, 'invalid document separator: only a comment may follow --- on its line'],
   [
@@ -44,13 +45,12 @@ export function parsePart(part: TextPart): ParsedPart {
     const message = `the document is too large: more than ${excess}. Only a complete List may be larger`
     return { text: '', errors: [{ message, offset: 0 }] }
   }
-  const text = part.text.includes('\r') ? part.text.replaceAll(/\r\n?/g, '\n') : part.text
+  const text = toUnixLines(part.text)
   const { repeats = 'equal' } = part
   if (part.syntax !== 'yaml') {
     const parsed = parseJsonPart(text, repeats)
     if (part.syntax === 'json' || 'value' in parsed) return parsed
   }
-  // kubectl ends the last line too, which shows in a block scalar.
   return parseYamlPart(text.endsWith('\n') ? text : `${text}\n`, repeats)
 }
 
@@ -67,16 +67,36 @@ function parseYamlPart(text: string, repeats: Repeats): ParsedPart {
     const offset = text.search(pattern)
     if (offset >= 0) return { text, errors: [{ message, offset }] }
   }
-  const read = readCommonYaml(text, MAX_DOCUMENT_VALUES) ?? readUncommonYaml(text, repeats)
-  if ('errors' in read) return { text, errors: read.errors }
-  const { root, ...notes } = read
-  return { text, value: root.value, getRoot: () => root, ...notes }
+  const documents = readYamlDocuments(text, { maxValues: MAX_DOCUMENT_VALUES, repeats })
+  const first: YamlDocument = documents.next().value
+  if (first.failure) return { text, errors: [explainFailure(first.failure, text)] }
+  const errors = [...first.losses, ...first.errors].slice(0, MAX_LISTED_ERRORS)
+  if (errors.length > 0) return { text, errors }
+  const comments = [first.comments]
+  for (const later of documents) {
+    const offset = later.root?.start ?? later.failure?.offset
+    if (offset !== undefined) return { text, errors: [{ message: AFTER_END, offset }] }
+    comments.push(later.comments)
+  }
+  const { root = createNode(null, 0, 0) } = first
+  const repeated = first.repeated.slice(0, MAX_LISTED_ERRORS)
+  return { text, value: root.value, getRoot: () => root, comments: comments.flat(), repeated }
 }
 
-/** The document, if the text is a single one that the fast parser reads. */
-export function parseIfCommon(text: string, maxValues: number): SourceNode | undefined {
-  const isPlain = !text.includes('\r') && REFUSED.every(([pattern]) => !pattern.test(text))
-  return isPlain ? readCommonYaml(text, maxValues)?.root : undefined
+const AFTER_END = 'kubectl ignores what follows "...": put --- before it'
+const TEMPLATE =
+  'this is a template, not YAML: render it first, for a chart by piping in the output of `helm template`'
+const HELM_ACTION = /\{\{(?:- |\s*(?:\$?\.(?:Values|Release|Chart)|include|template|toYaml)\b)/
+
+/** Names the likelier cause, if the line of a syntax error has a template or a lookalike. */
+function explainFailure({ message, kind, ...place }: TextError, text: string): TextError {
+  const offset = Math.min(place.offset, text.trimEnd().length)
+  const start = text.lastIndexOf('\n', offset - 1) + 1
+  const end = text.indexOf('\n', offset)
+  if (kind === 'template' || HELM_ACTION.test(text.slice(start, end)))
+    return { message: TEMPLATE, offset, kind: 'template' }
+  const lookalike = findLookalikes(text.slice(0, end)).find((each) => each.offset >= start)
+  return { message: lookalike?.message ?? message, offset: lookalike?.offset ?? offset }
 }
 
 /** An escape. Only half a surrogate pair is captured. */

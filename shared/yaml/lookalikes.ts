@@ -1,6 +1,7 @@
+import { CST, Lexer } from 'yaml'
 import { MAX_JSON_DEPTH } from '../limits/inputs.ts'
 import { MAX_LISTED_ERRORS } from '../limits/review.ts'
-import { type LexedToken, lexTokens, type TextError } from './survey.ts'
+import type { TextError } from './syntax.ts'
 
 /** An invisible or look-alike character, as pasted from web pages and word processors. */
 export interface Lookalike extends TextError {
@@ -131,5 +132,33 @@ function* withKeys(text: string): Generator<[LexedToken, string[]]> {
       isInBlock = false
     } else yield [token, []]
     if (source.includes('\n')) lineStart = offset + source.lastIndexOf('\n') + 1
+  }
+}
+
+interface LexedToken {
+  type: string | null
+  source: string
+  offset: number
+  /** The character after it. */
+  after: string
+  /** The type of the token before it. */
+  follows: string | null
+}
+
+/** Tokens of the lexer that stand for no text. */
+const MARKERS = [CST.DOCUMENT, CST.FLOW_END, CST.SCALAR]
+
+/** The reader stops at the first mistake, whereas the lexer of the `yaml` package goes on. */
+function* lexTokens(text: string): Generator<LexedToken> {
+  let offset = 0
+  let previous = ''
+  let follows: string | null = null
+  for (const source of new Lexer().lex(text)) {
+    const type = previous === CST.SCALAR ? 'scalar' : CST.tokenType(source)
+    previous = source
+    if (MARKERS.includes(source)) continue
+    yield { type, source, offset, after: text[offset + source.length] ?? '\n', follows }
+    offset += source.length
+    if (type !== 'space' && type !== 'newline') follows = type
   }
 }

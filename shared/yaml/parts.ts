@@ -42,6 +42,11 @@ export function endOfMatch(text: string, pattern: RegExp, from: number): number 
   return pattern.test(text) ? pattern.lastIndex : undefined
 }
 
+/** Ends each line with a line feed alone, as the reader needs. Lines and columns stay. */
+export function toUnixLines(text: string): string {
+  return text.includes('\r') ? text.replaceAll(/\r\n?/g, '\n') : text
+}
+
 /**
  * Turns old Mac line ends into line feeds, and keeps every offset. The `yaml` package reads on past
  * a lone carriage return, so a file that starts with a comment would be all comment.

@@ -1,34 +1,22 @@
-import type { Node, Scalar } from 'yaml'
 import { fromBase64, fromUtf8 } from '../bytes.ts'
 import { type JsonValue, parseJson } from '../json.ts'
+import { fail, type Scalar, STANDARD_TAG } from './syntax.ts'
 
 // Scalars are resolved as by kubectl's YAML library, which follows YAML 1.1 with rules of its own.
-
-/** Thrown for a node that has no JSON form. */
-export class NotJson extends Error {
-  readonly node: Node
-  constructor(node: Node, message: string) {
-    super(message)
-    this.node = node
-  }
-}
 
 /** A scalar in Go's terms: a bigint is an int64 or a uint64, and a number is a float64. */
 type Resolved = string | bigint | number | boolean | null
 
-const TAG = 'tag:yaml.org,2002:'
-
 const MAX_INT64 = 2n ** 63n - 1n
 const MAX_UINT64 = 2n ** 64n - 1n
 
-/** Resolves a scalar as Go does. Throws `NotJson`. */
+/** Resolves a scalar as Go does. Throws `YamlError`. */
 export function resolve(node: Scalar): Resolved {
-  // The unquoted text. It differs from the value only for tags that the library always resolves.
-  const text = node.source ?? ''
-  const tag = node.tag?.startsWith(TAG) ? node.tag.slice(TAG.length) : node.tag
+  const { text } = node
+  const tag = node.tag?.startsWith(STANDARD_TAG) ? node.tag.slice(STANDARD_TAG.length) : node.tag
   switch (tag) {
     case undefined:
-      return node.type === 'PLAIN' || node.type === undefined ? plain(text) : text
+      return node.isPlain ? plain(text) : text
     case 'int':
     case 'bool':
     case 'null':
@@ -43,7 +31,7 @@ export function resolve(node: Scalar): Resolved {
 
 function tagged(node: Scalar, tag: string, value: Resolved): Resolved {
   if (tag === 'float' && typeof value === 'bigint' && value <= MAX_INT64) return Number(value)
-  if (getKind(value) !== tag) throw new NotJson(node, `cannot decode ${getKind(value)} as ${tag}`)
+  if (getKind(value) !== tag) fail(node.start, `cannot decode ${getKind(value)} as ${tag}`)
   return value
 }
 
@@ -63,12 +51,12 @@ function getKind(value: Resolved): string {
 
 function binary(node: Scalar, text: string): string {
   const bytes = fromBase64(text.replaceAll(/\s/g, ''))
-  if (bytes === undefined) throw new NotJson(node, 'not base64')
+  if (bytes === undefined) fail(node.start, 'not base64')
   try {
     return fromUtf8(bytes)
   } catch {
     // kubectl would silently replace such bytes, which nobody can have meant.
-    throw new NotJson(node, 'binary that is not UTF-8 text')
+    return fail(node.start, 'binary that is not UTF-8 text')
   }
 }
 
@@ -94,6 +82,8 @@ const WORDS: ReadonlyMap<string, Resolved> = new Map([
   ...['.nan', '.NaN', '.NAN'].map((word): [string, Resolved] => [word, Number.NaN]),
 ])
 
+/** Numbers, and all of `WORDS`. */
+const MAY_BE_NO_STRING = /^(?:[-+.0-9~]|[ynotf][a-z]{0,4}$|$)/i
 /** Go also takes a sign after `0b`, as in `0b-1`. */
 const INTEGER = /^(?:[-+]?(?:0[xX][0-9a-fA-F]+|0[oO]?[0-7]+|0[bB][01]+|0|[1-9][0-9]*)|0b[-+][01]+)$/
 const FLOAT = /^[-+]?(?:\.[0-9]+|[0-9]+(?:\.[0-9]*)?)(?:[eE][-+]?[0-9]+)?$/
@@ -102,6 +92,7 @@ const FLOAT = /^[-+]?(?:\.[0-9]+|[0-9]+(?:\.[0-9]*)?)(?:[eE][-+]?[0-9]+)?$/
 const MAX_DIGITS = 64
 
 function plain(text: string): Resolved {
+  if (!MAY_BE_NO_STRING.test(text)) return text
   const word = WORDS.get(text)
   if (word !== undefined) return word
   if (!/^[-+.0-9]/.test(text)) return text
@@ -143,26 +134,19 @@ function formatFloat32(value: number): string {
   return exponent < -4 || exponent >= 6 ? text.replace(/(?<=e.)\d$/, '0$&') : String(Number(text))
 }
 
-/** Mimics a round trip through Go's JSON, which turns a whole float into an int. */
-export function toJsonValue(node: Scalar, value: Resolved): JsonValue {
-  const json = toJson(value)
-  if (json === undefined) throw new NotJson(node, `${node.source} is not a JSON number`)
-  return json
-}
-
-/** The value of a scalar without quotes or tag. Undefined for a number that JSON does not have. */
-export function plainJson(text: string): JsonValue | undefined {
-  if (!MAY_BE_NO_STRING.test(text)) return text
-  return SMALL_INTEGER.test(text) ? Number(text) : toJson(plain(text))
-}
-
-/** Numbers, and all of `WORDS`. */
-const MAY_BE_NO_STRING = /^(?:[-+.0-9~]|[ynotf][a-z]{0,4}$|$)/i
 const SMALL_INTEGER = /^[1-9][0-9]{0,14}$/
 
-function toJson(value: Resolved): JsonValue | undefined {
+/** Mimics a round trip through Go's JSON, which turns a whole float into an int. Throws `YamlError`. */
+export function toJsonValue(node: Scalar): JsonValue {
+  const value = resolve(node)
   if (typeof value !== 'bigint' && typeof value !== 'number') return value
-  if (!Number.isFinite(Number(value))) return undefined
+  if (SMALL_INTEGER.test(node.text)) return Number(value)
+  if (!Number.isFinite(Number(value))) fail(node.start, `${node.text} is not a JSON number`)
   // JavaScript writes a float as Go's JSON does: with the fewest digits, and an exponent from 1e21.
   return parseJson(String(value))
+}
+
+/** True if kubectl takes a text without quotes for a string. */
+export function isPlainString(text: string): boolean {
+  return plain(text) === text
 }

@@ -1,6 +1,6 @@
 import { type JsonObject, type JsonValue, setOwn } from '../json.ts'
 
-/** A value and where it is written, as offsets in its text. Every parser here makes these. */
+/** A value and where it is written, as offsets in its text. */
 export interface SourceNode {
   value: JsonValue
   start: number
@@ -32,10 +32,6 @@ export function createListNode(items: SourceNode[], start: number): SourceNode {
 export class SourceNodeFields {
   readonly #value: JsonObject = {}
   readonly #children = new Map<string, SourceNode>()
-
-  has(name: string): boolean {
-    return this.#children.has(name)
-  }
 
   set(name: string, child: SourceNode, keyStart: number, keyEnd: number): void {
     child.keyStart = keyStart

@@ -1,5 +1,5 @@
-import { parse } from 'yaml'
 import { isRecord } from '#shared/json.ts'
+import { parseYaml } from '#shared/yaml.ts'
 
 export interface ChartDependency {
   name: string
@@ -33,7 +33,7 @@ export function parseMetadata(...texts: string[]): ChartMetadata {
 
 function parseMapping(text: string): Record<string, unknown> {
   try {
-    const value: unknown = parse(text, { schema: 'failsafe', logLevel: 'error', uniqueKeys: false })
+    const [value] = parseYaml(text, { keepsText: true, repeats: 'any' })
     return isRecord(value) ? value : {}
   } catch {
     return {}

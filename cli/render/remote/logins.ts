@@ -1,12 +1,12 @@
 import { homedir } from 'node:os'
 import path from 'node:path'
-import { parse } from 'yaml'
 import * as z from 'zod'
 import { badInput } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import { type DockerCredentials, readDockerCredentials } from '#cli/common/logins/docker-config.ts'
 import { readTextIfThere } from '#cli/files/read.ts'
 import { basicHeader } from '#shared/registry/login.ts'
+import { parseYaml } from '#shared/yaml.ts'
 
 const LOGIN = z.object({ url: z.string(), username: z.string().min(1), password: z.string() })
 const REPOSITORIES = z.object({ repositories: z.array(z.unknown()) })
@@ -46,10 +46,9 @@ export function toFolderUrl(written: string | URL): URL {
 function parseRepositories(text: string, file: string): unknown[] {
   try {
     // A password of digits stays a string.
-    const value: unknown = parse(text, { schema: 'failsafe', logLevel: 'error' })
+    const [value] = parseYaml(text, { keepsText: true, repeats: 'any' })
     return REPOSITORIES.safeParse(value).data?.repositories ?? []
   } catch {
-    // The parser's message would quote the line, and so perhaps a password.
     throw badInput(`${file} is not valid YAML: run helm repo list to see the error`)
   }
 }

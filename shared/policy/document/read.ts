@@ -1,20 +1,20 @@
-import type { Document } from 'yaml'
 import { utf8 } from '../../bytes.ts'
 import { isRecord, JsonDouble, type JsonValue } from '../../json.ts'
 import { MAX_POLICY_BYTES } from '../../limits/inputs.ts'
 import { MAX_LISTED_ERRORS } from '../../limits/review.ts'
-import { parseIfCommon } from '../../yaml/document.ts'
 import { findLookalikes, lookalikeErrors, replaceLookalikes } from '../../yaml/lookalikes.ts'
-import { withLineFeeds } from '../../yaml/parts.ts'
-import { getProblems, parseNodes, readNodes } from '../../yaml/reader.ts'
+import { toUnixLines, withLineFeeds } from '../../yaml/parts.ts'
+import { readYamlDocuments } from '../../yaml/reader.ts'
 import type { SourceNode } from '../../yaml/source-node.ts'
-import { TAB_INDENTATION } from '../../yaml/survey.ts'
-import { indentingTabs } from '../../yaml/tabs.ts'
+import { splitDocuments } from '../../yaml/split.ts'
+import type { ReadOptions } from '../../yaml/values.ts'
 import { NO_PLACE, type Place, Source } from './places.ts'
 import { type Diagnostics, type DocumentError, own, type Path } from './shape.ts'
 
 /** Values in one policy document, aliases expanded: a large real policy has a few hundred. */
 const MAX_POLICY_VALUES = 100_000
+
+const OPTIONS: ReadOptions = { maxValues: MAX_POLICY_VALUES, repeats: 'none', isLenient: true }
 
 /** One YAML or JSON document as plain data, with source positions. */
 export interface SourceDocument<Value = unknown> {
@@ -40,13 +40,21 @@ export interface FileContents<Value = unknown> {
 /** The documents of a YAML or JSON file, read as kubectl reads them. Never throws: what cannot be read is an error with its place. */
 export function readDocuments(text: string): FileContents {
   if (text.length > MAX_POLICY_BYTES || utf8(text).length > MAX_POLICY_BYTES) {
-    return refusedFile(`the file is larger than ${MAX_POLICY_BYTES} bytes`)
+    const message = `the file is larger than ${MAX_POLICY_BYTES} bytes`
+    return { documents: [], errors: [{ message, place: NO_PLACE }] }
   }
-  const { documents, errors } = readExactDocuments(normalize(text), MAX_POLICY_VALUES)
-  return {
-    documents: documents.map((each) => ({ ...each, value: toPlainValue(each.value) })),
-    errors,
+  const contents: FileContents = { documents: [], errors: [] }
+  for (const part of splitDocuments(text)) {
+    const source = new Source(toUnixLines(part.text), part)
+    for (const { root, errors, losses } of readYamlDocuments(source.text, OPTIONS)) {
+      const problems = [...losses, ...errors]
+      for (const { message, offset } of problems.slice(0, MAX_LISTED_ERRORS))
+        contents.errors.push({ message, place: source.place(offset) })
+      if (problems.length > 0 || root === undefined || root.value === null) continue
+      contents.documents.push({ ...sourceDocument(source, root), value: toPlainValue(root.value) })
+    }
   }
+  return contents
 }
 
 /** An error for each line with a no-break space or its kin, and the text as it was meant. */
@@ -64,53 +72,6 @@ export function readLookalikes(written: string): { errors: FileError[]; meant: s
 /** kubectl parses each document by itself, so each may start with a byte order mark. */
 function normalize(text: string): string {
   return withLineFeeds(text).replaceAll(/(?<=(?:^|\n)---\r?\n)\ufeff/g, '')
-}
-
-/** Like `readDocuments`, but keeps bigints and JsonDoubles. The caller bounds the text's size. */
-function readExactDocuments(text: string, maxValues: number): FileContents<JsonValue> {
-  const root = parseIfCommon(text, maxValues)
-  if (root?.value) return { documents: [sourceDocument(new Source(text), root)], errors: [] }
-  let parsed: readonly Document.Parsed[]
-  try {
-    parsed = parseNodes(text)
-  } catch (error) {
-    // Nesting that exhausts the parser's stack lands here.
-    return refusedFile(
-      `the file cannot be parsed: ${error instanceof Error ? error.name : 'error'}`,
-    )
-  }
-  const source = new Source(text)
-  const contents: FileContents<JsonValue> = { documents: [], errors: [] }
-  for (const document of parsed) readDocument(document, source, maxValues, contents)
-  return contents
-}
-
-function refusedFile(message: string): FileContents<never> {
-  return { documents: [], errors: [{ message, place: NO_PLACE }] }
-}
-
-function readDocument(
-  document: Document.Parsed,
-  source: Source,
-  maxValues: number,
-  into: FileContents<JsonValue>,
-): void {
-  const problems = getProblems(document, source.text)
-  const tabs = indentingTabs(source.text, problems)
-  const syntax =
-    tabs.length > 0
-      ? tabs.map((offset) => ({ message: TAB_INDENTATION, offset }))
-      : problems.map(({ message, pos }) => ({ message, offset: pos[0] }))
-  for (const { message, offset } of syntax.slice(0, MAX_LISTED_ERRORS)) {
-    into.errors.push({ message, place: source.place(offset) })
-  }
-  if (problems.length > 0 || document.contents === null) return
-  const { value, root, errors } = readNodes(document, maxValues)
-  for (const { message, node } of errors) {
-    into.errors.push({ message, place: source.place(node.range?.[0] ?? 0) })
-  }
-  if (errors.length > 0 || value === null) return
-  into.documents.push(sourceDocument(source, root))
 }
 
 export function sourceDocument(source: Source, root: SourceNode): SourceDocument<JsonValue> {

@@ -1,40 +1,51 @@
 import { deepStrictEqual } from 'node:assert'
 import { expect, test } from 'vitest'
+import { isMap, isNode, isScalar, isSeq, parseDocument } from 'yaml'
 import { parseJson } from '#shared/json.ts'
 import { readObjects } from '#shared/tools/apiserver/input/objects.ts'
-import { readCommonYaml } from '#shared/yaml/common.ts'
 import { parseJsonNodes } from '#shared/yaml/json-text.ts'
-import { readUncommonYaml } from '#shared/yaml/uncommon.ts'
+import { readYamlDocuments } from '#shared/yaml/reader.ts'
+import type { SourceNode } from '#shared/yaml/source-node.ts'
 import { SEED, scale } from '#test/runner/random.ts'
 import { YamlTexts } from './texts.ts'
 
-/** What the library says about shallow lines between quotes or brackets, which kubectl accepts. */
-const SHALLOW = /not indented enough|sufficiently indented/
-/** The library also refuses a comment that starts its line, before a comma or a closing brace. */
-const UNSEPARATED = /^Comments must be separated/
+// test/cluster/scan-scalars.test.ts compares the reader's values and refusals with those of kubectl.
 
-test('the fast parser gives the values, places and comments of the library, or gives up', () => {
-  const texts = new YamlTexts(SEED)
-  let compared = 0
-  for (let round = 0; round < scale(1200); round++) {
-    const text = texts.mutated(texts.written({ a: texts.value(2), b: texts.value(1) }))
-    const fast = readCommonYaml(text, 1000)
-    if (fast === undefined) continue
-    const slow = readUncommonYaml(text)
-    const { message = '', offset = 0 } = ('errors' in slow && slow.errors[0]) || {}
-    if (SHALLOW.test(message) || (UNSEPARATED.test(message) && text[offset - 1] === '\n')) continue
-    deepStrictEqual({ text, ...fast }, { text, ...slow })
-    compared++
+function readRoot(text: string): SourceNode | undefined {
+  const [document] = readYamlDocuments(text, {
+    maxValues: 10_000,
+    repeats: 'none',
+    keepsText: true,
+  })
+  return document?.root
+}
+
+test('values stand where the library that edits them finds them', () => {
+  const ours = ({ start, end, keyStart, value, children }: SourceNode): unknown[] =>
+    children
+      ? [keyStart, start, ...[...children.values()].map(ours)]
+      : [keyStart, start, end, value]
+  const theirs = (node: unknown, key?: unknown): unknown[] => {
+    const keyStart = isNode(key) ? key.range?.[0] : -1
+    const [start, end] = (isNode(node) && node.range) || []
+    if (isScalar(node)) return [keyStart, start, end, node.source]
+    const items = isSeq(node) ? node.items.map((item) => theirs(item)) : []
+    const fields = isMap(node) ? node.items.map((pair) => theirs(pair.value, pair.key)) : []
+    return [keyStart, start, ...items, ...fields]
   }
-  expect(compared).toBeGreaterThan(250)
+  const texts = new YamlTexts(SEED)
+  for (let round = 0; round < scale(200); round++) {
+    const text = texts.written({ a: 'b c d e f g h', i: 'j\nk\n', '😀 #': [{ l: 'm' }, [], 'n'] })
+    const root = readRoot(text)
+    deepStrictEqual([text, root && ours(root)], [text, theirs(parseDocument(text).contents)])
+  }
 })
 
-test('places in JSON are those that the library finds', () => {
+test('places in JSON are those that it has as YAML', () => {
   const texts = new YamlTexts(SEED + 1)
   for (let round = 0; round < scale(60); round++) {
-    const text = `${JSON.stringify({ a: texts.value(), b: [-1.5, null] }, null, round % 3)}\n`
-    const root = parseJsonNodes(text, parseJson(text))
-    deepStrictEqual({ text, root, comments: [] }, { text, ...readUncommonYaml(text) })
+    const text = `${JSON.stringify({ a: texts.value(), b: ['c'] }, null, round % 3)}\n`
+    deepStrictEqual([text, parseJsonNodes(text, parseJson(text))], [text, readRoot(text)])
   }
 })
 
@@ -54,7 +65,6 @@ test('a List that is read item by item gives what it gives as a whole', () => {
     if (cut === undefined) continue
     // What looks like an anchor keeps a List in one piece.
     const whole = `# &a\n${text}`
-    if (SHALLOW.test(readObjects('f', whole).errors[0]?.message ?? '')) continue
     deepStrictEqual([text, cut], [text, read(whole)])
     compared++
   }

@@ -1,6 +1,6 @@
 import { JsonDouble, type JsonValue } from '#shared/json.ts'
 
-// A quick test holds our readers to these tables, and the cluster suite holds the real kubectl to them.
+// A quick test holds our reader to these tables, and the cluster suite holds the real kubectl to them.
 
 const ADDRESS = `0x${'c0fFee1234'.repeat(4)}`
 const double = (value: number) => new JsonDouble(value)
@@ -147,3 +147,31 @@ export const ENTRIES: readonly (readonly [string, JsonValue])[] = [
 export function toManifest(entry: string): string {
   return `apiVersion: example.com/v1\nkind: Sample\nmetadata:\n  name: sample\nspec:\n  ${entry}\n`
 }
+
+/** Layouts in which kubectl parts from YAML 1.2, or that few people write, with the map that each gives. */
+export const LAYOUTS: readonly (readonly [string, JsonValue])[] = [
+  ['v: "a &&\n  b"', { v: 'a && b' }],
+  ["v: 'a\nb'", { v: 'a b' }],
+  ['v: [\n  a,\n# c\nb\n]', { v: ['a', 'b'] }],
+  ['v: "a"#c', { v: 'a' }],
+  ['v:\n  |\n   a', { v: 'a\n' }],
+  ['v: >2-\n     a\n    b\n    c\n\n    d', { v: ' a\nb c\nd' }],
+  ['v: a\n   \tb\n\n   c', { v: 'a b\nc' }],
+  ['v: "\\x41\\_\\\n\n  b"', { v: 'A\u00a0\nb' }],
+  ['v: [a:, -, b: c, ? d]', { v: ['a:', '-', { b: 'c' }, { d: null }] }],
+  ['? v\n  : - a', { v: ['a'] }],
+  ['a: &a\n    &k b: 1\n  v: {<<: *a, c: *k}', { a: { b: 1 }, v: { b: 1, c: 'b' } }],
+]
+
+/** Entries that kubectl refuses, our reason, and what they give in a policy, which needs no kubectl. */
+export const TOLERATED: readonly (readonly [string, string, JsonValue])[] = [
+  ['v: "\\/\\ud83d\\ude00"', 'escaped slashes', { v: '/😀' }],
+  ['v: a\n\t\n\t# c', 'tabs', { v: 'a' }],
+  ['v:\n  -\ta', 'tabs', { v: ['a'] }],
+  ['v: |\n    \ta', 'tabs', { v: '\ta\n' }],
+  ['v: [a?b, ::1]', 'must be quoted', { v: ['a?b', '::1'] }],
+  ['v: {a:[b], c:}', 'must end with a }', { v: { a: ['b'], c: null } }],
+  ['v: {"a"\n    : b}', 'one line', { v: { a: 'b' } }],
+  ['v: [&a.b c, *a.b]', 'an anchor may only', { v: ['c', 'c'] }],
+  ['a: &a [{b: 1}]\n  <<: *a', 'map merge', { a: [{ b: 1 }], b: 1 }],
+]

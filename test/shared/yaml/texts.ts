@@ -4,7 +4,7 @@ const WORDS = [
   ...'a b name app nginx:1.2 http://x/y#z --flag -x 100m é 😀 __proto__ << a,b x? it\'s "q"'.split(
     ' ',
   ),
-  ...'yes No on null ~ y 0 -0 017 0x1F 1_000 1.0 1e3 .5 9007199254740993 2001-01-01 1:20'.split(
+  ...'yes No on null ~ y 0 -0 017 0x1F 1_001 1.0 1e3 .5 9007199254740993 2001-01-01 1:20'.split(
     ' ',
   ),
   ...[
@@ -37,7 +37,7 @@ const EDITS = [
     '\n     \n',
     '\\\n',
   ],
-  ...['&a ', '*a', '!!str ', '\n...\n', '|\n', '>-\n', '|+\n'],
+  ...['&a ', '*a', '!!str ', '!x ', '? ', '<<: ', '\n\t', '\n...\n', '|\n', '>-\n', '|+\n'],
 ]
 
 /** Makes YAML in all styles, and spoils it. The same seed gives the same texts. */

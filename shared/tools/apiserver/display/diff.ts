@@ -1,4 +1,3 @@
-import { Scalar } from 'yaml'
 import { stringAt } from '../../../json/fields.ts'
 import {
   canonicalJson,
@@ -9,7 +8,7 @@ import {
   stringifyJson,
 } from '../../../json.ts'
 import { escapeCharacter } from '../../../text.ts'
-import { resolve } from '../../../yaml/scalars.ts'
+import { isPlainString } from '../../../yaml/scalars.ts'
 
 /** One line of YAML that was kept, added or removed. */
 export interface ObjectDiffLine {
@@ -142,6 +141,6 @@ function formatInline(value: JsonValue): string | undefined {
 /** Quotes a string where kubectl would read another type, and escapes control characters. */
 function formatString(text: string): string {
   const isPlain = /^(--)?[\w/][\w ./:@=+-]*$/.test(text) && !/: |[: ]$/.test(text)
-  if (isPlain && resolve(Object.assign(new Scalar(text), { source: text })) === text) return text
+  if (isPlain && isPlainString(text)) return text
   return JSON.stringify(text).replace(/[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu, escapeCharacter)
 }

@@ -7,7 +7,7 @@ import { parsePart } from '../../../yaml/document.ts'
 import type { TextPart } from '../../../yaml/parts.ts'
 import type { SourceNode } from '../../../yaml/source-node.ts'
 import { splitDocuments } from '../../../yaml/split.ts'
-import type { TextError } from '../../../yaml/survey.ts'
+import type { TextError } from '../../../yaml/syntax.ts'
 import type { InputError, ReadError } from '../source.ts'
 
 /** The most values in one input file. With its location, each takes up to 300 bytes. */

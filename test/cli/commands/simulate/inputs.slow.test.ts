@@ -136,7 +136,7 @@ describe('bad input', () => {
     ['- --old -', 'only once'],
     ['@x', 'is not UTF-8 text', Uint8Array.of(97, 0xe9, 97)],
     ['@x', 'x:2:1 key "a" occurs twice', 'a: 1\na: 2'],
-    ['@x', 'nested too deeply', `{"a":${'['.repeat(5000)}${']'.repeat(5000)}}`],
+    ['@x', 'nested deeper than 500', `{"a":${'['.repeat(5000)}${']'.repeat(5000)}}`],
     ['-f @x', 'x:2:7 no matches for kind "Widget"', [manifest('example.com/v1', 'Widget', 'a')]],
     [
       '@x',

@@ -1,6 +1,6 @@
-import { isCollection, isMap, isScalar, Scalar, type YAMLMap, type YAMLSeq } from 'yaml'
+import { isCollection, isMap, isScalar, type YAMLMap, type YAMLSeq } from 'yaml'
 import { escapeCharacter } from '../../../../text.ts'
-import { resolve } from '../../../../yaml/scalars.ts'
+import { isPlainString } from '../../../../yaml/scalars.ts'
 import type { FieldEdit } from '../edit.ts'
 import {
   createInsertion,
@@ -132,7 +132,7 @@ function isPlain(text: string): boolean {
   // Other YAML readers take `2027-01-31` for a date, and `12:30` or a long `0x…` for a number.
   if (!/^[\w/][\w./:@+-]*$/.test(text) || /^\d+[-:]\d|^0[box][\da-f_]+$|:$/i.test(text))
     return false
-  return resolve(Object.assign(new Scalar(text), { source: text })) === text
+  return isPlainString(text)
 }
 
 /** Block style, with a line end before each line. */

@@ -1,6 +1,7 @@
 import {
   CST,
   type Document,
+  isAlias,
   isCollection,
   isMap,
   isNode,
@@ -11,12 +12,15 @@ import {
   LineCounter,
   type Node,
   type Pair,
+  parseAllDocuments,
   visit,
   type YAMLMap,
 } from 'yaml'
 import { fieldAt } from '../../../../json/fields.ts'
 import { isJsonObject, type JsonValue, setOwn } from '../../../../json.ts'
-import { keyText, parseNodes } from '../../../../yaml/reader.ts'
+import { withLineFeeds } from '../../../../yaml/parts.ts'
+import { resolve, toKey } from '../../../../yaml/scalars.ts'
+import { createScalar } from '../../../../yaml/syntax.ts'
 import { grouped } from '../../../grouped.ts'
 import type { FieldEdit } from '../edit.ts'
 
@@ -75,7 +79,13 @@ export class EditedSource {
 
   constructor(text: string) {
     this.text = text
-    const document: Document | undefined = parseNodes(parsable(text), this.#lines)[0]
+    const document: Document | undefined = parseAllDocuments(withLineFeeds(text), {
+      lineCounter: this.#lines,
+      prettyErrors: false,
+      // The library would compare every pair of keys.
+      uniqueKeys: false,
+      schema: 'failsafe',
+    })[0]
     const root = document?.errors.length === 0 ? document.contents : null
     this.root = root
     this.#document = document
@@ -87,8 +97,7 @@ export class EditedSource {
 
   pair(map: YAMLMap, key: string | number): Pair | undefined {
     const pairs =
-      this.#pairs.get(map) ??
-      new Map(map.items.map((pair) => [keyText(pair.key, this.#document), pair]))
+      this.#pairs.get(map) ?? new Map(map.items.map((pair) => [this.#getName(pair.key), pair]))
     this.#pairs.set(map, pairs)
     return pairs.get(String(key))
   }
@@ -161,6 +170,18 @@ export class EditedSource {
     return this.text[end - 1] === '\r' ? end - 1 : end
   }
 
+  /** The name that kubectl gives a key, such as `true` for `yes`. */
+  #getName(key: unknown): string | undefined {
+    const node = isAlias(key) && this.#document ? key.resolve(this.#document) : key
+    if (!isScalar(node)) return undefined
+    const scalar = createScalar(node.source ?? '', 0, 0, node.type === 'PLAIN')
+    try {
+      return toKey(resolve({ ...scalar, tag: node.tag }))
+    } catch {
+      return undefined
+    }
+  }
+
   #unitIn(node: unknown): string {
     if (isSeq(node)) return this.#unitIn(node.items[0])
     for (const { key, value } of isMap(node) ? node.items : []) {
@@ -175,18 +196,13 @@ export class EditedSource {
   }
 }
 
-/** The parser does not take a lone carriage return for a line end. */
-function parsable(text: string): string {
-  return text.replace(/\r(?!\n)/g, '\n')
-}
-
 /** Tokens of the lexer that stand for no text. */
 const MARKERS: readonly string[] = [CST.DOCUMENT, CST.FLOW_END, CST.SCALAR]
 
 function commentsByOffset(text: string): Map<number, string> {
   const comments = new Map<number, string>()
   let offset = 0
-  for (const token of new Lexer().lex(parsable(text))) {
+  for (const token of new Lexer().lex(withLineFeeds(text))) {
     if (token.startsWith('#')) comments.set(offset, token.trimEnd())
     if (!MARKERS.includes(token)) offset += token.length
   }

@@ -52,7 +52,7 @@ describe('reading objects', () => {
     ['an item without a kind', 'kind: List\nitems:\n- apiVersion: v1', 3, ': kind not set'],
     ['a repeated key', `${yaml('a')}kind: Job`, 5, 'occurs twice'],
     ['JSON that is cut off', '{\n"kind": "Pod"', 2, 'must end with a }'],
-    ['a flood of commas', `[${','.repeat(130_000)}]`, 1, 'the document is too large'],
+    ['a flood of commas', `[${','.repeat(130_000)}]`, 1, 'a value is missing'],
     ['a file too large to keep', ' '.repeat(MAX_INPUT_BYTES + 1), 1, 'too much for one file'],
     ['an alias of itself', 'a: &a [*a]', 1, 'aliases'],
   ])('refuses %s at its line', (_, text, line, message) => {

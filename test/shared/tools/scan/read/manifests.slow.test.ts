@@ -102,14 +102,15 @@ describe('errors', () => {
     ],
     ['a cycle', 'a: &a\n  b: *a', 4, 'cycle'],
     ['a lone alias', 'a: *hunter2', 3, 'no anchor'],
-    ['an anchor that Go ends early', 'a: &b:hunter2 c', 3, 'anchor'],
+    ['an anchor with a dot', 'a: &b.hunter2 c', 3, 'anchor'],
     ['a tag', 'a: !hunter2', 3, 'unknown tag'],
     ['a bad escape', 'a: "\\Uhunter2"', 3, 'escape'],
     ['an escape of JSON', 'a: "\\/hunter2"', 3, 'escaped slashes'],
     ['a quote that only looks closed', "a: 'hunter2''\nb: c", 3, 'not closed'],
     ['a bad block header', 'a: |hunter2', 3, 'header'],
     ['a question mark in brackets', 'a: [b?hunter2]', 3, 'quoted'],
-    ['a colon that Go keeps', 'a: {b:}', 3, 'colon'],
+    ['a key without a colon', 'a: b\nhunter2\nc: d', 4, 'colon'],
+    ['a line that is indented wrongly', 'a:\n    b: c\n  d: hunter2', 5, 'indented'],
     ['a control character', 'a: \0', 3, 'control'],
     ['a field hidden in a comment', '#\u2028a: hunter2', 3, 'line break'],
     ['text after an end marker', '...\na: hunter2', 4, 'kubectl ignores'],
@@ -155,9 +156,10 @@ test.each([
   )
 })
 
+// An anchor keeps a List from being read item by item.
 describe.each([
-  ['the fast parser', ''],
-  ['the library', 'z: &z 1\n'],
+  ['no anchor', ''],
+  ['an anchor', 'z: &z 1\n'],
 ])('with %s', (_, ending) => {
   const text = `${yaml('A')}spec:\n  a: "b" # c\n  d: |\n    e\n  f:\n  - g: h\n  - [😀, i]\n  j:\n${ending}`
   test.each([
