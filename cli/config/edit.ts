@@ -3,7 +3,7 @@ import { parse, parseDocument } from 'yaml'
 import { planText } from '#cli/files/edit.ts'
 import { type NewContent, writeWhole } from '#cli/files/write.ts'
 import { parseYaml, type YamlFile } from '#cli/files/yaml.ts'
-import { rewriteYaml } from '#cli/files/yaml-rewrite.ts'
+import { rewriteYaml, WITH_MERGES } from '#cli/files/yaml-rewrite.ts'
 import type { Config } from '#shared/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { isRecord } from '#shared/json.ts'
@@ -41,11 +41,11 @@ export async function saveConfig(
 }
 
 function applyChange(file: string, text: string, { path, value }: ConfigChange): string {
-  const wanted = withValue(parse(text, { logLevel: 'error' }), path, value)
+  const wanted = withValue(parseValue(text), path, value)
   const inPlace = () => rewriteYaml(text, wanted)
   // Printing the whole document keeps comments too, but not the layout.
   const reprinted = () => {
-    const document = parseDocument(text)
+    const document = parseDocument(text, WITH_MERGES)
     if (value === undefined) document.deleteIn(path)
     else document.setIn(path, document.createNode(value))
     return document
@@ -55,7 +55,7 @@ function applyChange(file: string, text: string, { path, value }: ConfigChange):
   for (const edit of [inPlace, reprinted]) {
     try {
       const edited = edit()
-      if (isDeepStrictEqual(parse(edited, { logLevel: 'error' }), wanted)) return edited
+      if (isDeepStrictEqual(parseValue(edited), wanted)) return edited
     } catch {
       // This way of editing broke the YAML, so the next one is tried.
     }
@@ -65,6 +65,10 @@ function applyChange(file: string, text: string, { path, value }: ConfigChange):
     'CONFIG_INVALID',
     `${file}: cannot change ${where.slice(1)}, because other values share it through a YAML anchor (&). Replace the aliases of that anchor with copies of the value`,
   )
+}
+
+function parseValue(text: string): unknown {
+  return parse(text, { ...WITH_MERGES, logLevel: 'error' })
 }
 
 function withValue(old: unknown, [step, ...rest]: ConfigChange['path'], value: unknown): unknown {

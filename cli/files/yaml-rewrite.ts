@@ -14,6 +14,13 @@ import {
 } from 'yaml'
 import { isRecord } from '#shared/json.ts'
 
+/** The option of the `yaml` package that adds merge keys (`<<`) to YAML 1.2. */
+export const WITH_MERGES = { merge: true } as const
+
+export function isMergePair({ key }: Pair): boolean {
+  return isScalar(key) && typeof key.value === 'symbol'
+}
+
 interface Edit {
   start: number
   end: number
@@ -25,7 +32,7 @@ interface Edit {
  * layout, nor what an anchor shares, so the caller must parse the result and compare.
  */
 export function rewriteYaml(text: string, wanted: unknown): string {
-  const document = parseDocument(text)
+  const document = parseDocument(text, WITH_MERGES)
   return applyEdits(text, editInside(text, document.contents, document.toJS(), wanted) ?? [])
 }
 
@@ -87,15 +94,22 @@ function editMap(
   const last = node.items.at(-1)
   const losesKeys = Object.keys(old).some((key) => !Object.hasOwn(wanted, key))
   if (last === undefined || (node.flow && losesKeys)) return undefined
-  const edits = node.items.flatMap((pair): Edit[] => {
-    const key = String(isScalar(pair.key) ? pair.key.value : pair.key)
+  const pairs = node.items.filter((pair) => !isMergePair(pair))
+  const getKey = ({ key }: Pair) => String(isScalar(key) ? key.value : key)
+  const edits = pairs.flatMap((pair): Edit[] => {
+    const key = getKey(pair)
     if (!Object.hasOwn(wanted, key)) return [{ ...getPairLines(text, pair), text: '' }]
     return (
       editInside(text, pair.value, old[key], wanted[key]) ??
       replaceValue(text, pair, wanted[key], node.flow === true)
     )
   })
-  const added = Object.entries(wanted).filter(([key]) => !Object.hasOwn(old, key))
+  const written = new Set(pairs.map(getKey))
+  // A value that a merge key brings is changed by a key of the map's own.
+  const added = Object.entries(wanted).filter(
+    ([key, value]) =>
+      !written.has(key) && !(Object.hasOwn(old, key) && isDeepStrictEqual(old[key], value)),
+  )
   if (added.length === 0) return edits
   if (node.flow) {
     const fields = formatFlow(Object.fromEntries(added)).slice(2, -2)

@@ -1,7 +1,9 @@
 import {
   type Document,
   isAlias,
+  isMap,
   isNode,
+  isSeq,
   LineCounter,
   parseDocument,
   visit,
@@ -16,6 +18,7 @@ import { toUnixLines } from '#shared/yaml/parts.ts'
 import { readYamlDocuments } from '#shared/yaml/reader.ts'
 import { fileReason } from './file-reason.ts'
 import { countErrors, readText, type TextFile } from './read.ts'
+import { isMergePair, WITH_MERGES } from './yaml-rewrite.ts'
 
 interface YamlSyntaxError {
   offset: number
@@ -61,6 +64,16 @@ function yamlErrors(document: Document, text: string): YamlSyntaxError[] {
         errors.push({ offset: alias.range?.[0] ?? 0, message })
       }
     },
+    Pair: (_, pair) => {
+      if (!isMergePair(pair)) return
+      const follow = (node: unknown) => (isAlias(node) ? node.resolve(document) : node)
+      const value = follow(pair.value)
+      const sources = isSeq(value) ? value.items.map(follow) : [value]
+      // An alias without an anchor has its own error.
+      if (sources.every((each) => each === undefined || isMap(each))) return
+      const message = '<< needs a map, such as an alias of one, or a list of maps'
+      errors.push({ offset: (isNode(pair.key) && pair.key.range?.[0]) || 0, message })
+    },
   })
   return errors
 }
@@ -82,7 +95,7 @@ export async function readYaml(file: string): Promise<YamlFile> {
 /** As `readYaml`, for a text that is at hand. */
 export function parseYaml({ file, text }: TextFile): YamlFile {
   const lineCounter = new LineCounter()
-  const document = parseDocument(text, { lineCounter, prettyErrors: false })
+  const document = parseDocument(text, { ...WITH_MERGES, lineCounter, prettyErrors: false })
   const at = (offset: number) => {
     const { line, col } = lineCounter.linePos(offset)
     return `${file}:${line}:${col}`

@@ -41,7 +41,7 @@ function readBuild(serviceDir, { bundles = 'dist', config }) {
 /** The parameter `config` overrides the region and the domain. */
 function readConfig(serviceDir, file) {
   const text = readFileSync(path.resolve(serviceDir, file), 'utf8')
-  const { kms, endpoint } = parse(text)
+  const { kms, endpoint } = parse(text, { merge: true })
   return { region: kms?.region ?? null, endpoint: typeof endpoint === 'string' ? endpoint : null }
 }
 

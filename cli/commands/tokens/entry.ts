@@ -1,10 +1,11 @@
-import { isAlias, isMap, isNode, isSeq, type Node, visit } from 'yaml'
+import { isAlias, isNode, type Node, visit } from 'yaml'
 import type { Format } from '#cli/common/io.ts'
 import { quoteForShell } from '#cli/common/output/shell.ts'
 import { findConfigIn } from '#cli/config/default-path.ts'
 import type { ConfigChange } from '#cli/config/edit.ts'
 import type { YamlFile } from '#cli/files/yaml.ts'
 import { AdmissionError } from '#shared/errors.ts'
+import { fieldAt, listAt } from '#shared/json/fields.ts'
 
 export interface TokenOptions {
   cluster: string
@@ -28,20 +29,20 @@ export interface Entry {
 
 /** Throws `CONFIG_INVALID` if the cluster's tokens cannot be edited on their own. */
 export function findEntry(yaml: YamlFile, name: string): Entry | undefined {
-  const clusters = yaml.document.get('clusters')
-  const items = isSeq(clusters) ? clusters.items : []
-  const index = items.findIndex((item) => isMap(item) && item.get('name') === name)
-  const cluster = items[index]
-  if (!isMap(cluster)) return undefined
-  const tokens = cluster.get('tokens', true)
-  if (isNode(tokens) && isShared(tokens)) {
+  const clusters = listAt(yaml.document.toJS(), 'clusters')
+  const index = clusters.findIndex((each) => fieldAt(each, 'name') === name)
+  if (index < 0) return undefined
+  // Whether these are hashes is checked before anything is written.
+  const hashes = listAt(clusters[index], 'tokens') as string[]
+  const written = yaml.document.getIn(['clusters', index, 'tokens'], true)
+  // Hashes that are not written here come through a merge key or an alias.
+  if (isNode(written) ? isShared(written) : hashes.length > 0) {
     throw invalid(
       yaml,
       `the tokens of cluster ${name} use a YAML anchor (&) or alias (*), so another cluster may share them: list the hashes explicitly`,
     )
   }
-  // toJSON of a sequence is an array; whether its items are hashes is checked before anything is written.
-  return { index, hashes: isSeq(tokens) ? (tokens.toJSON() as string[]) : [] }
+  return { index, hashes }
 }
 
 /** True if the node contains a YAML anchor or alias, so editing it could affect other nodes. */

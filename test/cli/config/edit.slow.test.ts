@@ -20,6 +20,8 @@ const CLUSTERS = `clusters:
 pin: pods
 `
 
+const MERGED = 'a: &t\n  m: 1\n  n: 2\nb:\n  <<: *t # Why.\n  n: 3\n'
+
 describe('an edit of the config', () => {
   test.each([
     [
@@ -68,6 +70,9 @@ describe('an edit of the config', () => {
       'y',
       'a: &t [x]\nb:\n  - x\n  - y\n',
     ],
+    ['keeps a merge key', MERGED, ['b', 'n'], 4, MERGED.replace('3', '4')],
+    ['overrides a merged value', MERGED, ['b', 'm'], 4, `${MERGED}  m: 4\n`],
+    ['changes what no merge takes', MERGED, ['a', 'n'], 4, MERGED.replace('2', '4')],
     [
       'adds a key to an item',
       CLUSTERS,
@@ -100,6 +105,16 @@ describe('an edit of the config', () => {
     expect(() => edit('a: &t [x]\nb: *t\n', path, value)).toThrow(
       /^c.yaml: cannot change a.*anchor/,
     )
+  })
+
+  test.each([
+    ['changes a value that is merged elsewhere', ['a', 'm'], 4],
+    ['adds a key to a map that is merged elsewhere', ['a', 'k'], 4],
+    ['deletes a map that is merged elsewhere', ['a'], undefined],
+    ['deletes a merged value', ['b', 'm'], undefined],
+    ['deletes a value that hides a merged one', ['b', 'n'], undefined],
+  ])('is refused if it %s', (_, path, value) => {
+    expect(() => edit(MERGED, path, value)).toThrow(/^c.yaml: cannot change .*anchor/)
   })
 
   test('gives any document any value at a key', async () => {

@@ -112,6 +112,11 @@ describe('readConfig', () => {
       text: 'a: *b\n',
       says: 'this alias has no anchor before it',
     },
+    {
+      name: 'a merge of a number',
+      text: '<<: 1\n',
+      says: '<< needs a map, such as an alias of one, or a list of maps',
+    },
   ])('$name is reported with its fix', async ({ text, says }) => {
     const file = await write('c.yaml', text)
     await expect(readConfig(file)).rejects.toMatchObject({

@@ -1,8 +1,10 @@
 import { readFile } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
-import { parse } from 'yaml'
+import { parse, stringify } from 'yaml'
+import { checkConfig } from '#cli/config/files.ts'
 import { parseConfig } from '#cli/config/parse.ts'
 import { CONFIG_SCHEMA } from '#cli/config/schema/root.ts'
+import { parseYaml } from '#cli/files/yaml.ts'
 import { having } from './parse-setup.ts'
 
 describe('infra/', () => {
@@ -22,6 +24,17 @@ describe('infra/', () => {
     const config = parseConfig(parse(await file('countersign.yaml')))
     expect(config.clusters.map(({ name }) => name)).toEqual(['example'])
   })
+})
+
+test('a cluster takes what it does not say itself from a merge key', () => {
+  const text = stringify(having('clusters', 'LIST')).replace(
+    'LIST',
+    `[&a {name: a, mode: audit, tokens: [${'a'.repeat(64)}]}, {name: no, <<: *a, tokens: [${'b'.repeat(64)}]}]`,
+  )
+  expect(checkConfig(parseYaml({ file: 'c.yaml', text })).clusters).toMatchObject([
+    { name: 'a', mode: 'audit' },
+    { name: 'no', mode: 'audit', tokens: ['b'.repeat(64)] },
+  ])
 })
 
 test('what YAML takes for something else is reported with its fix, and never shown where a secret may stand', () => {

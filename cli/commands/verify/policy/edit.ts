@@ -8,7 +8,12 @@ import {
 import { renderAttestors } from '#cli/common/printed-policy/render.ts'
 import { listAttestors } from '#cli/common/sample-policies/attestor.ts'
 import { renderUnsigned } from '#cli/common/sample-policies/signer-policy.ts'
-import { appendToList, replaceWithBlock, rewriteYaml } from '#cli/files/yaml-rewrite.ts'
+import {
+  appendToList,
+  replaceWithBlock,
+  rewriteYaml,
+  WITH_MERGES,
+} from '#cli/files/yaml-rewrite.ts'
 import type { DraftAttestor } from '#shared/tools/fleet/signers/policies.ts'
 import { Refusal } from './advice.ts'
 import type { Form } from './form.ts'
@@ -73,15 +78,15 @@ function editPolicy(
   { policy: { kind, name } }: Form,
   change: (text: string, wanted: Written) => string,
 ): Edited {
-  const found = parseAllDocuments(file).find(
+  const found = parseAllDocuments(file, WITH_MERGES).find(
     (each) => each.get('kind') === kind && each.getIn(['metadata', 'name']) === name,
   )
-  if (found !== undefined) {
+  if (found?.errors.length === 0) {
     const [start, , end] = found.range
     // The policy has loaded, so it has these members. JSON parts what aliases share.
     const wanted: Written = JSON.parse(JSON.stringify(found.toJS()))
     const document = change(file.slice(start, end), wanted)
-    const written = parseDocument(document)
+    const written = parseDocument(document, WITH_MERGES)
     if (written.errors.length === 0 && isDeepStrictEqual(written.toJS(), wanted))
       return { file: file.slice(0, start) + document + file.slice(end), document }
   }

@@ -237,13 +237,17 @@ describe('tokens', () => {
     { name: 'an alias', cluster: 'busy' },
     { name: 'an alias among them', cluster: 'one' },
     { name: 'an anchor among them', cluster: 'other' },
+    { name: 'a merge key', cluster: 'merged' },
   ])(
     'tokens that are written with $name are refused: they may be those of another cluster',
     async ({ cluster }) => {
       const aliased = `${CONFIG.replace('    tokens:\n', '    tokens: &t\n').replace(/tokens: \[.*\]/, 'tokens: *t')}  - name: other
     tokens: [ &h "${OLDER}" ]
-  - name: one
+  - &one
+    name: one
     tokens: [ *h ]
+  - <<: *one
+    name: merged
 `
       await writeFile(file, aliased)
       for (const verb of ['new', 'rotate', 'revoke']) {
