@@ -17,10 +17,6 @@ if (SERVER_COMMANDS.includes(findCommandName(process.argv.slice(2)) ?? '')) {
   const server = await import('./server.ts')
   await server.runProcess()
 } else {
-  const clock = new LoginClock()
-  setCommandClock(clock)
+  setCommandClock(new LoginClock())
   await runProcess()
-  // A credential process that still waits would keep this one alive. The writes flush the output.
-  if (clock.isLoggingIn)
-    process.stdout.write('', () => process.stderr.write('', () => process.exit()))
 }

@@ -1,47 +1,38 @@
-import { once } from 'node:events'
 import { fstatSync, statSync } from 'node:fs'
-import { setImmediate } from 'node:timers/promises'
 import { isatty } from 'node:tty'
 import picocolors from 'picocolors'
 import { hasProxy } from '#functions/adapters/http/has-proxy.ts'
+import { refuseInterrupted } from './common/errors.ts'
 import type { Io } from './common/io.ts'
-import { escapeForTerminal } from './common/output/terminal.ts'
 import { isInputSent } from './common/sent-input.ts'
-import { run } from './program.ts'
-
-const SIGNALS = ['SIGINT', 'SIGTERM'] as const
+import { deliverSignals, type Lifetime, runAndExit } from './exit.ts'
+import { findCommandName, run } from './program.ts'
 
 /** Runs this process's command line, and hands its streams and signals to the command. */
-export async function runProcess(): Promise<void> {
+export function runProcess(): Promise<void> {
   replaceGlobalFetch()
-  allowClosedPipes()
-  const stop = new AbortController()
-  const abort = () => stop.abort()
-  for (const signal of SIGNALS) process.once(signal, abort)
-  process.exitCode = await run(process.argv.slice(2), {
-    out: printOn(process.stdout),
-    err: printOn(process.stderr),
-    input: standardInput(stop.signal),
-    drained,
+  const argv = process.argv.slice(2)
+  const speaker = `countersign ${findCommandName(argv) ?? ''}`.trimEnd()
+  return runAndExit(speaker, (lifetime) => run(argv, createIo(lifetime)))
+}
+
+function createIo(lifetime: Lifetime): Io {
+  return {
+    ...lifetime,
+    input: standardInput(lifetime.signal),
     env: process.env,
     colors: picocolors.createColors(picocolors.isColorSupported),
     columns: process.stdout.columns ?? 100,
     nodeVersion: process.versions.node,
-    signal: stop.signal,
     isInputRedirected: () => !fstatSync(0).isCharacterDevice(),
     isInputTerminal: isatty(0),
+    isOutputRedirected: !isatty(1),
     isOutputPiped: () => fstatSync(1).isFIFO(),
     isOutputTo,
     isInputSent: () => isInputSent(process.ppid, Boolean(process.env.CI || process.env.TF_BUILD)),
     status: process.stderr.isTTY && process.env.TERM !== 'dumb' ? showStatus : undefined,
-    ask: process.stderr.isTTY && isatty(0) ? askUntil(stop.signal) : undefined,
-    presetExitCode: (code) => {
-      process.exitCode = code
-    },
-    killable: (work) => runKillable(work, abort),
-  })
-  // This ends any pending read of standard input, which would keep the process alive.
-  abort()
+    ask: process.stderr.isTTY && isatty(0) ? askUntil(lifetime.signal) : undefined,
+  }
 }
 
 /** Commands and their libraries call the global `fetch`, which knows neither proxies nor private CAs. */
@@ -56,36 +47,9 @@ function replaceGlobalFetch(): void {
   }
 }
 
-/** A reader that closes the pipe early, as `| head` does, is not an error. */
-function allowClosedPipes(): void {
-  process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-    if (error.code !== 'EPIPE') throw error
-    process.exit()
-  })
-
-  process.stderr.on('error', (error: NodeJS.ErrnoException) => {
-    if (error.code !== 'EPIPE') throw error
-  })
-}
-
-/**
- * Removes the signal listeners during `work`, so that a signal ends even a busy process at once.
- */
-async function runKillable<T>(work: () => Promise<T>, abort: () => void): Promise<T> {
-  // The first process of a container gets only the signals that it listens to.
-  if (process.pid === 1) return work()
-  // Delivers a signal that has already arrived.
-  await setImmediate()
-  for (const signal of SIGNALS) process.off(signal, abort)
-  try {
-    return await work()
-  } finally {
-    for (const signal of SIGNALS) process.once(signal, abort)
-  }
-}
-
-/** Standard input, opened lazily. It ends on SIGINT or SIGTERM. */
+/** Standard input, opened lazily. It throws after a signal, so that a part is not taken for all. */
 async function* standardInput(signal: AbortSignal): AsyncGenerator<Uint8Array> {
+  refuseInterrupted(signal)
   const { stdin } = process
   signal.addEventListener('abort', () => stdin.destroy())
   try {
@@ -93,15 +57,9 @@ async function* standardInput(signal: AbortSignal): AsyncGenerator<Uint8Array> {
   } catch (thrown) {
     if (!signal.aborted) throw thrown
   }
-}
-
-/** A writer for the stream that escapes control characters if it is a terminal. */
-function printOn(stream: NodeJS.WriteStream): (text: string) => void {
-  return (text) => void stream.write(stream.isTTY ? escapeForTerminal(text) : text)
-}
-
-async function drained(): Promise<void> {
-  if (process.stdout.writableNeedDrain) await once(process.stdout, 'drain')
+  // Ctrl-C also ends the program that writes, and the end of its output can be seen first.
+  await deliverSignals()
+  refuseInterrupted(signal)
 }
 
 function showStatus(line: string): void {

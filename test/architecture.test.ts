@@ -55,6 +55,10 @@ const WRITES_FILES =
 const AFTER_NODE_24 =
   /(?<!\.)\.(getOrInsert(Computed)?|(to|setFrom)(Base64|Hex))\b|\b(Uint8Array\.from(Base64|Hex)|Iterator\.concat)\b/
 
+/** A listener for `exit` or for a worker's messages has no say in how the process ends. */
+const ENDS_PROCESS =
+  /'node:process'|(?<![\w.])process\.((exit|exitCode|abort)\b|kill\(process\.pid|(std(out|err)\.)?(on|once|\w+Listeners?)\((?!'(exit|message)'))/
+
 const isOurs = (name: string) => /^(shared|functions|cli)\//.test(name)
 
 describe('architecture', () => {
@@ -158,6 +162,12 @@ describe('architecture', () => {
     const atOnce = imports.filter(({ isType, isDynamic }) => !isType && !isDynamic)
     const others = files.filter((file) => file !== 'cli/files/lock.ts')
     expect(reachableFrom(others, atOnce)).not.toContain('proper-lockfile')
+  })
+
+  test('only cli/exit.ts ends the process, sets its exit code or listens to signals', async () => {
+    const enders = await findFilesWith(ENDS_PROCESS, files)
+    // The first holds the script of another process, which times a cold start.
+    expect(enders.toSorted()).toEqual(['cli/commands/build/cold-start.ts', 'cli/exit.ts'])
   })
 
   test.each(SINGLE_IMPORTER)('%s has one importer in the product at most', (name) => {
@@ -264,6 +274,18 @@ describe('the checks of the architecture', () => {
     ['[...toHex(fromBase64(text))]', false],
   ])('%s needs a Node after 24: %s', (code, expected) => {
     expect(AFTER_NODE_24.test(code)).toBe(expected)
+  })
+
+  test.each([
+    ['process.exit(0)', true],
+    ['process.exitCode = 1', true],
+    ["process.once('SIGTERM', stop)", true],
+    ["process.stdout.on('error', ignore)", true],
+    ["import { exit } from 'node:process'", true],
+    ["process.once('exit', flush)", false],
+    ["worker.process.once('close', replace)", false],
+  ])('%s bears on the end of the process: %s', (code, expected) => {
+    expect(ENDS_PROCESS.test(code)).toBe(expected)
   })
 
   test('a circle that only a type closes is found', () => {

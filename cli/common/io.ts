@@ -1,10 +1,10 @@
 import type { createColors } from 'picocolors'
 
-/** Where a command reads from and writes to. Only `main.ts` fills it from the process. */
+/** Where a command reads from and writes to. Only `process.ts` fills it from the process. */
 export interface Io {
   out: (text: string) => void
   err: (text: string) => void
-  /** Standard input, read lazily. */
+  /** Standard input, read lazily. It throws `CommandError` after `signal`. */
   input: AsyncIterable<Uint8Array>
   /** Backpressure: resolves once `out` can take more output. */
   drained: () => Promise<void>
@@ -14,12 +14,14 @@ export interface Io {
   columns: number
   /** The version of Node that runs the command, such as `24.1.0`. */
   nodeVersion?: string | undefined
-  /** Ends commands that run until they are stopped. */
+  /** Asks the command to stop, as on SIGINT or SIGTERM. */
   signal: AbortSignal
   /** True if standard input is a pipe or a file, and not a terminal or /dev/null. */
   isInputRedirected: () => boolean
   /** True if reading standard input would wait for keyboard input. */
   isInputTerminal?: boolean | undefined
+  /** True if standard output is anything but a terminal. */
+  isOutputRedirected?: boolean | undefined
   /** True if standard output is a pipe, such as the shell makes for `| jq`. */
   isOutputPiped?: (() => boolean) | undefined
   /** True if the shell has redirected standard output to this file. */
@@ -30,8 +32,11 @@ export interface Io {
   status?: ((line: string) => void) | undefined
   /** Asks on `err` for a line of standard input. Absent unless both are a terminal. */
   ask?: ((question: string, answer: 'shown' | 'secret') => Promise<string>) | undefined
-  /** The code to end with if the reader of `out` leaves early, as `| head` does. */
-  presetExitCode: (code: ExitCode) => void
+  /**
+   * Says that the work has no end of its own, as a server's. A signal then leaves the command's exit
+   * code as it is, and `signal` also fires when `out` can no longer be written.
+   */
+  runUntilStopped: () => void
   /** For work that needs no cleaning up: a signal ends the process at once, however busy it is. */
   killable: <T>(work: () => Promise<T>) => Promise<T>
 }

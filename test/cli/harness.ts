@@ -31,7 +31,7 @@ export function recorder(changes: Partial<Io> = {}): { io: Io; ran: Omit<Ran, 'c
     columns: 100,
     signal: new AbortController().signal,
     isInputRedirected: () => false,
-    presetExitCode: () => undefined,
+    runUntilStopped: () => undefined,
     killable: (work) => work(),
     ...changes,
   }

@@ -156,8 +156,6 @@ async function audit(io: Io, options: AuditFlags): Promise<ExitCode> {
     : undefined
   refuseInterrupted(io.signal)
   const isSaved = await saveReports(io, report, targets, options.writeReports)
-  const exitCode = isSaved ? report.exitCode : 2
-  io.presetExitCode(exitCode)
   const write: Writer = WRITERS[output]
   try {
     if (html !== undefined) await writeOutput(io, html, () => renderPage(report, status))
@@ -192,7 +190,7 @@ async function audit(io: Io, options: AuditFlags): Promise<ExitCode> {
     for (const { names, why } of listSkipped(report))
       io.err(escapePlain(`countersign audit: policy ${names} is left out: ${why}\n`))
   }
-  return exitCode
+  return isSaved ? report.exitCode : 2
 }
 
 /** Writes one cluster at a time, because the syntax tree of a whole fleet is large. */

@@ -1,5 +1,5 @@
 import { Command, Option } from 'commander'
-import { badInput } from '#cli/common/errors.ts'
+import { badInput, refuseInterrupted } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
 import { type Line, readLines } from '#cli/common/lines.ts'
 import { formatOption, print } from '#cli/common/output/print.ts'
@@ -69,7 +69,11 @@ async function run(io: Io, expression: string | undefined, options: CelOptions):
   if (expression === undefined) {
     rejectUnusedOptions(options, files)
     const session = await CelSession.open({ now: Date.now, ...minor })
-    return evaluateLines(io, session, options.profile)
+    io.runUntilStopped()
+    return evaluateLines(io, session, options.profile).catch((thrown: unknown) => {
+      if (io.signal.aborted) return 1
+      throw thrown
+    })
   }
   const request = await createRequest(io, expression, options, files)
   const session = await CelSession.open({ now: Date.now, ...minor })
@@ -243,7 +247,7 @@ async function evaluateLines(io: Io, session: CelSession, profile: Profile): Pro
   for await (const lines of readLines(io.input, CEL_MAX_LINE_BYTES)) {
     let batch = ''
     for (const line of lines) {
-      if (io.signal.aborted) return 1
+      refuseInterrupted(io.signal)
       const record = answer(line, session, profile)
       count++
       if (record.phase === 'input') bad++
@@ -256,8 +260,6 @@ async function evaluateLines(io: Io, session: CelSession, profile: Profile): Pro
     if (batch !== '') io.out(batch)
     await io.drained()
   }
-  // An abort also ends the input, possibly with lines left unanswered.
-  if (io.signal.aborted) return 1
   if (bad === 0) return 0
   io.err(`countersign cel: ${bad} of ${count} lines could not be used\n`)
   return 2

@@ -30,6 +30,6 @@ Examples:
   $ countersign controller --config countersign.yaml --metrics-port 9465
   $ countersign controller --once --cluster prod-eu
 
-Exit codes: 0 success, 1 with --once: findings, or webhooks that still differ, 2 failed to start, or
-with --once: a run failed or could not check a workload.
+Exit codes: 0 success, 1 with --once: findings, or webhooks that still differ, 2 failed to start or
+to write the log, or with --once: a run failed or could not check a workload.
 `

@@ -59,6 +59,7 @@ export async function control(io: Io, options: ControllerOptions): Promise<ExitC
     refuseInterrupted(io.signal)
     return toExitCode(runs)
   }
+  io.runUntilStopped()
   const metrics = new ControllerMetrics()
   for (const { name, intervalMs } of clusters) metrics.add(name, intervalMs)
   const server = await serveMetrics(address, async () => [await metrics.read()], '--metrics-host')

@@ -1,5 +1,5 @@
 import { Command } from 'commander'
-import { CommandError } from '#cli/common/errors.ts'
+import { CommandError, refuseInterrupted } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
 import { formatOption, print } from '#cli/common/output/print.ts'
 import { counted } from '#shared/numbers.ts'
@@ -65,6 +65,7 @@ export async function runDemo(
     if (isText) io.out(`${env.description.map(io.colors.dim).join('\n')}\n\n`)
     const results: ScenarioResult[] = []
     for (const scenario of scenarios) {
+      refuseInterrupted(io.signal)
       const result = await runScenario(scenario, env)
       if (isText) io.out(formatScenario(io, result, chooseDetail(result, options)))
       results.push(result)

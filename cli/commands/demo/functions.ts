@@ -41,12 +41,9 @@ export async function buildFunctions(
   const outDir = await mkdtemp(path.join(tmpdir(), 'countersign-demo-'))
   const patched = patchProcess(env)
   const remove = () => {
-    process.off('exit', remove)
     patched.restore()
     rmSync(outDir, { recursive: true, force: true })
   }
-  // A reader that stops early, as `| head` does, ends the process at once.
-  process.once('exit', remove)
   try {
     await bundleFunctions({ deployment, outDir, names: NAMES })
   } catch (thrown) {

@@ -86,12 +86,12 @@ export class Tools {
 
   /** Gives a program the terminal, so that it can ask the user. Throws `CommandError` if it fails. */
   async run(name: string, args: readonly string[], options: RunOptions = {}): Promise<void> {
-    await this.#spawn(name, args, 'inherit', options)
+    await this.#spawn(name, args, 'shown', options)
   }
 
   /** Like `run`, but returns the standard output instead of showing it. */
   read(name: string, args: readonly string[], options: RunOptions = {}): Promise<string> {
-    return this.#spawn(name, args, 'pipe', options)
+    return this.#spawn(name, args, 'read', options)
   }
 
   /**
@@ -178,19 +178,25 @@ export class Tools {
   async #spawn(
     name: string,
     args: readonly string[],
-    stdout: 'inherit' | 'pipe',
+    stdout: 'shown' | 'read',
     options: RunOptions,
   ): Promise<string> {
     const { input } = options
+    const isRead = stdout === 'read'
     const stdin = input === undefined ? 'inherit' : 'pipe'
-    const child = this.#start(name, args, [stdin, stdout, 'inherit'], options)
+    const { out, err, status, isOutputRedirected } = this.#io
+    // A program that writes there itself dies halfway when the reader leaves or the disk is full.
+    const shown = isOutputRedirected ? 'pipe' : 'inherit'
+    const stdio: StdioOptions = [stdin, isRead ? 'pipe' : shown, status ? 'inherit' : shown]
+    const child = this.#start(name, args, stdio, options)
     // A program may end without reading its input. Its exit code tells why.
     child.stdin?.on('error', () => undefined).end(input)
-    const chunks: Buffer[] = []
-    child.stdout?.on('data', (chunk: Buffer) => chunks.push(chunk))
+    const chunks: string[] = []
+    child.stdout?.setEncoding('utf8').on('data', isRead ? (text: string) => chunks.push(text) : out)
+    child.stderr?.setEncoding('utf8').on('data', err)
     const failure = await waitForEnd(child, name, args)
     if (failure !== undefined) throw new CommandError(failure)
-    return Buffer.concat(chunks).toString()
+    return chunks.join('')
   }
 }
 

@@ -73,6 +73,7 @@ export function devCommand(cli: Cli): Command {
 }
 
 async function dev(terminal: Io, options: DevOptions): Promise<ExitCode> {
+  terminal.runUntilStopped()
   // With JSON, standard output carries only the log.
   const isJson = options.output === 'json'
   const io = isJson ? { ...terminal, out: terminal.err } : terminal

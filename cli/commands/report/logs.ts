@@ -1,7 +1,7 @@
 import { createReadStream } from 'node:fs'
 import { pipeline } from 'node:stream'
 import { createGunzip } from 'node:zlib'
-import { badInput } from '#cli/common/errors.ts'
+import { badInput, refuseInterrupted } from '#cli/common/errors.ts'
 import { STDIN } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
@@ -93,6 +93,8 @@ export async function readLogs(
       throw toReadError(name, thrown)
     }
   }
+  // Ctrl-C also ends a program that writes to a named pipe, which looks like the end of the log.
+  refuseInterrupted(io.signal)
   older.end()
   return reading
 }

@@ -40,9 +40,7 @@ async function scanOnce(job: ScanJob, watch?: DiskWatch): Promise<ExitCode> {
     if (chars >= MIN_CHARS) await limitInlining()
     const outcome = await getOutcome(job, input, (each) => judge(job, each, project.kyverno))
     refuseInterrupted(io.signal)
-    const exitCode = await deliver(job, outcome, project.contact)
-    refuseInterrupted(io.signal)
-    return exitCode
+    return await deliver(job, outcome, project.contact)
   } finally {
     project.close()
   }

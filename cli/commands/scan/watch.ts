@@ -10,6 +10,7 @@ export async function keepScanning(
   { io, flags }: ScanJob,
   scan: (watch: DiskWatch) => Promise<ExitCode>,
 ): Promise<ExitCode> {
+  io.runUntilStopped()
   while (!io.signal.aborted) {
     const watch = new DiskWatch()
     try {

@@ -60,5 +60,6 @@ Examples:
   $ countersign serve --config countersign.yaml --tls-cert tls.crt --tls-key tls.key
   $ countersign serve --tls-cert tls.crt --tls-key tls.key --workers auto --metrics-port 9464
 
-Exit codes: 0 clean shutdown, 1 shutdown interrupted requests or events, 2 failed to start.
+Exit codes: 0 clean shutdown, 1 shutdown interrupted requests or events, 2 failed to start,
+or the log could not be written.
 `

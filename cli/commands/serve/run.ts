@@ -9,7 +9,6 @@ import { listAdmissionVariables } from '#functions/adapters/ports.ts'
 import type { Config } from '#shared/deployment/config.ts'
 import { withIndex } from '#shared/deployment/deployment.ts'
 import type { Diagnostic } from '#shared/errors.ts'
-import { WORKER_KILL_MS } from '#shared/limits/server.ts'
 import { createPolicyIndex } from '#shared/policy/analysis/create-index.ts'
 import { policyKeys } from '#shared/policy/types.ts'
 import type { LogPort } from '#shared/ports.ts'
@@ -22,13 +21,9 @@ import { followTls, readTls } from './tls.ts'
 import { isWorker, runWorker } from './worker.ts'
 
 /** Serves until `io.signal` fires. Throws if the server cannot start. */
-export async function serve(io: Io, options: ServeOptions): Promise<ExitCode> {
-  // A server that can no longer write its log has failed, and should be restarted.
-  io.presetExitCode(1)
-  const code = isWorker(io) ? await runWorker(io) : await runPrimary(io, options)
-  // Calls that were cut off would keep the process alive until their own timeouts.
-  if (code !== 0) setTimeout(() => process.exit(code), WORKER_KILL_MS / 2).unref()
-  return code
+export function serve(io: Io, options: ServeOptions): Promise<ExitCode> {
+  io.runUntilStopped()
+  return isWorker(io) ? runWorker(io) : runPrimary(io, options)
 }
 
 /**

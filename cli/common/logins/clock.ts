@@ -21,12 +21,6 @@ export class LoginClock implements CommandClock {
   #pending = 0
   #stoppedAt = 0
   #stoppedMs = 0
-  #running = 0
-
-  /** Also true of a login that has timed out, because the SDK cannot cancel one. */
-  get isLoggingIn(): boolean {
-    return this.#running > 0
-  }
 
   startTimer(expire: () => void, ms: number, keepsAlive = true): () => void {
     // A login's own requests must still time out.
@@ -73,9 +67,7 @@ export class LoginClock implements CommandClock {
   async #stopDuring<T>(load: () => Promise<T>): Promise<T> {
     if (this.#pending++ === 0) this.#stoppedAt = performance.now()
     try {
-      const login = this.#insideLogin.run(true, load).finally(() => this.#running--)
-      this.#running++
-      const result = await atMost(login, LOGIN_TIMEOUT_MS)
+      const result = await atMost(this.#insideLogin.run(true, load), LOGIN_TIMEOUT_MS)
       if (result !== undefined) return result
       const message = `the AWS login did not finish in ${LOGIN_TIMEOUT_MS / 1000} s: run \`aws sts get-caller-identity\` to see what it waits for`
       throw new AdmissionError('CONFIG_INVALID', message)

@@ -73,7 +73,6 @@ export async function printExceptions(io: Io, options: ExceptionFlags): Promise<
       { live: deduplicateCalls(ports.live), now: Date.now, signal: io.signal },
     ).finally(() => io.status?.(''))
     refuseInterrupted(io.signal)
-    io.presetExitCode(exitCode)
     if (drafts.all.length > 0)
       await writeOutput(
         io,

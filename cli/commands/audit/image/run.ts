@@ -77,7 +77,6 @@ export async function auditImage(io: Io, options: ImageFlags): Promise<ExitCode>
   const report = toReport({ time, images: image }, listed, found)
   if (printBlock || output !== 'text' || outputFile !== '-') say(describeGaps(report, verbose))
   if (!printBlock) {
-    io.presetExitCode(report.exitCode)
     await writeOutput(io, outputFile, () => [write(report, verbose)])
     return report.exitCode
   }
@@ -85,7 +84,6 @@ export async function auditImage(io: Io, options: ImageFlags): Promise<ExitCode>
   const used = uses.map((each) => each.image)
   const block = await draftBlock(report, found, deployment, used)
   // The block comes before the what-if, which can take minutes that an incident does not have.
-  io.presetExitCode(2)
   await writeOutput(io, outputFile, () => [block.text], { isNew: true })
   say(describeBlock(block, report, deployment))
   const effects = await show('trying the block', foreseeEffects(block, inputs, listed, found))

@@ -91,7 +91,6 @@ export async function auditSigners(io: Io, options: SignersFlags): Promise<ExitC
       io.status?.(`auditing: ${numberText(done)} of ${counted(total, 'image')} examined`),
   }).finally(() => io.status?.(''))
   refuseInterrupted(io.signal)
-  io.presetExitCode(report.exitCode)
   if (printPolicies) {
     const project = await readProject(deployment.policies, deployment.config)
     const open = options.defaultDeny ? omitMatched(report, project, say) : report

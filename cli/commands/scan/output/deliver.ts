@@ -11,7 +11,7 @@ import type { ScanDelivery, ScanJob } from '../job.ts'
 /** Each write is a system call, so small chunks are joined up to what a pipe holds. */
 const BATCH_CHARS = 64 * KIB
 
-/** Writes every report. Standard output comes last, because its reader may close it at any time. */
+/** Writes every report. Standard output comes last, because its reader may keep it waiting. */
 export async function deliver(
   job: ScanJob,
   outcome: ScanDelivery,
@@ -34,7 +34,6 @@ export async function deliver(
       exitCode = printError(io, 'countersign scan', thrown)
     }
   }
-  io.presetExitCode(exitCode)
   const printed = await renderReport(targets.printed, report, {
     ...settings,
     ...(flags.quiet && { detail: 'quiet' }),
