@@ -1,7 +1,6 @@
 import { fstatSync, statSync } from 'node:fs'
 import { isatty } from 'node:tty'
 import picocolors from 'picocolors'
-import { hasProxy } from '#functions/adapters/http/has-proxy.ts'
 import { refuseInterrupted } from './common/errors.ts'
 import type { Io } from './common/io.ts'
 import { isInputSent } from './common/sent-input.ts'
@@ -35,13 +34,11 @@ function createIo(lifetime: Lifetime): Io {
   }
 }
 
-/** Commands and their libraries call the global `fetch`, which knows neither proxies nor private CAs. */
+/** Puts what calls the global `fetch`, as libraries do, on the functions' HTTP client too. */
 function replaceGlobalFetch(): void {
-  const builtInFetch = globalThis.fetch
   const networkEnv = { ...process.env }
   let ownFetch: Promise<typeof fetch> | undefined
   globalThis.fetch = async (input, init) => {
-    if (!hasProxy(networkEnv) && !(init && 'extraCa' in init)) return builtInFetch(input, init)
     ownFetch ??= import('./http/global-fetch.ts').then((own) => own.createGlobalFetch(networkEnv))
     return (await ownFetch)(input, init)
   }

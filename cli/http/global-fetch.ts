@@ -3,19 +3,18 @@ import type { EnvVars } from '#functions/adapters/variables.ts'
 import { discard } from '#shared/http/body.ts'
 import { getRedirect } from '#shared/http/fetch.ts'
 import { MAX_REDIRECTS } from '#shared/limits/registry.ts'
-import type { FetchInit } from '#shared/ports.ts'
 
 /**
- * The web's `fetch` on the functions' HTTP client, for commands and their libraries. Node's own
- * takes no CA, and knows no proxy or reads `NO_PROXY` differently. Only a GET follows redirects,
- * and it leaves its headers behind.
+ * The web's `fetch` on the functions' HTTP client. Node's own knows no proxy or reads `NO_PROXY`
+ * differently, and sends every call over one HTTP/2 connection, even if that has gone silent. Only
+ * a GET follows redirects, and it leaves its headers behind.
  */
 export function createGlobalFetch(env: EnvVars): typeof fetch {
   const send = createNodeFetch({ env })
-  return async (input, init: RequestInit & Pick<FetchInit, 'extraCa'> = {}) => {
+  return async (input, init = {}) => {
     const request = new Request(input, { ...init, signal: null })
     const signal = init.signal ?? (input instanceof Request ? input.signal : undefined)
-    const common = { ...(signal && { signal }), ...(init.extraCa && { extraCa: init.extraCa }) }
+    const common = signal ? { signal } : {}
     let { url } = request
     let response = await send(url, {
       ...common,

@@ -2,6 +2,7 @@ import { badInput } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import { isHostOnly, plainHosts } from '#cli/common/plain-http.ts'
 import type { PushTarget } from '#cli/signing/connection.ts'
+import { nodeFetch } from '#functions/adapters/network-node.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { type AddressPolicy, createAddressPolicy } from '#shared/http/address.ts'
 import { parseReference } from '#shared/image/reference.ts'
@@ -65,7 +66,7 @@ export class Images {
     const reach = { allowedHosts: hosts, plainHttpHosts: plainHosts(options.plainHttp, hosts) }
     this.#addresses = createAddressPolicy('REGISTRY_FORBIDDEN_ADDRESS', reach)
     const client = createRegistryClient({
-      fetch,
+      fetch: nodeFetch,
       now: Date.now,
       credentials: credentials,
       ...reach,
@@ -119,6 +120,7 @@ export class Images {
       repository,
       login: this.#credentials,
       tokenHosts: this.#options.tokenHost ?? [],
+      fetch: nodeFetch,
       signal: this.#io.signal,
     }
     this.#targets.set(key, target)

@@ -10,8 +10,8 @@ import type { FolderOptions } from '#cli/common/policy-folder/select.ts'
 import { findTests, TEST_FILE, type TestDocument } from '#cli/common/test-file.ts'
 import { type ConfigFiles, readConfig } from '#cli/config/files.ts'
 import { loadTrust } from '#cli/config/trust/store.ts'
+import { nodeFetch } from '#functions/adapters/network-node.ts'
 import { ANY_REACH } from '#shared/policy/types.ts'
-import type { FetchPort } from '#shared/ports.ts'
 import type { Inputs } from './inputs.ts'
 import { createRecordingFetch } from './record.ts'
 import { countTotals, formatTests, toJunit } from './report.ts'
@@ -124,7 +124,7 @@ function createEngineFactory(
 }
 
 function createFetch({ offline, record, registry }: TestOptions, document: TestDocument) {
-  const world: FetchPort = offline ? NO_FETCH : (url, init) => fetch(url, init)
+  const world = offline ? NO_FETCH : nodeFetch
   if (record !== undefined) return { fetch: createRecordingFetch(record, world) }
   const layouts = registry ?? document.registry
   return { fetch: layouts === undefined ? world : createLayoutFetch(layouts, world), layouts }

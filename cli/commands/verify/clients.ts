@@ -7,6 +7,7 @@ import { plainHosts } from '#cli/common/plain-http.ts'
 import { createLazyAwsSigner } from '#functions/adapters/aws/lazy-signer.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { withSources } from '#functions/adapters/live.ts'
+import { nodeFetch } from '#functions/adapters/network-node.ts'
 import { createKms, createLazyVault, type Platform } from '#functions/adapters/ports.ts'
 import type { ConfiguredCredentials } from '#functions/adapters/registry-credentials/credentials.ts'
 import { withSecrets } from '#functions/adapters/variables.ts'
@@ -57,7 +58,7 @@ export async function openClients(
     maxBodyBytes: MAX_BODY_BYTES,
   })
   const registry = createRegistryClient({
-    fetch,
+    fetch: nodeFetch,
     now: Date.now,
     ...(await loginsOf(options, platform)),
     // The user named this host, so allow it even if private, and the signature repositories too.
@@ -77,7 +78,7 @@ export async function openClients(
     ...settings.kms,
   })
   const revocation = {
-    fetch,
+    fetch: nodeFetch,
     allowedHosts: config?.revocation?.allow ?? [],
     awsSigner: createLazyAwsSigner(platform, Date.now),
   }

@@ -2,6 +2,7 @@ import { badInput } from '#cli/common/errors.ts'
 import { toPem } from '#cli/crypto/pem.ts'
 import { detectEncoding } from '#cli/files/encoding.ts'
 import { readBytes } from '#cli/files/read.ts'
+import { nodeFetch } from '#functions/adapters/network-node.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { createAddressPolicy } from '#shared/http/address.ts'
 import { withoutLimits } from '#shared/http/context.ts'
@@ -41,7 +42,7 @@ async function download(url: URL, source: string, signal: AbortSignal): Promise<
   const fail = (why: string) =>
     badInput(`cannot download the key: ${why}. Check the URL, or give the key as a file`)
   const get = createGuardedFetch({
-    fetch,
+    fetch: nodeFetch,
     now: Date.now,
     random: Math.random,
     codes: sameCode('KEY_INVALID'),

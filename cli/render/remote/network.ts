@@ -1,4 +1,5 @@
 import pLimit from 'p-limit'
+import { nodeFetch } from '#functions/adapters/network-node.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { AddressPolicy } from '#shared/http/address.ts'
 import { type CallContext, withoutLimits } from '#shared/http/context.ts'
@@ -24,7 +25,7 @@ export interface ChartNetwork {
 /** The calls of one scan, which share its limits. */
 export function createChartNetwork(addresses: AddressPolicy, signal: AbortSignal): ChartNetwork {
   const guarded = createGuardedFetch({
-    fetch: (url, init) => fetch(url, init),
+    fetch: nodeFetch,
     now: Date.now,
     random: Math.random,
     codes: REGISTRY_CODES,

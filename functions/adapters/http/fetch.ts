@@ -8,7 +8,6 @@ import { IDLE_CONNECTION_MS } from '#shared/limits/registry.ts'
 import type { FetchInit, FetchPort, FetchResponse } from '#shared/ports.ts'
 import type { EnvVars } from '../variables.ts'
 import { ReceivedBody } from './body.ts'
-import { hasProxy } from './has-proxy.ts'
 import { getRawHeader } from './headers.ts'
 import type { ProxiedRequest, ProxyRouter } from './proxy.ts'
 
@@ -155,7 +154,8 @@ function createSharedTrust(ca: string | undefined): Trust {
 
 /** Undefined without a proxy, whose code is then never loaded. */
 function loadRouter(env: EnvVars, proxyUrl: string | undefined): Promise<ProxyRouter> | undefined {
-  if (!proxyUrl && !hasProxy(env)) return undefined
+  const named = proxyUrl || env.HTTPS_PROXY || env.https_proxy || env.HTTP_PROXY || env.http_proxy
+  if (!named) return undefined
   const settings = { ...env }
   return import('./proxy.ts').then(({ ProxyRouter }) => new ProxyRouter(settings, proxyUrl))
 }

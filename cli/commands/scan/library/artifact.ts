@@ -6,6 +6,7 @@ import { badInput } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import { type LibraryContents, namesRegistry, TOO_LARGE } from '#cli/common/library/source.ts'
 import { readDockerCredentials } from '#cli/common/logins/docker-config.ts'
+import { nodeFetch } from '#functions/adapters/network-node.ts'
 import type { Bytes } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { parseReference } from '#shared/image/reference.ts'
@@ -40,8 +41,8 @@ export async function pullLibrary(
   const client = createRegistryClient({
     fetch:
       registry === undefined
-        ? fetch
-        : await createRecordedFetch(registry, verifyImages ? fetch : undefined),
+        ? nodeFetch
+        : await createRecordedFetch(registry, verifyImages ? nodeFetch : undefined),
     now: Date.now,
     async credentials(...asked) {
       const dockerConfig = await readDockerCredentials(io.env)

@@ -2,6 +2,7 @@ import type { ScanProjectOptions } from '#cli/commands/scan/options.ts'
 import type { Io } from '#cli/common/io.ts'
 import { getLocalVariables, toLocalDeployment } from '#cli/common/local/deployment.ts'
 import { createProjectClients } from '#cli/common/local/project-clients.ts'
+import { nodeFetch } from '#functions/adapters/network-node.ts'
 import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
 import { deduplicateCalls } from '#shared/engine/host-calls/deduplicate.ts'
 import type { Attestor, Verifier } from '#shared/signature/types.ts'
@@ -30,8 +31,8 @@ export async function openServices(
   const offline = !options.verifyImages
   const fetch =
     options.registry === undefined
-      ? globalThis.fetch
-      : await createRecordedFetch(options.registry, offline ? undefined : globalThis.fetch)
+      ? nodeFetch
+      : await createRecordedFetch(options.registry, offline ? undefined : nodeFetch)
   // A scan needs no sealing key, no event sinks and no token for the cluster.
   const local = await toLocalDeployment({ config, policies: [], hash: '' }, cluster)
   const env = { ...io.env, ...getLocalVariables() }

@@ -13,6 +13,7 @@ import { createProjectClients } from '#cli/common/local/project-clients.ts'
 import { describeUnreadPullSecrets } from '#cli/common/logins/pull-secrets.ts'
 import { isThere } from '#cli/files/folders.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
+import { createNodeFetch } from '#functions/adapters/http/fetch.ts'
 import { trustingFetch } from '#functions/adapters/network-node.ts'
 import type { Platform } from '#functions/adapters/ports.ts'
 import { createApp } from '#functions/app.ts'
@@ -82,7 +83,8 @@ async function outsideFetch({
     notes.add(`--offline: ${new URL(url).host} was not called, so its images were not verified`)
     return NO_FETCH(url, init)
   }
-  const network: FetchPort = offline ? refused : globalThis.fetch
+  // With `--bundles`, `nodeFetch` leads to this very function.
+  const network: FetchPort = offline ? refused : createNodeFetch()
   if (registry === undefined) return network
   if (!(await isThere(registry))) throw badInput(`--registry ${registry}: no such folder`)
   return createLayoutFetch(registry, network)

@@ -1,9 +1,10 @@
 import { createHash, createPublicKey } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest'
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
-import { createGlobalFetch } from '#cli/http/global-fetch.ts'
+import { createNodeFetch } from '#functions/adapters/http/fetch.ts'
+import { overrideFetch } from '#functions/adapters/network-node.ts'
 import { startRelay } from '#test/built/relay.ts'
 import { startEndpoints } from '#test/fakes/endpoints.ts'
 import { pushSigned, UNLOGGED, VENDOR_FILES } from '#test/fakes/vendors.ts'
@@ -37,9 +38,8 @@ beforeAll(async () => {
 })
 beforeEach(() => {
   // Node reads NODE_EXTRA_CA_CERTS only at its start.
-  const own = createGlobalFetch({})
-  const trusting = { extraCa: tls.ca }
-  vi.stubGlobal('fetch', (url: string, init: RequestInit) => own(url, { ...init, ...trusting }))
+  overrideFetch(createNodeFetch({ ca: tls.ca }))
+  return () => overrideFetch(undefined)
 })
 afterAll(async () => {
   await Promise.all([plain, neighbour, untrusted, site].map(({ close }) => close()))

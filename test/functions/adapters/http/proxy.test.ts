@@ -268,13 +268,13 @@ it.each<[string, () => Promise<unknown>]>([
 
 it("gives the commands' libraries a web response, and follows redirects without headers", async () => {
   const fetch = createGlobalFetch(envOf(proxy.host))
-  const url = 'http://app.test/to/https://app.test/root.json'
-  const init = { headers: { authorization: 'x' }, extraCa: tls.ca }
-  const seen = await (await fetch(url, init)).json()
+  const next = 'http://app.test/root.json'
+  const url = `http://app.test/to/${next}`
+  const seen = await (await fetch(url, { headers: { authorization: 'x' } })).json()
   expect([seen.url, seen.authorization]).toEqual(['/root.json', undefined])
-  expect(lines()).toEqual([`GET ${url}`, 'CONNECT app.test:443'])
+  expect(lines()).toEqual([`GET ${url}`, `GET ${next}`])
   const { status, headers } = await fetch(url, { redirect: 'manual' })
-  expect([status, headers.get('location')]).toEqual([302, 'https://app.test/root.json'])
+  expect([status, headers.get('location')]).toEqual([302, next])
   const posted = await fetch('http://app.test/', {
     method: 'POST',
     body: new URLSearchParams('a=1'),
