@@ -27,7 +27,8 @@ const PLACES: readonly (readonly string[])[] = [
 /** The lists in which the APIs of Google and Elasticsearch return their records. */
 const LISTS: readonly (readonly string[])[] = [['entries'], ['hits', 'hits']]
 
-const OWN_START = /^\{\s*"level":\s*"\w+",\s*"event"/
+/** The start of a line of ours, or what Logpush writes before it drops the rest of a run's lines. */
+const CUT_LINE = /^\{\s*"level":\s*"\w+",\s*"event"|<<<Logpush: /
 
 /** Lists Countersign's lines in the record of a log service. `cut` stands for one that is truncated. */
 export function listExportedLines(exported: Line): (Line | 'cut')[] {
@@ -52,7 +53,7 @@ function follow(value: unknown, [name, ...rest]: readonly string[]): unknown[] {
 function readLine(value: unknown): (Line | 'cut')[] {
   if (typeof value !== 'string') return isRecord(value) && isOwn(value) ? [value] : []
   const parsed = value.startsWith('{') ? tryParseJson(value) : undefined
-  if (parsed === undefined) return OWN_START.test(value) ? ['cut'] : []
+  if (parsed === undefined) return CUT_LINE.test(value) ? ['cut'] : []
   return isRecord(parsed) && isOwn(parsed) ? [parsed] : []
 }
 

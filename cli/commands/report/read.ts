@@ -4,6 +4,7 @@ import { isRecord } from '#shared/json.ts'
 import { REPORT_MAX_BATCH_BYTES, REPORT_MAX_NESTING } from '#shared/limits/events.ts'
 import { isEvent } from './event-guard.ts'
 import { listExportedLines } from './exports.ts'
+import { Gaps } from './gaps.ts'
 import { type InventoryLine, isInventoryEvent, parseInventoryLine } from './inventory/lines.ts'
 import { type LogError, LogScanner } from './scanner.ts'
 import { decodeText, isGzip } from './text-stream.ts'
@@ -44,27 +45,29 @@ const PACKED = /^(?:H4sI|eyJ)[A-Za-z0-9+/]*=*$/
  * service writes. Other text is ignored. Throws what the stream throws.
  */
 export async function readLog(bytes: AsyncIterable<Uint8Array>, sink: LogSink): Promise<void> {
-  const records = new Records(sink)
+  const gaps = new Gaps()
+  const records = new Records(sink, gaps)
   const scanner = new LogScanner({
-    value: (value, line) => records.take(value, 0, line),
+    value: (value, line, isPart) => {
+      if (!isPart && isRecord(value)) gaps.addAnswer(value)
+      records.take(value, 0, line)
+    },
     addError: (error, line) => records.addError(error, line),
   })
   for await (const piece of decodeText(bytes)) scanner.push(piece)
   scanner.end()
-  records.end()
+  for (const gap of gaps.end()) sink.addError(gap, undefined)
 }
 
 /** Unwraps Countersign's records from their envelopes. */
 class Records {
   readonly #sink: LogSink
+  readonly #gaps: Gaps
   #lastErrorLine = 0
-  /** Rows that Logs Insights returned, and rows that it says matched. */
-  readonly #insights = { returned: 0, matched: 0 }
-  /** True if the last thing read is a page of CloudWatch Logs that names a next one. */
-  #lacksPage = false
 
-  constructor(sink: LogSink) {
+  constructor(sink: LogSink, gaps: Gaps) {
     this.#sink = sink
+    this.#gaps = gaps
   }
 
   take(value: unknown, depth: number, line: number): void {
@@ -79,18 +82,6 @@ class Records {
     this.#lastErrorLine = line
   }
 
-  end(): void {
-    if (this.#lacksPage) {
-      const message =
-        'the log ends with a NextToken, so pages are missing; leave out --max-items, --limit and --no-paginate'
-      this.#sink.addError(message, undefined)
-    }
-    const { returned, matched } = this.#insights
-    if (returned === 0 || returned >= matched) return
-    const message = `Logs Insights returned ${returned} of ${matched} matching lines; raise the query's limit or shorten its time range`
-    this.#sink.addError(message, undefined)
-  }
-
   #record(record: Record<string, unknown>, depth: number, line: number): void {
     if (record.event === 'policy') {
       if (isEvent(record)) this.#sink.event(record)
@@ -102,20 +93,17 @@ class Records {
     } else if (isInventoryEvent(record.event)) {
       this.#inventory(record, line)
     } else if (record.field === '@message') {
-      this.#insights.returned++
+      this.#gaps.addRecord(record)
       this.take(record.value, depth, line)
     } else if (typeof record.event !== 'string' || !('level' in record)) {
       // Our own lines are never searched, because their messages quote text from Pod authors.
-      const { recordsMatched } = isRecord(record.statistics) ? record.statistics : record
-      if (typeof recordsMatched === 'number') this.#insights.matched += recordsMatched
+      this.#gaps.addRecord(record)
       for (const name of WRAPPERS) if (name in record) this.take(record[name], depth, line)
       for (const own of listExportedLines(record)) {
         if (own === 'cut') this.addError('cut', line)
         else this.take(own, depth, line)
       }
     }
-    const token = record.NextToken ?? record.nextToken
-    this.#lacksPage = Array.isArray(record.events) && typeof token === 'string'
   }
 
   #inventory(record: Record<string, unknown>, line: number): void {

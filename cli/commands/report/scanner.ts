@@ -1,5 +1,6 @@
 import { tryParseJson } from '#shared/json/try-parse.ts'
 import { REPORT_MAX_NESTING, REPORT_MAX_RECORD_CHARS } from '#shared/limits/events.ts'
+import { OpenValues } from './open-values.ts'
 import { NO_TEXT } from './text-stream.ts'
 
 /** Where a JSON value ends: at its last bracket, at an invalid character, or past the text. */
@@ -16,26 +17,30 @@ export type LogError = 'cut' | 'encoding' | 'dev'
 
 /** Receives what a scanner finds. Lines are numbered from 1. */
 export interface ScannerSink {
-  /** A JSON object, or a string that holds JSON or a compressed batch. */
-  value(value: unknown, line: number): void
+  /** A JSON object, or a string that holds JSON or a compressed batch. See `OpenValues` for parts. */
+  value(value: unknown, line: number, isPart?: boolean): void
   addError(error: LogError, line: number): void
 }
 
 const STARTS = new RegExp(
   [
     // JSON in a cell of CSV, JSON in a string, and JSON.
-    String.raw`(?<cell>\{""\w)|(?<quoted>\{(?:\\[nt]| )*\\+")|(?<object>\{(?:\s*(?:"|$)|\n\S))`,
+    String.raw`(?<cell>\{""\w)|(?<quoted>\{(?:\\[nt]| )*\\+")|(?<object>\{(?:\s*(?:"|(?![^]))|\n\S)|^\{\}$)`,
+    // A list of records, whose end has to come too.
+    String.raw`(?<list>^\[(?=\s*\{\s*"|\n\s*"))`,
     // The first bytes of gzip in base64.
     '(?<packed>H4sI[A-Za-z0-9+/]{12})',
     // Every review record has this field near its end, so a match here means a truncated record.
     String.raw`(?<tail>"deployment\\*"+:)`,
     String.raw`(?<dev>\d\d:\d\d:\d\d (?:mutate|validate|image-review) +\S*(?:allow|deny))`,
-    // The AWS CLI's mark for further pages, in JSON too large to be read whole and in its text.
-    String.raw`(?<more>"[Nn]extToken": ?"|NEXTTOKEN\t)`,
-    `(?<binary>${NO_TEXT})|(?<close>\\})`,
+    // In the AWS CLI's text, a page has events, and may end with the mark for further pages.
+    String.raw`(?<page>EVENTS\t)|(?<more>NEXTTOKEN\t)`,
+    `(?<binary>${NO_TEXT})`,
   ].join('|'),
-  'g',
+  'gm',
 )
+const NEXT_TOKEN = /[^\s,:]/g
+const END_OF_WORD = /[^\w.+-]/g
 /** This many characters are kept for the next piece. It is longer than any of these patterns. */
 const OVERLAP = 64
 const END_OF_CELL = /(?<!")(?:"")*"(?!")|\n/g
@@ -44,8 +49,8 @@ const OWN_RECORD = /^\{\s*"(?:level|event)"/
 
 /**
  * Finds the JSON in a log as it streams by: one object a line or many, indented or not, between any
- * other text. An object that is broken, or too large to hold, is searched for the objects and
- * strings inside it, so one cut line loses nothing else and memory stays bounded.
+ * other text. A broken object is searched for the objects and strings inside it, so one cut line
+ * loses nothing else. One that is too large to hold is read member by member.
  */
 export class LogScanner {
   readonly #sink: ScannerSink
@@ -57,8 +62,7 @@ export class LogScanner {
   #line = 1
   #lineEnd = -1
   #triedLine = 0
-  /** Objects that were too large, and whose end has not come yet. */
-  #entered = 0
+  readonly #open = new OpenValues((value, isPart) => this.#sink.value(value, this.#line, isPart))
   /** Up to this offset, `#text` belongs to an error that was already reported. */
   #reportedUpTo = -1
   /** Up to this offset, `#text` is a broken record of ours, whose strings are untrusted. */
@@ -77,7 +81,7 @@ export class LogScanner {
     this.#text += piece
     this.#isLast = true
     this.#scan()
-    if (this.#entered > 0) this.#addError('cut', 0)
+    if (this.#open.isOpen) this.#giveUp('cut', 0)
   }
 
   #scan(): void {
@@ -86,12 +90,14 @@ export class LogScanner {
     this.#lineEnd = text.indexOf('\n')
     let at = 0
     while (at < limit) {
-      STARTS.lastIndex = at
-      const found = STARTS.exec(text)
+      const { isOpen } = this.#open
+      const pattern = isOpen ? NEXT_TOKEN : STARTS
+      pattern.lastIndex = at
+      const found = pattern.exec(text)
       at = Math.min(found?.index ?? limit, limit)
       if (found === null || at === limit) break
       this.#moveTo(at)
-      const next = this.#read(found)
+      const next = isOpen ? this.#member(at) : this.#read(found)
       if (next === undefined) break
       at = next
     }
@@ -116,7 +122,8 @@ export class LogScanner {
     if (groups.quoted) return this.#string(at, findStringEnd(text, at), unescapeText)
     if (groups.cell) return this.#string(at, search(END_OF_CELL, text, at), undouble)
     if (groups.packed) return this.#string(at, search(END_OF_BASE64, text, at), String)
-    if (groups.close) this.#entered = Math.max(0, this.#entered - 1)
+    if (groups.list) this.#open.enter(start)
+    else if (groups.page) this.#sink.value({ events: [] }, this.#line)
     else if (groups.more) this.#sink.value({ events: [], nextToken: start }, this.#line)
     else if (groups.dev) this.#addError('dev', at)
     else this.#addError(groups.binary ? 'encoding' : 'cut', at)
@@ -133,13 +140,35 @@ export class LogScanner {
     const { kind, end } = findExtent(text, at)
     if (kind === 'open' && !this.#isLast) {
       if (this.#mayWait(at)) return undefined
-      this.#entered++
+      this.#open.enter('{')
       return at + 1
     }
     const value = kind === 'closed' ? tryParseJson(text.slice(at, end)) : undefined
     if (value === undefined) return this.#broken(at, end)
     this.#sink.value(value, this.#line)
     return end
+  }
+
+  /** Reads the next item, name, value or closing bracket of what is open. */
+  #member(at: number): number | undefined {
+    const text = this.#text
+    const first = text.charAt(at)
+    if ('}]'.includes(first)) return this.#open.leave() ? at + 1 : this.#giveUp('cut', at)
+    const { kind, end } = findValue(text, at)
+    if (kind === 'open' && !this.#isLast) {
+      if (this.#mayWait(at)) return undefined
+      if (first !== '"' && this.#open.enter(first)) return at + 1
+    }
+    const value = kind === 'closed' ? tryParseJson(text.slice(at, end)) : undefined
+    if (value !== undefined && this.#open.add(value, end - at)) return end
+    return this.#giveUp(text[end] === NO_TEXT ? 'encoding' : 'cut', at)
+  }
+
+  /** Passes on what is open as far as it has come. The rest is searched as any text is. */
+  #giveUp(error: LogError, at: number): number {
+    this.#addError(error, at)
+    while (this.#open.isOpen) this.#open.leave()
+    return at
   }
 
   /** Most objects fill the rest of their line, and need no search for their end. */
@@ -189,7 +218,16 @@ function undouble(written: string): string {
   return written.replaceAll('""', '"')
 }
 
-/** Finds the end of the object at `start` by its strings and brackets. It does not validate it. */
+function findValue(text: string, start: number): Extent {
+  const first = text.charAt(start)
+  if ('{['.includes(first)) return findExtent(text, start)
+  if (first !== '"') return { kind: 'closed', end: search(END_OF_WORD, text, start) }
+  const end = findStringEnd(text, start + 1)
+  if (text[end] === '"') return { kind: 'closed', end: end + 1 }
+  return { kind: end === text.length ? 'open' : 'broken', end }
+}
+
+/** Finds the end of the object or list at `start` by its strings and brackets. It does not validate it. */
 function findExtent(text: string, start: number): Extent {
   let depth = 0
   let last = ','

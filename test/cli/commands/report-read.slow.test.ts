@@ -179,6 +179,8 @@ describe('pages of filter-log-events', () => {
       ['a large one that --max-items cut', page(LARGE, MORE), true],
       ['the first of the API', page(2, { nextToken: 'a' }), true],
       ['one as text', `EVENTS\t1\t${first}\nNEXTTOKEN\ta\n`, true],
+      ['a large one with its token first', pretty({ ...MORE, ...JSON.parse(page(LARGE)) }), true],
+      ['all of them as text', `EVENTS\t1\t${first}\nNEXTTOKEN\ta\nEVENTS\t1\t${first}\n`, false],
       ['all of them', page(2, MORE) + page(2), false],
       ['all of them, the last one empty', page(2, MORE) + page(0), false],
       ['all of them, and large', page(LARGE, MORE) + page(LARGE), false],
