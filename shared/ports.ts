@@ -28,8 +28,8 @@ export interface FetchInit {
   /** PEM certificates to trust for this call, besides the usual CAs. Workers cannot. */
   extraCa?: string
   /**
-   * On Node, is called before a connection to a name that resolves to a private address. The call
-   * fails with the AdmissionError that it throws. A proxy resolves names itself.
+   * On Node, is called before a connection to a name's private address is opened or used again. The
+   * call fails with the AdmissionError that it throws. A proxy resolves names itself.
    */
   checkPrivate?: () => Promise<void>
   /** On Node, does not use a connection that an earlier call has left open. */

@@ -24,6 +24,8 @@ class Connections {
   readonly #request: (options: RequestOptions) => ClientRequest
   readonly #now: () => number
   readonly #idleSince = new WeakMap<Duplex, number>()
+  /** The connections that `checkPrivate` has let through. */
+  readonly #private = new WeakSet<Duplex>()
 
   constructor(isTls: boolean, trust: Trust, router: ProxyRouter | undefined, now: () => number) {
     // An `import` of node:http reads all its exports, and some of them load undici.
@@ -42,18 +44,36 @@ class Connections {
    * Starts a request, on a connection that has been idle for less than `maxIdleMs` or on a new one.
    * That goes by the wall clock, because no timer runs while a Lambda function is frozen.
    */
-  open(options: RequestOptions, maxIdleMs: number): ClientRequest {
+  open(options: RequestOptions, maxIdleMs: number, { checkPrivate }: FetchInit): ClientRequest {
     const oldest = this.#now() - maxIdleMs
-    const pools = this.#agent.freeSockets
-    const prefix = `${options.host}:${options.port}:`
-    for (const name in pools) {
-      if (!name.startsWith(prefix)) continue
-      for (const socket of pools[name] ?? []) {
-        if (maxIdleMs === 0 || (this.#idleSince.get(socket) ?? 0) <= oldest) socket.destroy()
-      }
+    for (const socket of this.#listIdle(options)) {
+      if (maxIdleMs === 0 || (this.#idleSince.get(socket) ?? 0) <= oldest) socket.destroy()
     }
+    const check =
+      checkPrivate &&
+      (() => {
+        sent.once('response', ({ socket }) => this.#private.add(socket))
+        return checkPrivate()
+      })
     options.agent = this.#agent
-    return this.#request(options)
+    options.lookup = (name, wanted, callback) =>
+      import('./lookup.ts').then(
+        ({ createLookup }) => createLookup(check)(name, wanted, callback),
+        (error) => callback(error, []),
+      )
+    const sent: ClientRequest = this.#request(options)
+    return sent
+  }
+
+  /** True if the request could get a kept connection to a private address. */
+  hasPrivate(options: RequestOptions): boolean {
+    return this.#listIdle(options).some((socket) => this.#private.has(socket))
+  }
+
+  #listIdle({ host, port }: RequestOptions): Duplex[] {
+    return Object.entries(this.#agent.freeSockets).flatMap(([name, sockets = []]) =>
+      name.startsWith(`${host}:${port}:`) ? sockets : [],
+    )
   }
 }
 
@@ -114,7 +134,7 @@ export function createNodeFetch(
       const router = routing && (await routing)
       const extraCa = isTls ? init.extraCa : undefined
       const extend = extraCa && (await import('./trust.ts')).createExtendedTrust
-      // An address is checked once per connection too.
+      // A call without the check leaves connections whose address nobody has looked at.
       const key = `${!init.checkPrivate}${extraCa || url.protocol}`
       let pool = pools.get(key, 0)
       if (pool === undefined) {
@@ -135,6 +155,8 @@ export function createNodeFetch(
       const canRepeat = request.method === 'GET' || request.method === 'HEAD'
       const usualIdleMs = canRepeat ? IDLE_CONNECTION_MS : IDLE_CONNECTION_FOR_WRITES_MS
       const maxIdleMs = init.needsNewConnection ? 0 : usualIdleMs
+      // A kept connection needs no lookup, and may have been let through for another registry.
+      if (init.checkPrivate && pool.hasPrivate(request)) await init.checkPrivate()
       const response = await exchange(pool, request, init, maxIdleMs, canRepeat)
       const refusal = checkStatus?.(response.status)
       if (refusal === undefined) return response
@@ -171,7 +193,7 @@ export function fetchTrusting(ca: string): FetchPort {
 
 function toRequestOptions(
   url: URL,
-  { method = 'GET', headers: given, body, checkPrivate }: FetchInit,
+  { method = 'GET', headers: given, body }: FetchInit,
 ): ProxiedRequest {
   const headers: Record<string, string> = { accept: '*/*', 'user-agent': 'countersign' }
   if (typeof body === 'string') headers['content-type'] = 'text/plain;charset=UTF-8'
@@ -190,11 +212,6 @@ function toRequestOptions(
     port: port || (protocol === 'http:' ? 80 : 443),
     path: url.pathname + url.search,
     headers,
-    lookup: (name, options, callback) =>
-      import('./lookup.ts').then(
-        ({ createLookup }) => createLookup(checkPrivate)(name, options, callback),
-        (error) => callback(error, []),
-      ),
   }
 }
 
@@ -209,7 +226,7 @@ function exchange(
   return new Promise((resolve, reject) => {
     const { signal } = init
     signal?.throwIfAborted()
-    const sent = connections.open(request, maxIdleMs)
+    const sent = connections.open(request, maxIdleMs, init)
     const accepted = String(sent.getHeader('accept-encoding'))
     let isSettled = false
     let body: ReceivedBody | null = null

@@ -3,7 +3,11 @@ import { createNodeFetch } from '#functions/adapters/http/fetch.ts'
 import { isPrivateAddress } from '#functions/adapters/http/private-address.ts'
 import { checkNamed } from '#functions/adapters/named-registries.ts'
 import type { Config } from '#shared/deployment/config.ts'
+import { createAddressPolicy } from '#shared/http/address.ts'
+import { withoutLimits } from '#shared/http/context.ts'
+import { createGuardedFetch } from '#shared/http/fetch.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
+import { REGISTRY_CODES } from '#shared/registry/errors.ts'
 import { configWith, deploymentOf, forbids, newKey } from '../policy-bundle/setup.ts'
 import { hello, serve, textOf } from './network-node-setup.ts'
 
@@ -73,4 +77,31 @@ test('a refused address gets no connection, and none that another call has left 
     .manifest({ host, repository: 'web' }, '1')
   await expect(asking).rejects.toMatchObject({ code: 'REGISTRY_FORBIDDEN_ADDRESS', host })
   expect(sockets.length).toBe(1)
+})
+
+test("a connection that a named registry's redirect has opened serves no other registry", async () => {
+  const storage = await serve(hello)
+  const host = `localhost:${new URL(storage.url).port}`
+  const { url } = await serve((_, response) =>
+    response.writeHead(307, { location: `http://${host}` }).end(),
+  )
+  const usual = configWith({ url }, KEY)
+  const config = { ...usual, registries: { ...usual.registries, allow: ['named.example.com'] } }
+  const fetch = createGuardedFetch({
+    fetch: createNodeFetch({ env: {} }),
+    now: Date.now,
+    random: Math.random,
+    codes: REGISTRY_CODES,
+    addresses: createAddressPolicy('REGISTRY_FORBIDDEN_ADDRESS', {
+      plainHttpHosts: [host, new URL(url).host],
+    }),
+    checkPrivate: async (...call) => checkNamed({ config, policies: [] }, ...call),
+    callTimeoutMs: 60_000,
+  })
+  const context = withoutLimits(new AbortController().signal)
+  const getFor = (registry: string) => fetch({ url: new URL(url), maxBytes: 5, registry }, context)
+  expect((await getFor('named.example.com')).status).toBe(200)
+  await expect(getFor('stranger.example.com')).rejects.toThrow(`"${host}" ${REFUSED}`)
+  expect((await getFor('named.example.com')).status).toBe(200)
+  expect(storage.sockets.length).toBe(1)
 })
