@@ -1,5 +1,6 @@
 import { countErrors } from '#cli/files/read.ts'
 import { AdmissionError, type Diagnostic, hasFailedCall } from '#shared/errors.ts'
+import { PLAIN_HTTP_ADVICE } from '#shared/http/address.ts'
 import { MAX_LISTED_ERRORS } from '#shared/limits/review.ts'
 import type { InputError } from '#shared/tools/apiserver/source.ts'
 
@@ -30,12 +31,12 @@ export function refuseInterrupted(signal: AbortSignal): void {
   if (signal.aborted) throw new CommandError('interrupted')
 }
 
-const PLAIN_HTTP_CODES = ['ERR_SSL_WRONG_VERSION_NUMBER', 'ERR_SSL_PACKET_LENGTH_TOO_LONG']
+/** How a TLS handshake fails with a server that speaks plain HTTP, directly or through a proxy. */
+export const NO_TLS = ['EPROTO', 'ERR_SSL_WRONG_VERSION_NUMBER', 'ERR_SSL_PACKET_LENGTH_TOO_LONG']
 
-/** Suggests `--plain-http` for the TLS errors that a plain HTTP registry causes. */
-export function plainHttpHint(error: AdmissionError): string {
-  const isPlain = hasFailedCall(error, ({ networkCode = '' }) =>
-    PLAIN_HTTP_CODES.includes(networkCode),
-  )
-  return isPlain ? '; a registry without TLS needs --plain-http' : ''
+/** For the error of a plain HTTP registry, suggests `--plain-http` in place of the config's key. */
+export function addPlainHttpHint(message: string, error: AdmissionError): string {
+  if (!hasFailedCall(error, ({ networkCode = '' }) => NO_TLS.includes(networkCode))) return message
+  const cause = message.replace(`; ${PLAIN_HTTP_ADVICE}`, '')
+  return `${cause}; a registry without TLS needs --plain-http`
 }

@@ -1,3 +1,4 @@
+import { NO_TLS } from '#cli/common/errors.ts'
 import type { MutateErrors } from '#cli/common/explanation.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import type { PolicyRecord, RecordedError } from '#shared/engine/messages/policy-record.ts'
@@ -17,9 +18,6 @@ interface DecisionRecord {
   scope?: PolicyScope
   policies?: readonly PolicyRecord[]
 }
-
-/** How a TLS handshake fails with a server that speaks plain HTTP. */
-const NO_TLS = ['EPROTO', 'ERR_SSL_WRONG_VERSION_NUMBER', 'ERR_SSL_PACKET_LENGTH_TOO_LONG']
 
 /** Lists the policies and clusters that never deny a request. */
 export function listAuditNotes({ config, policies }: Deployment): string[] {

@@ -1,4 +1,4 @@
-import { plainHttpHint } from '#cli/common/errors.ts'
+import { addPlainHttpHint } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import { print } from '#cli/common/output/print.ts'
 import type { AdmissionError } from '#shared/errors.ts'
@@ -78,9 +78,10 @@ export class SigningReport {
   }
 }
 
-/** Returns a hint to append to the message of a registry error. */
-export function getHint(error: AdmissionError): string {
-  if (error.reason === 'untrusted-token-service') return '; allow that host with --token-host'
-  if (error.reason === 'no-credential') return '; log in with docker login'
-  return plainHttpHint(error)
+/** Returns the message of a registry error, with a hint if there is one. */
+export function addHint(error: AdmissionError): string {
+  const { reason, message } = error
+  if (reason === 'untrusted-token-service') return `${message}; allow that host with --token-host`
+  if (reason === 'no-credential') return `${message}; log in with docker login`
+  return addPlainHttpHint(message, error)
 }

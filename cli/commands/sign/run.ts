@@ -21,7 +21,7 @@ import type { Claim } from './claim.ts'
 import { formatPinned, Images, type SigningSubject } from './images.ts'
 import { openKey, type SigningKey, warnOfCurve } from './key.ts'
 import type { SigningOptions } from './options.ts'
-import { getHint, SigningReport } from './report.ts'
+import { addHint, SigningReport } from './report.ts'
 import { refuseSecretArguments } from './secrets.ts'
 import { createSigning, type PushedSignature, type SigningPlan } from './signing.ts'
 import { findTokenSource } from './sigstore/identity.ts'
@@ -44,8 +44,8 @@ export async function signImages(
     return await signAll(io, named, options, await readClaim())
   } catch (cause) {
     refuseInterrupted(io.signal)
-    if (!(cause instanceof AdmissionError) || getHint(cause) === '') throw cause
-    throw new AdmissionError(cause.code, `${cause.message}${getHint(cause)}`, { cause })
+    if (!(cause instanceof AdmissionError) || addHint(cause) === cause.message) throw cause
+    throw new AdmissionError(cause.code, addHint(cause), { cause })
   }
 }
 

@@ -1,5 +1,5 @@
 import picocolors from 'picocolors'
-import { plainHttpHint } from '#cli/common/errors.ts'
+import { addPlainHttpHint } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import { USE_EMPTY_SIGNING_CONFIG } from '#cli/common/output/cosign.ts'
 import { escapePlain } from '#cli/common/output/terminal.ts'
@@ -28,7 +28,7 @@ export function formatReport(io: Io, report: ImageReport, error?: AdmissionError
     ]),
   ]
   // Each part has its own reason.
-  const because = parts.length === 0 ? `: ${reason}${error ? advise(error) : ''}` : ''
+  const because = parts.length === 0 ? `: ${error ? advise(reason, error) : reason}` : ''
   const head = [
     `${formatStatus(io, verdict)}: ${bold(image)}`,
     ...(digest === undefined ? [] : [dim(digest)]),
@@ -43,11 +43,11 @@ export function printOnStderr(io: Io, report: ImageReport, error?: AdmissionErro
   io.err(escapePlain(formatReport(plain, report, error)))
 }
 
-function advise(error: AdmissionError): string {
-  if (error.code !== 'REGISTRY_UNAUTHORIZED') return plainHttpHint(error)
+function advise(reason: string, error: AdmissionError): string {
+  if (error.code !== 'REGISTRY_UNAUTHORIZED') return addPlainHttpHint(reason, error)
   return error.reason === 'no-credential'
-    ? '. Check the image name, then run `docker login` or see docs/guides/private-registries.md'
-    : '. Check the image name and the login. `docker login` helps only if the config has no login for this registry: see docs/guides/private-registries.md#which-login-a-command-uses'
+    ? `${reason}. Check the image name, then run \`docker login\` or see docs/guides/private-registries.md`
+    : `${reason}. Check the image name and the login. \`docker login\` helps only if the config has no login for this registry: see docs/guides/private-registries.md#which-login-a-command-uses`
 }
 
 function formatStatus({ colors }: Io, status: Status): string {
