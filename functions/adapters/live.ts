@@ -17,8 +17,7 @@ import { createRegistryCredentials } from './registry-credentials/credentials.ts
  * when a seal does not cover an object. Throws `CONFIG_INVALID` when a variable that the config
  * names is missing or wrong.
  *
- * With `getNaming`, only the registries that it names may have a private address. Commands give none,
- * since they run in their user's network, and answer only that user.
+ * With `getNaming`, only the registries that it names may have a private address.
  */
 export function createLive(
   config: Config,

@@ -96,7 +96,14 @@ export async function loadInputs(io: Io, options: InputOptions) {
   )
   const saved = await readSavedLogins({ config, file: options.config }, io.env)
   const pauses = new Pauses({ now: Date.now, signal: io.signal })
-  const { platform, live, notes } = await createAuditPorts(io, deployment, first, { saved }, pauses)
+  // The user has also named the registries of `--policies` and `--image`.
+  const allow = [...(config.registries.allow ?? []), ...(options.image ?? [])]
+  const naming = {
+    config: { ...config, registries: { ...config.registries, allow } },
+    policies: [...own, ...(proposed ?? [])],
+  }
+  const ports = { logins: { saved }, pauses, naming }
+  const { platform, live, notes } = await createAuditPorts(io, deployment, first, ports)
   const hasNamespaces = dump?.some(({ kind }) => kind === 'Namespace') ?? true
   const lacking =
     hasNamespaces || options.signers || options.image

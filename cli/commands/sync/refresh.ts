@@ -71,7 +71,10 @@ export function createRefresher(
         saved: await readSavedLogins({ config: deployment.config, file }, io.env),
         onMissing: (host: string, why: string) => missing.set(host, why),
       }
-      const { notes, ...ports } = await createAuditPorts(io, deployment, cluster, logins, pauses)
+      const { notes, ...ports } = await createAuditPorts(io, deployment, cluster, {
+        logins,
+        pauses,
+      })
       for (const note of [...notes, ...describeUnreadPullSecrets([cluster])])
         warnOnStderr(io, 'sync')(note)
       const target = { cluster, connect: async () => client }

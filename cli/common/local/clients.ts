@@ -6,6 +6,7 @@ import { createLazyAwsSigner } from '#functions/adapters/aws/lazy-signer.ts'
 import { createContextPorts } from '#functions/adapters/cluster-access.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { openLive, withSources } from '#functions/adapters/live.ts'
+import { checkNamed, type Naming } from '#functions/adapters/named-registries.ts'
 import {
   createKms,
   createLazyVault,
@@ -42,6 +43,8 @@ export interface TestClientOptions {
   docker?: CredentialsPort | undefined
   /** With `usesDockerCredentials`, puts other logins before the user's. */
   addLogins?: ((docker: CredentialsPort) => ConfiguredCredentials) | undefined
+  /** For images that others have chosen: what names the registries that may have a private address. */
+  getNaming?: (() => Naming) | undefined
   /** The config's stored variables, if some have been read already. */
   secrets?: SecretsPort | undefined
   now: () => number
@@ -59,7 +62,7 @@ export interface TestClients {
  * Creates registry client, verifier and HTTP client. Throws `CONFIG_INVALID` for invalid logins.
  */
 export async function createTestClients(options: TestClientOptions): Promise<TestClients> {
-  const { env, config, offline, now } = options
+  const { env, config, offline, now, getNaming } = options
   const { fetch, plainHttpHosts, allowedHosts } = await getReach(options)
   const platform = withSecrets<Platform>(config, {
     env,
@@ -82,7 +85,8 @@ export async function createTestClients(options: TestClientOptions): Promise<Tes
     }
     // Without clusters, no command reads their pull secrets.
     const local = { ...config, registries, clusters: [] }
-    const live = await openLive(local, withUserLogins(config.kms, platform), createKms(platform))
+    const withLogins = withUserLogins(config.kms, platform)
+    const live = await openLive(local, withLogins, createKms(platform), getNaming)
     return { live, notes: [], ...(http !== undefined && { http }) }
   }
   const given = options.docker && { credentials: options.docker, notes: [] }
@@ -99,6 +103,7 @@ export async function createTestClients(options: TestClientOptions): Promise<Tes
       noReferrersApi: config?.registries.noReferrersApi,
       plainHttpHosts,
       allowedHosts,
+      checkPrivate: getNaming && (async (...call) => checkNamed(getNaming(), ...call)),
     }),
     verifier: createVerifier({
       now,

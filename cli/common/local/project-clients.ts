@@ -13,7 +13,8 @@ import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import type { CredentialsPort } from '#shared/ports.ts'
 import { createTestClients, type TestClientOptions, type TestClients } from './clients.ts'
 
-interface ProjectOptions extends Pick<TestClientOptions, 'fetch' | 'env' | 'offline' | 'layouts'> {
+interface ProjectOptions
+  extends Pick<TestClientOptions, 'fetch' | 'env' | 'offline' | 'layouts' | 'getNaming'> {
   config: Config
   /** The user's logins, for a command that takes them even if the config's are complete. */
   docker?: CredentialsPort | undefined

@@ -2,6 +2,7 @@ import type { ScanProjectOptions } from '#cli/commands/scan/options.ts'
 import type { Io } from '#cli/common/io.ts'
 import { getLocalVariables, toLocalDeployment } from '#cli/common/local/deployment.ts'
 import { createProjectClients } from '#cli/common/local/project-clients.ts'
+import type { Naming } from '#functions/adapters/named-registries.ts'
 import { nodeFetch } from '#functions/adapters/network-node.ts'
 import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
 import { deduplicateCalls } from '#shared/engine/host-calls/deduplicate.ts'
@@ -38,15 +39,24 @@ export async function openServices(
   const env = { ...io.env, ...getLocalVariables() }
   const isConfigured = options.config !== undefined
   const logins = offline ? {} : await openLogins({ ...io, env }, local.config, isConfigured)
+  let naming: Naming = { config, policies: [] }
+  const getNaming = () => naming
   const { live, http, notes } = await createProjectClients(
-    { fetch, env, offline, config: local.config, layouts: options.registry, ...logins },
+    { fetch, env, offline, config: local.config, layouts: options.registry, getNaming, ...logins },
     isConfigured,
   )
   const verifier = offline ? withoutSoftFail(live.verifier) : live.verifier
   const closed = new AbortController()
   const deadline = () => abortAfter(OBJECT_DEADLINE_MS, io.signal, closed.signal)
   return {
-    forScan: () => ({ live: deduplicateCalls({ ...live, verifier }), http, deadline }),
+    forScan: () => ({
+      live: deduplicateCalls({ ...live, verifier }),
+      http,
+      deadline,
+      usePolicies(policies) {
+        naming = { config, policies }
+      },
+    }),
     notes,
     close: () => closed.abort(),
   }

@@ -97,7 +97,13 @@ async function startFromSource(
   { options: { offline = false, registry }, notes }: SimulateSession,
 ): Promise<PhaseApps> {
   const clients = await createProjectClients(
-    { ...ports, config: deployment.config, offline, layouts: registry },
+    {
+      ...ports,
+      config: deployment.config,
+      offline,
+      layouts: registry,
+      getNaming: () => deployment,
+    },
     isConfigured,
   )
   for (const note of clients.notes) notes.add(note)

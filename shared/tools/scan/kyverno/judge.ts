@@ -74,8 +74,10 @@ export async function createKyvernoJudge(
     prefix: 'mpol:',
     isLeftOut: (policy) => choice?.isSkipped(policy) === true,
   })
+  const deployed = families.flatMap((family) => family.deployed)
+  settings.services?.usePolicies?.(deployed)
   // A scan reports each policy, and which fields of the manifest it has read.
-  const select = createPolicySelector(withoutIndex(families.flatMap(({ deployed }) => deployed)))
+  const select = createPolicySelector(withoutIndex(deployed))
   const engine = { settings, select }
   const judgeImages = createJudge(images, engine, admitImages)
   const judgeOthers =

@@ -35,6 +35,8 @@ export interface ScanServices {
   http?: HttpClient | undefined
   /** A new deadline for the calls about one object. */
   deadline(): AbortSignal
+  /** Gets the policies before any call, since a registry that they name may have a private address. */
+  usePolicies?(policies: readonly CompiledPolicy[]): void
 }
 
 export interface KyvernoSettings {
