@@ -7,6 +7,7 @@ import pLimit from 'p-limit'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { isWithin, resolveRealPath, statIfThere } from '#cli/files/paths.ts'
 import { KIB, MIB } from '#shared/limits/units.ts'
+import { HIDDEN, hideCredentials } from '#shared/tools/apiserver/display/mask.ts'
 
 /** One run of a tool, milliseconds. The largest public charts render in a few seconds. */
 const MAX_TOOL_MS = 120_000
@@ -145,7 +146,17 @@ function isProgram(file: string): boolean {
 function summarize(errors: string): string {
   const start = errors.search(/^error: /im)
   const text = start < 0 ? errors : errors.slice(start + 'error: '.length)
-  const line = text.trim().replaceAll(/\s+/g, ' ')
+  const line = hideInputs(text).trim().replaceAll(/\s+/g, ' ')
   if (line.length <= MAX_ERROR_CHARS) return line
   return `${line.slice(0, MAX_ERROR_CHARS / 4)} … ${line.slice(-MAX_ERROR_CHARS / 2)}`
+}
+
+/** Kustomize quotes a generator's literals and lines, and an inline patch, which may be a Secret's. */
+function hideInputs(error: string): string {
+  return hideCredentials(error)
+    .replace(/(?<=literal sources ).*(?=, expected key=value)/s, HIDDEN)
+    .replace(/line \[[\d ]*\] has invalid utf8 bytes.*/s, 'a line is not UTF-8')
+    .replaceAll(/(?<=with config: `).*\n(?=`: )|(?<=\[patch: ").*(?="\])/gs, (quoted) =>
+      /Secret|stringData/.test(quoted) ? HIDDEN : quoted,
+    )
 }

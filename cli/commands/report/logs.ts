@@ -8,6 +8,7 @@ import { fileReason } from '#cli/files/file-reason.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { PolicyEvent } from '#shared/events/event.ts'
 import { counted } from '#shared/numbers.ts'
+import { hideCredentials } from '#shared/tools/apiserver/display/mask.ts'
 import { type FoldOptions, matchesFilters } from './fold.ts'
 import { OlderEvents } from './older-events.ts'
 import { type LogSink, readLog } from './read.ts'
@@ -73,6 +74,8 @@ export async function readLogs(
       ...into,
       event(event) {
         reading.events++
+        // A policy's message can quote any field of an object, such as the URL of a webhook.
+        if (event.message) event.message = hideCredentials(event.message)
         older.addEvent(event)
       },
       decision(record) {

@@ -5,6 +5,7 @@ import { getName, objectAt, stringAt, withMetadata } from '#shared/json/fields.t
 import { isJsonObject, type JsonObject, type JsonValue, stringifyJson } from '#shared/json.ts'
 import { appendRest } from '#shared/listing.ts'
 import { findChanges } from '#shared/tools/apiserver/changes.ts'
+import { HIDDEN, isSecretPath } from '#shared/tools/apiserver/display/mask.ts'
 import { truncate } from '#shared/truncate.ts'
 import { readObjects } from './inputs.ts'
 
@@ -47,7 +48,11 @@ export function describeDifferences(expected: JsonObject, actual: JsonObject): s
     value === undefined ? 'absent' : truncate(stringifyJson(value), MAX_VALUE_CHARS)
   const shown = changes
     .slice(0, MAX_DIFFERENCES)
-    .map((each) => `${each.path} is ${show(each.after)}, expected ${show(each.before)}`)
+    .map(({ path: field, before, after }) =>
+      actual.kind === 'Secret' && isSecretPath(field)
+        ? `${field} differs ${HIDDEN}`
+        : `${field} is ${show(after)}, expected ${show(before)}`,
+    )
   return appendRest(shown, changes.length).join('; ') || undefined
 }
 

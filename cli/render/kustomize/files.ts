@@ -7,6 +7,7 @@ import { isWithin, resolveRealPath, statIfThere } from '#cli/files/paths.ts'
 import { type JsonValue, stringifyJson } from '#shared/json.ts'
 import { MIB } from '#shared/limits/units.ts'
 import { escapeCharacter } from '#shared/text.ts'
+import { hideCredentials } from '#shared/tools/apiserver/display/mask.ts'
 import { readInputDocuments } from '#shared/tools/apiserver/input/documents.ts'
 
 /** One file that a kustomization names, bytes. A bundle of an operator's CRDs has about 15 MiB. */
@@ -42,7 +43,10 @@ export function resolveLocal(
   onPath: (absolute: string) => void,
 ): LocalPath {
   const refuse = (why: string) =>
-    new Refusal(`names ${JSON.stringify(written)}, which ${why}`, withoutVersion(written))
+    new Refusal(
+      `names ${JSON.stringify(hideCredentials(written))}, which ${why}`,
+      withoutVersion(written),
+    )
   if (REMOTE.test(written))
     throw refuse('is remote and is not fetched; copy it into the repository')
   if (path.isAbsolute(written)) throw refuse('is an absolute path')

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { describeDifferences } from '#cli/commands/test/patched.ts'
 import { rewriting } from '#test/fakes/pod-mutations.ts'
 import { mutatingPolicy, webPod } from '#test/shared/tools/scan/mutations.ts'
 import { ADD } from './mutations-setup.ts'
@@ -63,4 +64,9 @@ test('lint finds the MutatingPolicies of a folder', async () => {
     'lint @',
   )
   expect(ran).toMatchObject({ code: 1, said: expect.stringMatching(/bad.yaml.*mutations\[0\]/) })
+})
+
+test("a test that fails names a Secret's field, and neither of its values", () => {
+  const secret = (key: string) => ({ kind: 'Secret', data: { key } })
+  expect(describeDifferences(secret('YQ=='), secret('Yg=='))).toBe('data.key differs (hidden)')
 })

@@ -8,6 +8,7 @@ import type { PolicyEvent } from '#shared/events/event.ts'
 import { eventWith } from '#test/fakes/sink.ts'
 import { countersign } from '../harness.ts'
 import { fail } from './report-events.ts'
+import { streamOf } from './report-logs.ts'
 
 describe('countersign report', () => {
   let folder: string
@@ -244,4 +245,12 @@ fail  prod/shop/Deployment/web  strict  deny, 2026-11-30T10:00:00.000Z
       `countersign report: cannot read ${file}: is not compressed, or damaged\n`,
     ])
   })
+})
+
+test.each(['json', 'html'])("-o %s hides the token in a webhook's URL", async (format) => {
+  const message = 'calls https://a.test/v1/prod/hunter2/ivpol/validate'
+  const event = eventWith({ status: 'fail', action: 'deny', verdict: 'deny', message })
+  const input = streamOf(JSON.stringify(event))
+  const { out } = await countersign(['report', '-o', format], { input })
+  expect([out.includes('(hidden)'), out.includes('hunter2')]).toEqual([true, false])
 })

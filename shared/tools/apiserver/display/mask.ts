@@ -28,6 +28,16 @@ export function hideTokens(text: string, placeholder = HIDDEN): string {
   return text.replace(TOKEN_IN_PATH, `$1${placeholder}`)
 }
 
+/** A URL's login, a parameter that is named like a credential, and the API server's quote of a login. */
+const LOGIN_IN_URL =
+  /(:\/\/)[^\s/"']+(?=@(?!sha\d+:))|([?&][\w-]{0,40}(?:token|key|secret|password|sig|signature)=)[^\s&"']+|(")[^"]+(?=": user information is not)/gi
+
+/** Replaces cluster tokens and other credentials in the URLs that a message quotes. */
+export function hideCredentials(message: string): string {
+  if (!/:\/\/|\/v1\/|user information/.test(message)) return message
+  return hideTokens(message).replace(LOGIN_IN_URL, `$1$2$3${HIDDEN}`)
+}
+
 /** Replaces the scalars below the fields of a Secret that hold its values. `path` leads to `value`. */
 export function mapSecretValues(
   value: JsonValue,

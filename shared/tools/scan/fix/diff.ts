@@ -5,12 +5,16 @@ export const MAX_DIFF_EDITS = 4000
 
 const CONTEXT_LINES = 3
 
+/** In a file with a Secret, the context is one line, which `git apply` needs. It ends at a `---`. */
+const HAS_SECRET = /\bkind["']?: *["']?Secret\b/
+
 /** A patch for `git apply` or `patch -p1`. Empty if the texts are equal. */
 export function formatUnifiedDiff(name: string, before: string, after: string): string {
   if (before === after) return ''
   const path = name.replace(/^(\.?\/)+/, '')
   const [oldName, newName] = [`a/${path}`, `b/${path}`]
-  const options = { context: CONTEXT_LINES, maxEditLength: MAX_DIFF_EDITS }
+  const context = HAS_SECRET.test(before) ? 1 : CONTEXT_LINES
+  const options = { context, maxEditLength: MAX_DIFF_EDITS }
   const patch =
     structuredPatch(oldName, newName, before, after, undefined, undefined, options) ??
     replaceWholeFile(oldName, newName, before, after)

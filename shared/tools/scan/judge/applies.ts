@@ -6,10 +6,15 @@ import { QuotaLedger } from '../../apiserver/input/quota-ledger.ts'
 import type { ScanCluster } from '../cluster/load.ts'
 import type { ScanDiagnostics } from '../diagnostics.ts'
 import { type JudgeSettings, ManifestJudge } from './manifest.ts'
+import { createMask, type MessageMask } from './mask.ts'
 import { type ScanRequest, ScanServer } from './server.ts'
+
+const SECRETS = { group: '', resource: 'secrets' }
 
 /** What checks the objects of one apply. Quota and node ports add up within it, and no further. */
 export interface Apply {
+  /** Hides the credentials in URLs, and the Secrets that a policy may have as its params. */
+  mask: MessageMask
   catalog: Catalog
   server: ScanServer
   judge: ManifestJudge
@@ -52,7 +57,11 @@ export class Applies {
       this.#diagnostics,
       kyverno?.mutate,
     )
+    const readsSecrets = view.applied.some(
+      ({ policy }) => policy.paramKind?.resource?.gvr.resource === SECRETS.resource,
+    )
     const apply = {
+      mask: createMask(readsSecrets ? cluster.list(SECRETS) : []),
       catalog: cluster.catalog,
       server,
       judge: new ManifestJudge({ ...view, kyverno, policies, flux }, server, this.#settings),

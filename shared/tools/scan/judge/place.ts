@@ -1,14 +1,10 @@
-import { fromBase64, toBase64, utf8 } from '../../../bytes.ts'
 import { withPlainWords } from '../../../cel/fault.ts'
-import { fieldAt, getName, objectAt, stringAt } from '../../../json/fields.ts'
+import { fieldAt, getName, stringAt } from '../../../json/fields.ts'
 import type { JsonObject, JsonValue } from '../../../json.ts'
-import { hideTokens } from '../../apiserver/display/mask.ts'
 import type { ScanManifest } from '../input.ts'
 import type { FieldSteps, ScanFinding, ScannedObject } from '../report.ts'
+import type { MessageMask } from './mask.ts'
 import type { FollowedFinding } from './verdicts.ts'
-
-/** Anything shorter turns up in a message by chance. */
-const MIN_HIDDEN_CHARS = 6
 
 /** The shape of an image reference. A URL with credentials does not have it. */
 const IMAGE = /^\w[\w.:/-]*(@sha\d+:[\da-f]+)?$/
@@ -31,12 +27,9 @@ export function identify(
 export function placeFindings(
   all: readonly FollowedFinding[],
   manifest: ScanManifest,
-  stored: JsonObject | undefined,
+  mask: MessageMask,
 ): ScanFinding[] {
   const { object } = manifest
-  // A repository of GitOps has our webhooks, and a message can quote their URLs.
-  const mask =
-    object.kind === 'Secret' && all.length > 0 ? createSecretMask(object, stored) : hideTokens
   return all.map(({ finding, via }) => {
     const { verdict, policy, binding, param, check, checkPlace } = finding
     const message = mask(finding.message)
@@ -77,23 +70,4 @@ function asImage(path: FieldSteps, value: JsonValue | undefined): string | undef
   const at = path.length - (path.at(-1) === 'reference' ? 2 : 1)
   const isImage = path[at] === 'image' && typeof path[at - 1] === 'number'
   return isImage && typeof value === 'string' && IMAGE.test(value) ? value : undefined
-}
-
-/** Takes a Secret's values out of the messages about it: a `messageExpression` can quote them. */
-function createSecretMask(
-  ...versions: readonly (JsonObject | undefined)[]
-): (message: string) => string {
-  const textsAt = (field: string) =>
-    versions
-      .flatMap((each) => Object.values(objectAt(each, field)))
-      .filter((each) => typeof each === 'string')
-  // CEL sees base64 alone, in its canonical form.
-  const encoded = [
-    ...textsAt('data').flatMap((each) => fromBase64(each.replace(/\s/g, '')) ?? []),
-    ...textsAt('stringData').map(utf8),
-  ]
-    .map(toBase64)
-    .filter(({ length }) => length >= MIN_HIDDEN_CHARS)
-    .sort((a, b) => b.length - a.length)
-  return (message) => encoded.reduce((rest, value) => rest.replaceAll(value, '(hidden)'), message)
 }

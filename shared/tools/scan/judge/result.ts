@@ -1,4 +1,5 @@
 import { counted } from '../../../numbers.ts'
+import { hideCredentials } from '../../apiserver/display/mask.ts'
 import { BREAK_GLASS_POLICY } from '../../webhook/selectors.ts'
 import type { ScanCluster } from '../cluster/load.ts'
 import type { ScanDiagnostics } from '../diagnostics.ts'
@@ -35,11 +36,15 @@ export function buildReport(
     files: listSourceNames(input.files),
     ...result,
     coverage: coverage.result(),
-    faults: errors,
-    notices,
+    faults: errors.map(withoutCredentials),
+    notices: notices.map(withoutCredentials),
   }
   const { isStrict, failsOnWarnings } = input
   return { exitCode: getExitCode(report, input), isStrict, failsOnWarnings, ...report }
+}
+
+function withoutCredentials<Said extends { message: string }>(said: Said): Said {
+  return { ...said, message: hideCredentials(said.message) }
 }
 
 function reportUnmatched(

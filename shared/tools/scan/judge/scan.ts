@@ -14,6 +14,7 @@ import type { ScanFinding, ScanReport } from '../report.ts'
 import { loadSuppressions, type Suppressions } from '../suppressions/load.ts'
 import { Applies, type Apply } from './applies.ts'
 import { CoverageCounter } from './coverage.ts'
+import { createMask, maskSkip } from './mask.ts'
 import { identify, placeFindings } from './place.ts'
 import { ScanClient } from './requests.ts'
 import { buildReport } from './result.ts'
@@ -168,15 +169,19 @@ async function judgeAll(
       async (each) => [each, await each.apply.judge.judge(each.served, each.alternatives)] as const,
     ),
   )
-  for (const [{ manifest, served, close, refusals }, result] of judged) {
+  for (const [{ manifest, apply, served, close, refusals }, result] of judged) {
     const { verdicts, asked, deadEnd, assumptions = [] } = result
+    const mask =
+      manifest.object.kind === 'Secret'
+        ? createMask([manifest.object, served.sent.stored], apply.mask)
+        : apply.mask
     for (const text of assumptions) diagnostics.notice('assumed', text)
-    for (const note of verdicts.notes) diagnostics.notice('info', note, manifest.locate([]))
+    for (const note of verdicts.notes) diagnostics.notice('info', mask(note), manifest.locate([]))
     if (deadEnd) diagnostics.notice('info', deadEnd.message, manifest.locate(deadEnd.path))
     if (asked === undefined || deadEnd) tally.unseen++
     const object = identify(manifest, served.sent.namespace ?? '')
     const all = withRefusals(verdicts.findings, refusals)
-    const placed = placeFindings(all, manifest, served.sent.stored)
+    const placed = placeFindings(all, manifest, mask)
     const { passed, skipped } = verdicts.others
     const sure = applyDoubt(manifest, placed, passed)
     const findings = suppressions.apply(manifest, object, sure.findings, asked)
@@ -188,7 +193,7 @@ async function judgeAll(
       template: manifest.template,
       renderedFrom: manifest.renderedFrom,
       passed: sure.passed,
-      skipped,
+      skipped: skipped.map((each) => maskSkip(each, mask)),
     }
     tally.add(coverage.add(manifest, scanned, result))
   }

@@ -53,6 +53,12 @@ describe('a dump', () => {
     expect(summarize(await audit(policies, objects))).toEqual(expected)
   })
 
+  test("a finding does not give away the token in a webhook's URL", async () => {
+    const messageExpression = "'https://a.test/v1/prod/' + 'hunter' + '2/ivpol/validate'"
+    const { out } = await run([services({ validation: { messageExpression } })], [service('a')])
+    expect(out).toContain('/v1/prod/(hidden)/ivpol')
+  })
+
   test('a dump with nothing that a policy matches is refused', async () => {
     expect(await run([services()], [role])).toMatchObject({ code: 2, out: '' })
   })

@@ -16,6 +16,7 @@ describe('the guard', () => {
 
   testResources([
     ['https://a.invalid/a.yaml', 'is remote'],
+    ['https://me:hunter2@a.invalid/a.yaml', '//(hidden)@a.invalid/a.yaml'],
     ['/a.yaml', 'is an absolute path'],
     ['../.git/config', 'is in .git'],
   ])
@@ -42,5 +43,15 @@ describe('the tool', () => {
 
   testFailures([
     ['looks for a token', 'echo "token=$TOKEN." >&2; exit 1', 'kustomize failed: token=.'],
+    [
+      "quotes a generator's literals",
+      'echo "literal sources [a=hunter2 b]: invalid literal source b, expected key=value" >&2; exit 1',
+      'kustomize failed: literal sources (hidden), expected key=value',
+    ],
+    [
+      "quotes a Secret's patch",
+      `echo 'with config: \`\nkind: Secret\n\`: from [patch: "kind: Secret"]' >&2; exit 1`,
+      'kustomize failed: with config: `(hidden)`: from [patch: "(hidden)"]',
+    ],
   ])
 })

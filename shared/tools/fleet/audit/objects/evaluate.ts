@@ -6,6 +6,7 @@ import { createValidate } from '../../../../engine/validate.ts'
 import { AdmissionError, toAdmissionError } from '../../../../errors.ts'
 import { SEAL_TTL_MS } from '../../../../limits/seal.ts'
 import { isImagePolicy } from '../../../../policy/types.ts'
+import { hideCredentials } from '../../../apiserver/display/mask.ts'
 import type { EvaluationPorts, PodVerdict } from '../evaluate-pod.ts'
 import { listSkips, markEnded } from '../exceptions.ts'
 import { dropNeedlessSkips } from '../needless-skips.ts'
@@ -145,7 +146,9 @@ function toFinding(
   result: AppliedPolicy,
   readsUser: PlannedPolicy['readsUser'],
 ): PodFinding | undefined {
-  const { policy, kind, status, message, validationIndex, isExempt } = result
+  const { policy, kind, status, validationIndex, isExempt } = result
+  // A policy about webhook configurations can quote their URLs.
+  const message = hideCredentials(result.message)
   const policyKind = isImagePolicy(result) ? undefined : kind
   const about = { policy, policyKind, images: listFailing(result).map(toRunningImage), reasons: [] }
   if (readsUser === 'verdict' && !isExempt)

@@ -70,3 +70,8 @@ test('git applies the diffs, whatever the names and line ends', async () => {
   })
   for (const { name, after } of files) expect(readFileSync(join(folder, name), 'utf8')).toBe(after)
 })
+
+test('the lines around a fix do not reach into a Secret', () => {
+  const write = (value: string) => `a: ${value}\n---\nstringData: { key: hunter2 }\nkind: Secret\n`
+  expect(formatUnifiedDiff('app.yaml', write('1'), write('2'))).toMatch(/\+a: 2\n ---\n$/)
+})
