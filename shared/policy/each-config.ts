@@ -1,11 +1,9 @@
 import { TEMPLATE_PATHS } from '../admission/workloads.ts'
-import type { Node } from '../cel/ast.ts'
-import { findAllChains, toChain } from '../cel/chains.ts'
-import { getChildren } from '../cel/tree.ts'
 import type { CheckedExpression, Host, HostCall } from '../cel/types.ts'
 import { podSpecPath } from '../image/extract.ts'
 import { stringAt } from '../json/fields.ts'
 import type { JsonValue } from '../json.ts'
+import { findFieldReads } from './analysis/field-reads.ts'
 import { MAX_PLATFORM_NAMES, TOO_MANY_PLATFORMS } from './each-platform.ts'
 import { CONFIG_CALLS } from './host-functions.ts'
 import type { RequestView } from './request-view.ts'
@@ -49,12 +47,11 @@ export function prepareEachConfig(policy: CompiledPolicy): EachConfig | undefine
   if (policy.mutations || policy.isPerPlatform) return undefined
   const { matchConditions, validations, auditAnnotations, variables } = policy
   // A rule that asks which platform an image is for would fail every index with a second one.
-  const keepsOne = ({ ast }: CheckedExpression) =>
-    reaches(ast, variables, (node) => selectsPlatform(node, variables))
+  const keepsOne = (each: CheckedExpression) => findConfigUse(each, variables) === 'platform'
   const rules = new Set(
     [...matchConditions, ...validations]
       .map(({ expression }) => expression)
-      .filter((each) => reaches(each.ast, variables, readsConfig) && !keepsOne(each)),
+      .filter((each) => findConfigUse(each, variables) === 'config'),
   )
   if (rules.size === 0) return undefined
   const forOne = new Set([
@@ -121,38 +118,27 @@ function answerFor(host: Host, node: HostCall['node'], names: string[], at: numb
   }
 }
 
-type Variables = CompiledPolicy['variables']
+/** The first step of the paths into an image's data. No field of a request has this name. */
+const DATA = '@image'
 
-/** True if the test holds for a node of the expression, or of a variable that it may read. */
-function reaches(ast: Node, variables: Variables, test: (node: Node) => boolean): boolean {
-  const has = (node: Node): boolean => test(node) || getChildren(node).some(has)
-  const reached = new Set([ast])
-  for (const each of reached) {
-    const keys = findAllChains(each, 'variables').map(({ steps }) => steps[0]?.key)
-    for (const { name, expression } of variables)
-      if (keys.includes(name) || keys.includes(undefined)) reached.add(expression.ast)
-  }
-  return [...reached].some(has)
-}
-
-function readsConfig(node: Node): boolean {
-  return node.k === 'call' && CONFIG_CALLS.has(node.fn)
-}
-
-const GLOBALS = ['object', 'oldObject', 'request', 'namespaceObject', 'variables']
-
-/** True for the field `architecture` or `os` of what may be an image's data. A Pod has an `os` too. */
-function selectsPlatform(node: Node, variables: Variables): boolean {
-  const [operand, field] = splitSelection(node)
-  if (operand === undefined || (field !== 'architecture' && field !== 'os')) return false
-  const root = toChain(operand)?.root
-  const isLoopVariable = root !== undefined && !GLOBALS.includes(root)
-  return isLoopVariable || reaches(operand, variables, readsConfig)
-}
-
-function splitSelection(node: Node): [operand?: Node, field?: string] {
-  if (node.k === 'select') return [node.operand, node.field]
-  if (node.k !== 'call' || !['_[_]', '_[?_]', '_?._'].includes(node.fn)) return []
-  const [operand, key] = node.args
-  return operand && key?.k === 'const' && 'string' in key.value ? [operand, key.value.string] : []
+/**
+ * Whether an expression reads an image's data, and there the platform that its config names. A value
+ * that cannot be followed counts as `config`, which is the stricter answer.
+ */
+function findConfigUse(
+  { ast }: CheckedExpression,
+  variables: CompiledPolicy['variables'],
+): 'none' | 'config' | 'platform' {
+  let isRead = false
+  const reads = findFieldReads(ast, variables, ({ fn }) => {
+    if (!CONFIG_CALLS.has(fn)) return undefined
+    isRead = true
+    return DATA
+  })
+  const readsPlatform = reads.some(
+    ({ path: [root, part, field] }) =>
+      root === DATA && part === 'config' && (field === 'architecture' || field === 'os'),
+  )
+  if (readsPlatform) return 'platform'
+  return isRead ? 'config' : 'none'
 }

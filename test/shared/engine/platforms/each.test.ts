@@ -1,8 +1,15 @@
 import { expect, test } from 'vitest'
 import { admit, podWith, said } from '#test/fakes/world.ts'
 import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
-import { useWorld, world } from '../attestations/setup.ts'
-import { decide as decideByConfig, FAILS_ON_ARM, push, ROOT_ON_ARM } from './config-setup.ts'
+import { only, useWorld, world } from '../attestations/setup.ts'
+import {
+  aboutConfig,
+  decide as decideByConfig,
+  FAILS_ON_ARM,
+  push,
+  ROOT_ON_ARM,
+  RULE,
+} from './config-setup.ts'
 import { BUILDKIT, type Entry, failOn, GOOD, perPlatform, pushIndex } from './setup.ts'
 
 useWorld()
@@ -32,9 +39,22 @@ test("it cannot tell while the registry withholds one platform's attestation", a
   expect(await decide(index)).toContain(ADMISSION_SAYS.couldNotVerify)
 })
 
-test("a rule about an image's config fails an index by its second platform", async () => {
+const SPEC = [
+  {
+    name: 'spec',
+    expression: 'getImageData(images.containers[0]).tag == "" ? oldObject.spec : object.spec',
+  },
+]
+
+// biome-ignore format: one row a line
+test.each<[string, object]>([
+  ['reads nothing else', {}],
+  ["reads the Pod's os in a loop", only(`[object.spec].all(s, !has(s.os)) && ${RULE}`)],
+  ["reads the Pod's os from a variable", { variables: SPEC, ...only(`!has(variables.spec.os) && ${RULE}`) }],
+  ['reads a label that is named os', only(`images.containers.all(i, !has(getImageData(i).config.config.Labels.os)) && ${RULE}`)],
+])("a rule about an image's config that %s fails an index by its second platform", async (_, spec) => {
   const { pinned } = await push(ROOT_ON_ARM)
-  expect(await decideByConfig([pinned])).toMatch(FAILS_ON_ARM)
+  expect(await decideByConfig([pinned], {}, [aboutConfig(spec)])).toMatch(FAILS_ON_ARM)
 })
 
 test("such a rule cannot tell while the registry withholds one platform's manifest", async () => {
