@@ -44,7 +44,7 @@ export async function selectValidatingPolicies(
   const selected = await run.instance.select(request, run.call)
   const all = { concerned: selected, skipped: [], isNew: true, keepsTags: false }
   if (request.subResource === 'ephemeralcontainers')
-    return { ...all, concerned: (await loadDebug()).limitValidations(selected, request) }
+    return { ...all, concerned: await (await loadDebug()).limitValidations(selected, request) }
   if (request.operation !== 'UPDATE' || run.call.forCommand?.evaluatesEveryUpdate) return all
   const changed = filterByUpdate(selected, view, run.call.workload)
   const concerned = onlyScalesDown(request) ? await withoutMatchedPods(changed, view, run) : changed

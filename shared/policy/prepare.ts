@@ -289,7 +289,8 @@ export function planOptions({ regex, library }: Runtime): PlanOptions & { costs:
   }
 }
 
-function planned(
+/** Plans an expression of a policy. Throws `CEL_PROGRAM` if it cannot. */
+export function planned(
   policy: CompiledPolicy,
   expression: CheckedExpression,
   options: PlanOptions & { costs: Costs },

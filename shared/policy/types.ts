@@ -1,4 +1,5 @@
 import type { Phase } from '../admission/response.ts'
+import type { Node } from '../cel/ast.ts'
 import type { Faulted } from '../cel/fault.ts'
 import type { Program } from '../cel/run/program.ts'
 import type { CheckedExpression } from '../cel/types.ts'
@@ -177,10 +178,10 @@ export interface CompiledPolicy {
     message?: string
     messageExpression?: CheckedExpression
     /**
-     * What a ValidatingPolicy does when `kubectl debug` adds a container: it skips this validation,
-     * or hides any container that may have failed before. Otherwise it sees the whole Pod.
+     * The parts that a ValidatingPolicy evaluates when `kubectl debug` adds a container. Without this
+     * list, the whole validation sees the whole Pod.
      */
-    onDebug?: 'skipped' | 'alone'
+    onDebug?: readonly DebugPart[]
   }[]
   auditAnnotations: readonly { key: string; valueExpression: CheckedExpression }[]
   /** Set for the mutating kinds only. A variant has the same expressions, and sees a template as a Pod. */
@@ -244,6 +245,17 @@ export const LOADED_MEMBERS = [
 
 /** An expression of a policy that is ready to run. */
 export type PlannedExpression = Pick<Program, 'checked' | 'evaluate'>
+
+/** One of the tests that a validation joins with `&&`. */
+export interface DebugPart {
+  /** Absent if the validation has only this part. */
+  ast?: Node
+  /**
+   * `added` hides any container that may have failed before. `inherited` lets the added container
+   * override what failed in the Pod's `securityContext`. `pod` is the Pod as it was sent.
+   */
+  sees: 'added' | 'inherited' | 'pod'
+}
 
 /** Resource → group, of the objects that hold secret values. A TokenReview holds a bearer token. */
 export const SECRET_RESOURCES: ReadonlyMap<string, string> = new Map([

@@ -1,6 +1,6 @@
-import type { CheckedExpression } from '../../cel/types.ts'
+import type { Node } from '../../cel/ast.ts'
 import type { CompiledPolicy } from '../types.ts'
-import { type FieldRead, findFieldReads, Reader, startsWith } from './field-reads.ts'
+import { type FieldRead, findFieldReads, startsWith } from './field-reads.ts'
 
 /** The fields of a container that the API server refuses in an ephemeral one. */
 export const NOT_EPHEMERAL = [
@@ -15,44 +15,43 @@ export const NOT_EPHEMERAL = [
   'lifecycle',
 ]
 
+/** The fields of a Pod's `securityContext` that hold for each container without a value of its own. */
+export const INHERITED = [
+  'appArmorProfile',
+  'runAsGroup',
+  'runAsNonRoot',
+  'runAsUser',
+  'seLinuxOptions',
+  'seccompProfile',
+  'windowsOptions',
+]
+
 const LIST = ['object', 'spec', 'ephemeralContainers']
 
 /** What an expression wants to know of a Pod's ephemeral containers. */
-export interface DebugReads {
+export type DebugRead =
   /** It reads something that such a container can have. */
-  canDiffer: boolean
-  /** A field that no such container can have, if the expression requires it or reads nothing else. */
-  impossible: string | undefined
+  | 'possible'
+  /** It reads only fields that they cannot have, so it cannot tell a good one from a bad one. */
+  | 'impossible'
+  /** It reads none of them, but a field of the Pod that they inherit. */
+  | 'inherited'
+  | 'none'
+
+export function findDebugRead(ast: Node, variables: CompiledPolicy['variables']): DebugRead {
+  const all = findFieldReads(ast, variables)
+  const listReadsOf = (field: readonly string[]) =>
+    all.filter(
+      ({ path, use }) => startsWith(path, field) || (use === 'value' && startsWith(field, path)),
+    )
+  const reads = listReadsOf(LIST)
+  if (reads.length > 0) return reads.every(isImpossible) ? 'impossible' : 'possible'
+  const isRead = (name: string) => listReadsOf(['object', 'spec', 'securityContext', name]).length
+  return INHERITED.some(isRead) ? 'inherited' : 'none'
 }
 
-export function findDebugReads(
-  { ast }: CheckedExpression,
-  variables: CompiledPolicy['variables'],
-): DebugReads {
-  const reads = findFieldReads(ast, variables).filter(
-    ({ path, use }) => startsWith(path, LIST) || (use === 'value' && startsWith(LIST, path)),
-  )
-  const canDiffer = reads.some((read) => getImpossibleField(read) === undefined)
-  const impossible = canDiffer ? findRequired(ast, variables) : reads[0]
-  return { canDiffer, impossible: impossible && getImpossibleField(impossible) }
-}
-
-function getImpossibleField({ path }: FieldRead): string | undefined {
-  const field = path[LIST.length + 1] ?? ''
-  return startsWith(path, LIST) && NOT_EPHEMERAL.includes(field) ? field : undefined
-}
-
-/** `!has(c.ports) || c.ports.all(p, has(p.name))` requires nothing of a container without ports. */
-function findRequired(ast: CheckedExpression['ast'], variables: CompiledPolicy['variables']) {
-  // `findFieldReads` leaves out a test for a field whose parts are read too.
-  const reader = new Reader(variables)
-  reader.visit(ast, new Map(), 1)
-  const reads = [...reader.reads.values()].filter(getImpossibleField)
-  return reads.find(
-    ({ path, use }) =>
-      use === 'required' &&
-      !reads.some((each) => each.use === 'presence' && startsWith(path, each.path)),
-  )
+function isImpossible({ path }: FieldRead): boolean {
+  return NOT_EPHEMERAL.includes(path[LIST.length + 1] ?? '')
 }
 
 /** True if a match condition selects Pods by their ephemeral containers. */
@@ -62,7 +61,7 @@ export function selectsByDebugContainers({ matchConditions, variables }: Compile
     const compares = findFieldReads(expression.ast, variables).some(
       ({ path }) => path[0] === 'oldObject' && path.length > 1 && path[2] !== LIST[2],
     )
-    return !compares && findDebugReads(expression, variables).canDiffer
+    return !compares && findDebugRead(expression.ast, variables) === 'possible'
   })
 }
 

@@ -1,15 +1,17 @@
 import { type RuleTarget, ruleMismatch } from '../../admission/rule.ts'
+import type { Node } from '../../cel/ast.ts'
 import {
-  findDebugReads,
+  findDebugRead,
   selectsByDebugContainers,
   selectsBySubresource,
 } from '../analysis/debug-reads.ts'
 import { listReadContainers } from '../analysis/image-volumes.ts'
+import { splitValidation } from '../analysis/validation-parts.ts'
 import { isDefaultDeny } from '../default-deny.ts'
-import { addNote, type Diagnostics, type Path } from '../document/shape.ts'
 import { hasNames, POD_CREATION } from '../match.ts'
 import {
   type CompiledPolicy,
+  type DebugPart,
   isImagePolicy,
   isValidatingKind,
   type MatchConstraints,
@@ -28,40 +30,43 @@ export const DEBUG = { ...POD_CREATION, subresource: 'ephemeralcontainers', oper
 
 const POD_WRITES = [POD_CREATION, { ...POD_CREATION, operation: 'UPDATE' }]
 
+type Validation = CompiledPolicy['validations'][number]
+
 /** Makes a policy about Pods that reads their ephemeral containers see each one that is added. */
-export function coverDebugging(
-  policy: CompiledPolicy,
-  specPath: Path,
-  notes: Diagnostics,
-): CompiledPolicy {
+export function coverDebugging(policy: CompiledPolicy): CompiledPolicy {
   const { matchConstraints: written, variables } = policy
   if (policy.mode !== undefined || excludesDebugging(written)) return policy
   if (listPodWrites(written).length === 0) return policy
   if (isImagePolicy(policy))
     return readsDebugImages(policy) ? { ...policy, matchConstraints: addRules(written) } : policy
   if (!isValidatingKind(policy.kind)) return policy
-  const reads = policy.validations.map(({ expression }) => findDebugReads(expression, variables))
-  for (const [index, { canDiffer, impossible }] of reads.entries()) {
-    if (!canDiffer || impossible === undefined) continue
-    const message = `this validation requires ${impossible}, which an ephemeral container cannot have, so none of it applies to kubectl debug: require ${impossible} in a validation of its own`
-    addNote(notes, [...specPath, 'validations', index, 'expression'], message)
-  }
+  const parts = policy.validations.map(({ expression }) =>
+    splitValidation(expression.ast, variables),
+  )
   const selects = selectsByDebugContainers(policy)
-  const isAsked = selects || reads.some(({ canDiffer, impossible }) => canDiffer && !impossible)
+  const isAsked =
+    selects || parts.flat().some((ast) => findDebugRead(ast, variables) === 'possible')
   const isWritten = written.resourceRules.some((rule) => matches(rule, DEBUG))
   if (!isAsked && !isWritten) return policy
   // Under such a condition, a validation of the Pod may say which Pods can be debugged.
   const isSingledOut = selects || (isWritten && selectsBySubresource(policy))
-  const validations = policy.validations.map((validation, index) => {
-    const { canDiffer, impossible } = reads[index] ?? {}
-    if (impossible) return { ...validation, onDebug: 'skipped' as const }
-    if (canDiffer)
-      return checksEachContainer(validation.expression, variables)
-        ? { ...validation, onDebug: 'alone' as const }
-        : validation
+  const chooseView = (ast: Node, validation: Validation): DebugPart['sees'] | undefined => {
+    const read = findDebugRead(ast, variables)
+    if (read === 'impossible') return undefined
+    if (read === 'possible') return checksEachContainer(ast, variables) ? 'added' : 'pod'
     // Whoever names the subresource may mean the request itself, such as who sends it.
-    const isSkipped = isAsked && !isSingledOut && (!isWritten || readsOnlyPod(policy, validation))
-    return isSkipped ? { ...validation, onDebug: 'skipped' as const } : validation
+    const part = { ...validation, expression: { ...validation.expression, ast } }
+    if (!isAsked || isSingledOut || (isWritten && !readsOnlyPod(policy, part))) return 'pod'
+    return read === 'inherited' ? read : undefined
+  }
+  const validations = policy.validations.map((validation, index) => {
+    const own = parts[index] ?? []
+    const onDebug = own.flatMap((ast) => {
+      const sees = chooseView(ast, validation)
+      return sees ? [{ sees, ...(own.length > 1 && { ast }) }] : []
+    })
+    const isWhole = onDebug.filter(({ sees }) => sees === 'pod').length === own.length
+    return isWhole ? validation : { ...validation, onDebug }
   })
   return { ...policy, validations, matchConstraints: isAsked ? addRules(written) : written }
 }
@@ -77,12 +82,12 @@ function readsDebugImages(policy: CompiledPolicy): boolean {
     // It asks for a signer of every image, whichever lists its validations name.
     isDefaultDeny(policy) ||
     listReadContainers(policy).includes('ephemeralContainers') ||
-    expressions.some((each) => findDebugReads(each, variables).canDiffer) ||
+    expressions.some(({ ast }) => findDebugRead(ast, variables) === 'possible') ||
     selectsByDebugContainers(policy)
   )
 }
 
-function readsOnlyPod(policy: CompiledPolicy, validation: CompiledPolicy['validations'][number]) {
+function readsOnlyPod(policy: CompiledPolicy, validation: Validation) {
   const alone = { ...policy, validations: [validation], matchConditions: [] }
   const readsPod = listReads(alone).some((read) => read.validation !== undefined)
   return readsPod && findDecidingFields(alone) !== undefined

@@ -106,8 +106,7 @@ export async function compilePolicy(
     const at = [...specPath, 'evaluation', 'admission', 'enabled']
     if (policy.background !== false && !isMutatingKind(kind) && !isJsonMode(value)) {
       addNote(notes, at, 'the policy is switched off at admission, so only an audit evaluates it')
-      const covering = coverDebugging(policy, specPath, notes)
-      return annotate(await compileForBackground(covering, value, document, builder))
+      return annotate(await compileForBackground(coverDebugging(policy), value, document, builder))
     }
     const more = spec.evaluation.mutateExisting?.enabled
       ? ', and existing objects are not mutated'
@@ -150,9 +149,7 @@ export async function compilePolicy(
   addCloudLoginNotes(spec, options.cloudsWithoutLogin ?? [], specPath, notes)
   addRevocationNotes(policy, shared.revocation, specPath, notes)
   addMisspelledIdentityNotes(value, path, notes)
-  const policies = [
-    coverDebugging(await markBlock(policy, { value, path }, notes), specPath, notes),
-  ]
+  const policies = [coverDebugging(await markBlock(policy, { value, path }, notes))]
   for (const variant of variants) {
     const compiledVariant = await compileVariant(value, variant, document, builder)
     if (compiledVariant !== undefined) policies.push(compiledVariant)

@@ -2,7 +2,6 @@ import { CONTAINER_LISTS } from '../../admission/workloads.ts'
 import type { CallNode, FoldNode, Node } from '../../cel/ast.ts'
 import { macroShape } from '../../cel/macro-shape.ts'
 import { getChildren, getText } from '../../cel/tree.ts'
-import type { CheckedExpression } from '../../cel/types.ts'
 import type { CompiledPolicy } from '../types.ts'
 
 /** How a value depends on the CEL variable `images`, or in the same way on a Pod's containers. */
@@ -59,10 +58,7 @@ export function checksEachImage(policy: CompiledPolicy): boolean {
  * True if a validation asks something of each container, and so has a meaning for one by itself. One
  * that counts or compares containers, or looks for a sidecar, needs the whole Pod.
  */
-export function checksEachContainer(
-  { ast }: CheckedExpression,
-  variables: CompiledPolicy['variables'],
-): boolean {
+export function checksEachContainer(ast: Node, variables: CompiledPolicy['variables']): boolean {
   return isOfAll(findUse(ast, createScope(['object', 'pod'], variables)))
 }
 
@@ -185,7 +181,7 @@ const EMPTINESS_TESTS: Readonly<Record<string, Use>> = {
   'list _!=_ []': 'any',
 }
 
-function findUseOfComparison({ fn, args: [, right] }: CallNode, left: Use | undefined): Use {
+export function findUseOfComparison({ fn, args: [, right] }: CallNode, left: Use | undefined): Use {
   if (right?.k === 'list' && right.elements.length === 0)
     return EMPTINESS_TESTS[`${left} ${fn} []`] ?? 'joint'
   if (right?.k === 'const' && 'int' in right.value)

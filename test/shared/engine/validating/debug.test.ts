@@ -7,6 +7,7 @@ const DEBUG = 'pods/ephemeralcontainers'
 const ALL = '(object.spec.containers + object.spec.?ephemeralContainers.orValue([]))'
 const IS_PLAIN = '!c.?securityContext.privileged.orValue(false)'
 const UNPRIVILEGED = `${ALL}.all(c, ${IS_PLAIN})`
+const HAS_LIMIT = "c.?resources.?limits.?memory.orValue('') != ''"
 const IS_ADMIN = "request.userInfo.username == 'root'"
 const NO_APP = "!object.spec.containers.exists(c, c.name == 'app')"
 const PODS = matching({ resources: ['pods'] })
@@ -15,10 +16,11 @@ const rule = (more: object) => PODS.matchConstraints.resourceRules.map((r) => ({
 const excluding = (more: object) =>
   matching({ resources: ['pods'] }, { excludeResourceRules: rule(more) })
 
+/** A privileged one inherits the Pod's user, which is root. */
 const container = (name: string, privileged: boolean) => ({
   name,
   image: 'nginx',
-  securityContext: { privileged },
+  securityContext: privileged ? { privileged } : { privileged, runAsUser: 1000 },
 })
 
 /** Adds a container to a Pod whose own container and first debug container are privileged. */
@@ -27,6 +29,7 @@ function debug(documents: object[], privileged: boolean) {
     metadata: { name: 'web' },
     spec: {
       hostPID: true,
+      securityContext: { runAsUser: 0 },
       containers: [container('app', true)],
       ephemeralContainers: [container('first', true), ...added],
     },
@@ -60,7 +63,20 @@ describe('kubectl debug under a ValidatingPolicy', () => {
     ['names the subresource and checks the user', { ...BOTH, ...checks(IS_ADMIN, UNPRIVILEGED) }, 'neither'],
     ['is only for the subresource', matching({ resources: [DEBUG], operations: ['UPDATE'] }), 'neither'],
     ['also requires probes', checks(`${ALL}.all(c, has(c.livenessProbe))`, UNPRIVILEGED), 'the plain one'],
-    ['requires limits of some images', checks(`${ALL}.all(c, c.image == 'a' || has(c.resources.limits))`), 'both'],
+    ['requires only limits', checks(`${ALL}.all(c, ${HAS_LIMIT})`), 'both'],
+    ['lets only another image go without limits', checks(`${ALL}.all(c, c.image == 'a' || ${HAS_LIMIT})`), 'neither'],
+    ['lets only sidecars be privileged', checks(`${ALL}.all(c, ${IS_PLAIN} || has(c.restartPolicy))`), 'the plain one'],
+    ['requires limits in the same loop', checks(`${ALL}.all(c, ${HAS_LIMIT} && ${IS_PLAIN})`), 'the plain one'],
+    ['requires both of all but sidecars', checks(`${ALL}.all(c, has(c.restartPolicy) || (${HAS_LIMIT} && ${IS_PLAIN}))`), 'the plain one'],
+    ['looks for one that lacks either', checks(`!${ALL}.exists(c, !has(c.resources) || !(${IS_PLAIN}))`), 'the plain one'],
+    ['requires both under a condition', checks(`cel.bind(all, ${ALL}, object.spec.hostPID ? all.all(c, ${HAS_LIMIT} && ${IS_PLAIN}) : true)`), 'the plain one'],
+    ['checks the Pod in the same validation', checks(`!object.spec.hostPID && ${UNPRIVILEGED}`), 'the plain one'],
+    ['forbids privilege only under hostPID', checks(`!object.spec.hostPID || ${UNPRIVILEGED}`), 'the plain one'],
+    ['forbids debugging under hostPID', checks(`object.spec.ephemeralContainers.all(c, !object.spec.hostPID && ${IS_PLAIN})`), 'neither'],
+    ['forbids debugging beside an app that fails the rest', checks(`(${NO_APP} || object.spec.?ephemeralContainers.orValue([]) == []) && ${UNPRIVILEGED}`), 'neither'],
+    ['ignores errors and guards a field that the Pod lacks', { failurePolicy: 'Ignore', ...checks(`has(object.spec.hostname) && ${ALL}.all(c, c.name == object.spec.hostname)`) }, 'neither'],
+    ['forbids a user that the Pod sets', checks(`object.spec.securityContext.runAsUser > 0 && ${ALL}.all(c, c.name != '')`), 'the plain one'],
+    ['requires a user that the Pod has, whatever a container sets', checks(`object.spec.securityContext.runAsUser == 0 && ${ALL}.all(c, c.name != '')`), 'both'],
     ['also checks ports that are there', checks(`${ALL}.all(c, ${IS_PLAIN} && (!has(c.ports) || c.ports.all(p, has(p.name))))`), 'the plain one'],
     ['counts debug containers', checks('object.spec.ephemeralContainers.size() < 2'), 'neither'],
     ['looks for a sidecar', checks(`${ALL}.exists(c, c.name == 'app')`), 'both'],
@@ -75,15 +91,17 @@ describe('kubectl debug under a ValidatingPolicy', () => {
     expect([plain.allowed, privileged.allowed]).toEqual([admitted !== 'neither', admitted === 'both'])
   })
 
-  test('the denial names only the added container', async () => {
-    const variables = [
-      { name: 'bad', expression: `${ALL}.filter(c, !(${IS_PLAIN})).map(c, c.name)` },
-    ]
+  test.each([
+    ['one test', `!(${IS_PLAIN})`],
+    ['a demand for limits too', `!(${HAS_LIMIT}) || !(${IS_PLAIN})`],
+  ])('under a list of containers with %s, only the added one is named', async (_, isBad) => {
+    const variables = [{ name: 'bad', expression: `${ALL}.filter(c, ${isBad}).map(c, c.name)` }]
     const validations = [
       { expression: 'variables.bad.size() == 0', messageExpression: "variables.bad.join(', ')" },
     ]
-    const { status } = await debug([validatingDocument({ variables, validations })], true)
-    expect(status?.message).toBe('Policy rule failed: shell')
+    const policy = validatingDocument({ variables, validations })
+    expect((await debug([policy], false)).allowed).toBe(true)
+    expect((await debug([policy], true)).status?.message).toBe('Policy rule failed: shell')
   })
 
   test('an exception sees the whole Pod', async () => {
@@ -98,14 +116,6 @@ describe('kubectl debug under a ValidatingPolicy', () => {
     }
     const { allowed } = await debug([validatingDocument(checks(UNPRIVILEGED)), exception], true)
     expect(allowed).toBe(false)
-  })
-
-  test('the loader warns of a check that is skipped along with a requirement', async () => {
-    const mixed = checks(`${ALL}.all(c, has(c.resources.limits) && ${IS_PLAIN})`)
-    const { warnings } = await load([validatingDocument(mixed)])
-    expect(warnings.map(({ message }) => message)).toContain(
-      'this validation requires resources, which an ephemeral container cannot have, so none of it applies to kubectl debug: require resources in a validation of its own',
-    )
   })
 })
 

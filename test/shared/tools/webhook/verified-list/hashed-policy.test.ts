@@ -45,7 +45,7 @@ const POLICY: Whole<Omit<CompiledPolicy, Shallow>> & Required<Pick<CompiledPolic
     { name: 'sbom', referrer: 'spdx', isOnlyCounted: false, isRechecked: false },
   ],
   validations: [
-    { expression: cel('5'), message: 'message', messageExpression: cel('6'), onDebug: 'alone' },
+    { expression: cel('5'), message: 'message', messageExpression: cel('6'), onDebug: [] },
   ],
   auditAnnotations: [{ key: 'key', valueExpression: cel('7') }],
   mutations: [{ patchType: 'JSONPatch', expression: cel('8') }],
