@@ -14,7 +14,7 @@ import {
   readSection,
 } from './parts/guide.ts'
 import { outcomesOf, pod, workload } from './parts/objects.ts'
-import { DEFAULT_DENY, DENIED, matching, ownWebhooks, trusting } from './parts/policies.ts'
+import { DEFAULT_DENY, DENIED, ownWebhooks, trusting } from './parts/policies.ts'
 import { describeCluster, images, installed, ns, stage } from './parts/suite.ts'
 import { validatingPolicy } from './parts/validating.ts'
 import { succeeded } from './parts/workspace.ts'
@@ -303,11 +303,8 @@ describeCluster('outages', () => {
 
   describeVariants(['verify', 'deny'])('of the registry with onMissing: %s', (onMissing) => {
     installed(() => ({
-      policies: [
-        stage.policy('signed', {
-          matchConstraints: matching(['pods', 'pods/ephemeralcontainers']),
-        }),
-      ],
+      // Without autogen a ReplicaSet is admitted, and its events show the denial of its Pods.
+      policies: [stage.policy('signed', { autogen: { podControllers: { controllers: [] } } })],
       outcomes: { onMissing },
     }))
 

@@ -102,6 +102,7 @@ function writeProject({ workspace }: Sandbox, ca: string, publicKey: string): vo
   const hosts = [REGISTRY, ORIGIN]
   const policy = signedPolicy('signed', {
     matchConstraints: matching(['pods', 'pods/ephemeralcontainers']),
+    autogen: { podControllers: { controllers: [] } },
     attestors: trusting({ data: publicKey }),
   })
   const config = {

@@ -58,6 +58,8 @@ describeVariants([
   })
 })
 
+const WITHOUT_AUTOGEN = ['pods', 'podtemplates']
+
 testVariants<[string, object, string]>(
   [
     ['nothing', {}, 'a+b+c'],
@@ -79,7 +81,7 @@ testVariants<[string, object, string]>(
       'a selector',
       {
         matchConstraints: {
-          resourceRules: [{ ...POD_RULE, resources: ['pods', 'pods/ephemeralcontainers'] }],
+          resourceRules: [{ ...POD_RULE, resources: WITHOUT_AUTOGEN }],
           objectSelector: { matchLabels: { a: 'b' } },
         },
       },
@@ -88,10 +90,9 @@ testVariants<[string, object, string]>(
   ],
   oneIn(4),
 )('the webhooks of three ValidatingPolicies, if one differs in %s', async (_, spec, groups) => {
+  // A rule with autogen would give the condition another form than it has in the other policy.
   const base = {
-    matchConstraints: {
-      resourceRules: [{ ...POD_RULE, resources: ['pods', 'pods/ephemeralcontainers'] }],
-    },
+    matchConstraints: { resourceRules: [{ ...POD_RULE, resources: WITHOUT_AUTOGEN }] },
   }
   const all = [validating('a', base), validating('b', base), validating('c', { ...base, ...spec })]
   expect(listGroups((await generate(all)).validating)).toBe(groups)
