@@ -1,6 +1,7 @@
 import type { Node } from '../../cel/ast.ts'
+import { type FieldRead, findFieldReads, startsWith } from '../field-reads.ts'
 import type { CompiledPolicy } from '../types.ts'
-import { type FieldRead, findFieldReads, startsWith } from './field-reads.ts'
+import { INHERITED } from '../update/debug-validations.ts'
 
 /** The fields of a container that the API server refuses in an ephemeral one. */
 export const NOT_EPHEMERAL = [
@@ -13,17 +14,6 @@ export const NOT_EPHEMERAL = [
   'readinessProbe',
   'startupProbe',
   'lifecycle',
-]
-
-/** The fields of a Pod's `securityContext` that hold for each container without a value of its own. */
-export const INHERITED = [
-  'appArmorProfile',
-  'runAsGroup',
-  'runAsNonRoot',
-  'runAsUser',
-  'seLinuxOptions',
-  'seccompProfile',
-  'windowsOptions',
 ]
 
 const LIST = ['object', 'spec', 'ephemeralContainers']

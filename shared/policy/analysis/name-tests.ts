@@ -2,7 +2,6 @@ import { CONTAINER_LISTS } from '../../admission/workloads.ts'
 import type { CallNode, Node } from '../../cel/ast.ts'
 import { getChildren, getFirstPart, getText } from '../../cel/tree.ts'
 import type { CheckedExpression } from '../../cel/types.ts'
-import type { CompiledPolicy } from '../types.ts'
 import {
   ANY,
   descend,
@@ -11,7 +10,8 @@ import {
   Reader,
   type Scope,
   startsWith,
-} from './field-reads.ts'
+} from '../field-reads.ts'
+import type { CompiledPolicy } from '../types.ts'
 import {
   isHost,
   isRepositoryPart,

@@ -3,8 +3,8 @@ import type { Node } from '../../cel/ast.ts'
 import { walk } from '../../cel/tree.ts'
 import { type BuiltInResource, getResourceSchema } from '../../schema/built-in.ts'
 import type { TypeSchema } from '../../schema/types.ts'
+import { ANY, findFieldReads, startsWith } from '../field-reads.ts'
 import type { CompiledPolicy, ResourceRule } from '../types.ts'
-import { ANY, findFieldReads, startsWith } from './field-reads.ts'
 import { listNamedResources, mayNameCustom } from './resource-rules.ts'
 
 /** A field that an expression names, and that none of the matched kinds has. */

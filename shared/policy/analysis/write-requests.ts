@@ -1,4 +1,4 @@
-import { ANY, type FieldRead, startsWith } from './field-reads.ts'
+import { ANY, type FieldRead, startsWith } from '../field-reads.ts'
 
 /** A resource as a rule names it. Either part may be `*`. */
 export interface GroupResource {

@@ -1,10 +1,10 @@
 import { ruleMismatch } from '../../admission/rule.ts'
 import type { CheckedExpression } from '../../cel/types.ts'
-import { findFieldReads } from '../analysis/field-reads.ts'
 import { listReadContainers, listVerifiedContainers } from '../analysis/image-volumes.ts'
 import { denies } from '../decide.ts'
 import type { LoadOptions } from '../document/options.ts'
 import { addNote, type Diagnostics, type Path } from '../document/shape.ts'
+import { findFieldReads } from '../field-reads.ts'
 import { compileGlob } from '../glob.ts'
 import { hasNames } from '../match.ts'
 import {

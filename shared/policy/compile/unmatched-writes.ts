@@ -1,4 +1,3 @@
-import { type FieldRead, findFieldReads, startsWith } from '../analysis/field-reads.ts'
 import {
   type GroupResource,
   mayExist,
@@ -7,6 +6,7 @@ import {
 } from '../analysis/write-requests.ts'
 import { denies } from '../decide.ts'
 import { covers } from '../document/unmatchable.ts'
+import { type FieldRead, findFieldReads, startsWith } from '../field-reads.ts'
 import { matchesLabels, selectorKey, selectsAll } from '../selector.ts'
 import { type CompiledPolicy, isValidatingKind, type ResourceRule } from '../types.ts'
 import { hasNoLabels } from '../unlabelled.ts'

@@ -1,7 +1,7 @@
 import { isRecord } from '../../json.ts'
-import { ANY, findFieldReads, startsWith } from '../analysis/field-reads.ts'
 import type { SourceObject } from '../document/read.ts'
 import { addNote, type Diagnostics, formatPath, own } from '../document/shape.ts'
+import { ANY, findFieldReads, startsWith } from '../field-reads.ts'
 import { type CompiledPolicy, policyId, type ResourceRule } from '../types.ts'
 import { selectsObjects } from '../update/affected.ts'
 import { findDecidingFields } from '../update/validating.ts'

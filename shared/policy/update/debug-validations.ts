@@ -4,10 +4,20 @@ import type { Activation, EvaluateOptions } from '../../cel/run/frame.ts'
 import { Variables } from '../../cel/run/variables.ts'
 import { listAt, objectAt, stringAt } from '../../json/fields.ts'
 import type { JsonObject, JsonValue } from '../../json.ts'
-import { INHERITED } from '../analysis/debug-reads.ts'
 import { loadRuntime, type PreparedPolicy, planned, planOptions } from '../prepare.ts'
 import type { DebugPart, PlannedExpression } from '../types.ts'
 import { findAddedContainers } from './debug.ts'
+
+/** The fields of a Pod's `securityContext` that hold for each container without a value of its own. */
+export const INHERITED = [
+  'appArmorProfile',
+  'runAsGroup',
+  'runAsNonRoot',
+  'runAsUser',
+  'seLinuxOptions',
+  'seccompProfile',
+  'windowsOptions',
+]
 
 type Result = ReturnType<PlannedExpression['evaluate']>
 

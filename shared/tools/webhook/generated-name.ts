@@ -6,7 +6,7 @@ import {
   TWO_VARIABLE_MACROS,
 } from '../../cel/compile/parse/macros.ts'
 import { parse } from '../../cel/compile/parse/parse.ts'
-import { findFieldReads } from '../../policy/analysis/field-reads.ts'
+import { findFieldReads } from '../../policy/field-reads.ts'
 import { listSuffixes, MAX_PREFIX_CHARS } from '../../policy/generated-name.ts'
 import { enclose } from './condition-forms.ts'
 import { applyEdit, type Edit, orderEdits } from './differences/rewrite.ts'

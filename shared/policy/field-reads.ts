@@ -1,6 +1,6 @@
-import type { CallNode, FoldNode, Node } from '../../cel/ast.ts'
-import { getChildren, getText, isVariables } from '../../cel/tree.ts'
-import type { CompiledPolicy } from '../types.ts'
+import type { CallNode, FoldNode, Node } from '../cel/ast.ts'
+import { getChildren, getText, isVariables } from '../cel/tree.ts'
+import type { CompiledPolicy } from './types.ts'
 
 /** A step of a path that stands for any item of a list, or any key of a map. */
 export const ANY = '*'
