@@ -122,13 +122,13 @@ describe("a signer's policy counts for no entry", () => {
   })
 
   test(
-    'if it selects by a label that the functions cannot read, and has a webhook of its own',
+    'unless default deny has the same namespaceSelector, which the functions cannot read',
     FULL_ONLY,
     async () => {
       const selector = { matchExpressions: [{ key: 'free', operator: 'DoesNotExist' }] }
       const byLabel = selecting({ namespaceSelector: selector })
       const documents = [defaultDeny(byLabel), shop(byLabel), acme({ ...byLabel, ...timeout(5) })]
-      await expectBack(documents, [pod(web.pinned)], [pod(exporter.pinned)])
+      await expectBack(documents, [pod(web.pinned), pod(exporter.pinned)], [pod(stranger.pinned)])
     },
   )
 })
