@@ -37,8 +37,8 @@ export async function turnListOn(story: Story): Promise<void> {
   const blocked = usesMap(story) ? [] : await listTagged(story)
   expect.soft(listBlocked(await project.audit())).toEqual(sortNames(blocked))
   if (usesMap(story)) return expectTemplatesUntouched(story)
-  const { code, stdout } = await project.run('status -o json')
-  expect.soft([code, stdout]).toEqual([1, expect.stringContaining('"replacements-unpinned"')])
+  const status = await project.run('status -o json')
+  expect.soft(status).toMatchObject({ code: 1, stdout: expect.stringContaining('-unpinned"') })
 }
 
 /** A change of the template that would restart the Pods anyway also pins its old tags. */

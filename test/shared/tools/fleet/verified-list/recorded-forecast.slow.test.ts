@@ -103,7 +103,7 @@ testVariants<[string, Files, number]>([
   },
 )
 
-test.each<[string, 'tag' | 'pinned', Files['cluster'], boolean]>([
+test.each<[string, 'tag' | 'pinned', object, boolean]>([
   ['a tag that admission has yet to pin fails', 'tag', { pin: 'workloads' }, true],
   ['a pinned tag does not fail', 'pinned', { pin: 'workloads' }, false],
   ['a tag that the config leaves alone does not fail', 'tag', { pin: 'pods' }, false],
