@@ -116,9 +116,9 @@ testVariants<[string, JsonObject[], string, Setup?]>(
       '0 of 1, foreign-tag signed',
     ],
     [
-      "an operator's Pod with only a digest is not",
+      "an operator's Pod with only a digest is too, since it may have named no tag",
       [ownedPod('db', [`${signed.reference}@${signed.digest}`], PINNED)],
-      '1 of 1',
+      '0 of 1, foreign-tag signed',
     ],
     [
       'a Pod that is too large is named',
