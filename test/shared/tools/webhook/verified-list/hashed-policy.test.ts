@@ -84,7 +84,8 @@ test('the hash covers every member that can change a verdict', async () => {
   const whole = await hash(POLICY)
   const ignored: string[] = []
   for (const [key, value] of Object.entries(POLICY)) {
-    const other = Array.isArray(value) ? [] : undefined
+    const open = { resourceRules: [], excludeResourceRules: [] }
+    const other = Array.isArray(value) ? [] : key === 'matchConstraints' ? open : undefined
     if ((await hash({ ...POLICY, [key]: other })) === whole) ignored.push(key)
   }
   expect(ignored).toEqual([
