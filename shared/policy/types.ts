@@ -251,10 +251,11 @@ export interface DebugPart {
   /** Absent if the validation has only this part. */
   ast?: Node
   /**
-   * `added` hides any container that may have failed before. `inherited` lets the added container
-   * override what failed in the Pod's `securityContext`. `pod` is the Pod as it was sent.
+   * `added` hides any container that may have failed before, and `beside` only earlier debug
+   * containers. `inherited` lets the added container override what failed in the Pod's
+   * `securityContext`. `pod` is the Pod as it was sent.
    */
-  sees: 'added' | 'inherited' | 'pod'
+  sees: 'added' | 'beside' | 'inherited' | 'pod'
 }
 
 /** Resource → group, of the objects that hold secret values. A TokenReview holds a bearer token. */

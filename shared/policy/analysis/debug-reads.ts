@@ -1,4 +1,5 @@
 import type { Node } from '../../cel/ast.ts'
+import { getChildren, isVariables } from '../../cel/tree.ts'
 import { type FieldRead, findFieldReads, startsWith } from '../field-reads.ts'
 import type { CompiledPolicy } from '../types.ts'
 import { INHERITED } from '../update/debug-validations.ts'
@@ -17,6 +18,7 @@ export const NOT_EPHEMERAL = [
 ]
 
 const LIST = ['object', 'spec', 'ephemeralContainers']
+const OWN_LISTS = ['containers', 'initContainers'].map((list) => ['object', 'spec', list])
 
 /** What an expression wants to know of a Pod's ephemeral containers. */
 export type DebugRead =
@@ -42,6 +44,32 @@ export function findDebugRead(ast: Node, variables: CompiledPolicy['variables'])
 
 function isImpossible({ path }: FieldRead): boolean {
   return NOT_EPHEMERAL.includes(path[LIST.length + 1] ?? '')
+}
+
+/**
+ * True if the Pod's own containers can excuse a debug container, as in "it has no vault, or no
+ * container is privileged". Hiding them would excuse every debug container.
+ */
+export function excusesByOwnContainers(ast: Node, variables: CompiledPolicy['variables']): boolean {
+  const readsDebug = (node: Node) => findDebugRead(node, variables) === 'possible'
+  const readsOwn = (node: Node) => findFieldReads(node, variables).some(isOfOwnContainers)
+  const reached = new Set([ast])
+  for (const node of reached) {
+    if (node.k === 'call' && node.fn === '_||_') {
+      const others = node.args.filter((each) => !readsDebug(each))
+      if (others.length < node.args.length && others.some(readsOwn)) return true
+    }
+    const name = node.k === 'select' && isVariables(node.operand) ? node.field : undefined
+    const named = variables.find((each) => each.name === name)?.expression.ast
+    for (const each of named ? [named] : getChildren(node)) reached.add(each)
+  }
+  return false
+}
+
+/** A list whose containers are hidden is still there, so a test for it does not count. */
+function isOfOwnContainers({ path, use }: FieldRead): boolean {
+  const isInList = path.length > LIST.length || use === 'value' || use === 'size'
+  return isInList && OWN_LISTS.some((list) => startsWith(path, list))
 }
 
 /** True if a match condition selects Pods by their ephemeral containers. */

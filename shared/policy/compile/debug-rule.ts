@@ -1,6 +1,7 @@
 import { type RuleTarget, ruleMismatch } from '../../admission/rule.ts'
 import type { Node } from '../../cel/ast.ts'
 import {
+  excusesByOwnContainers,
   findDebugRead,
   selectsByDebugContainers,
   selectsBySubresource,
@@ -53,7 +54,11 @@ export function coverDebugging(policy: CompiledPolicy): CompiledPolicy {
   const chooseView = (ast: Node, validation: Validation): DebugPart['sees'] | undefined => {
     const read = findDebugRead(ast, variables)
     if (read === 'impossible') return undefined
-    if (read === 'possible') return checksEachContainer(ast, variables) ? 'added' : 'pod'
+    if (read === 'possible') {
+      if (!checksEachContainer(ast, variables)) return 'pod'
+      // Splitting can make such an alternative, so only the validation as it is written tells.
+      return excusesByOwnContainers(validation.expression.ast, variables) ? 'beside' : 'added'
+    }
     // Whoever names the subresource may mean the request itself, such as who sends it.
     const part = { ...validation, expression: { ...validation.expression, ast } }
     if (!isAsked || isSingledOut || (isWritten && !readsOnlyPod(policy, part))) return 'pod'

@@ -91,6 +91,7 @@ function createPodLister(prepared: PreparedPolicy, added: Names) {
     if (sees === 'pod') return [whole]
     const pods = known.get(whole) ?? createPods(whole, prepared, added)
     known.set(whole, pods)
+    if (sees === 'beside') return [pods.beside]
     // No host is passed, because an outage of the registry of the Pod's images must not stop debugging.
     const isClean = pods.undebugged.some((each) =>
       holds(program.evaluate(each, options?.budget && { budget: options.budget })),
