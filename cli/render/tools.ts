@@ -7,7 +7,7 @@ import pLimit from 'p-limit'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { isWithin, resolveRealPath, statIfThere } from '#cli/files/paths.ts'
 import { KIB, MIB } from '#shared/limits/units.ts'
-import { HIDDEN, hideCredentials } from '#shared/tools/apiserver/display/mask.ts'
+import { HIDDEN, hideCredentials } from '#shared/url-credentials.ts'
 
 /** One run of a tool, milliseconds. The largest public charts render in a few seconds. */
 const MAX_TOOL_MS = 120_000

@@ -13,6 +13,7 @@ import {
 import type { EngineCall, EngineDecision, ReviewPhase } from '#shared/engine/types.ts'
 import type { AdmissionError } from '#shared/errors.ts'
 import type { HashPort, LogPort } from '#shared/ports.ts'
+import { hideCredentials } from '#shared/url-credentials.ts'
 import type { DeadlineVariables } from './deadline.ts'
 import { afterReply, type Env } from './http.ts'
 import { embeddedMetrics } from './metrics.ts'
@@ -123,7 +124,7 @@ export function toDecisionRecord(
     verdict: decision === undefined ? 'unreadable' : decision.allowed ? 'allow' : 'deny',
     cause: decision && getCause(decision, outcome),
     code: decision?.status?.code ?? httpStatus,
-    message: decision?.status?.message,
+    message: decision?.status && hideCredentials(decision.status.message),
     warnings: decision?.warnings.length || undefined,
     ...decision?.record,
     // The log gets the full message even if the response hides it.

@@ -18,6 +18,7 @@ import {
 import { denies } from '../policy/decide.ts'
 import { getClusterScope } from '../policy/types.ts'
 import { truncate } from '../truncate.ts'
+import { hideCredentials } from '../url-credentials.ts'
 import {
   type EventImage,
   type EventResource,
@@ -90,7 +91,7 @@ function withoutPolicy(reviewed: Reviewed, message: string): PolicyEvent {
     id: `${common.uid}:${reviewed.phase}`,
     status: 'error',
     action: reviewed.mode === 'audit' || reviewed.decision.audited ? 'audit' : 'deny',
-    message: cut(message),
+    message: cut(hideCredentials(message)),
     images: [],
     checks: { sealed: 0, cached: 0, live: 0 },
   }
@@ -126,7 +127,7 @@ function getEvent(common: Common, applied: AppliedPolicy): PolicyEvent {
     severity: applied.severity && cut(applied.severity),
     status,
     action: getAction(applied, phase, mode),
-    message: status === 'pass' && !applied.isExempt ? undefined : cut(message),
+    message: status === 'pass' && !applied.isExempt ? undefined : cut(hideCredentials(message)),
     validationIndex: applied.validationIndex,
     mutated: applied.mutated,
     properties: boundedProperties(applied.auditAnnotations),
@@ -227,7 +228,7 @@ function boundedProperties(
 ): Record<string, string> | undefined {
   const entries = Object.entries(annotations).slice(0, MAX_EVENT_PROPERTIES)
   if (entries.length === 0) return undefined
-  return Object.fromEntries(entries.map(([key, value]) => [cut(key), cut(value)]))
+  return Object.fromEntries(entries.map(([key, value]) => [cut(key), cut(hideCredentials(value))]))
 }
 
 function cut(text: string): string {

@@ -5,9 +5,9 @@ import type { TextFile } from '#cli/files/read.ts'
 import { getName, stringAt } from '#shared/json/fields.ts'
 import { joinShown } from '#shared/listing.ts'
 import { CONFIGURING_GROUPS } from '#shared/tools/apiserver/api-version.ts'
-import { HIDDEN } from '#shared/tools/apiserver/display/mask.ts'
 import { isKyvernoDocument, readObjects } from '#shared/tools/apiserver/input/objects.ts'
 import type { InputError, InputObject } from '#shared/tools/apiserver/source.ts'
+import { HIDDEN } from '#shared/url-credentials.ts'
 import type { SimulateOptions } from './options.ts'
 
 const MAX_NAMED = 3

@@ -1,6 +1,6 @@
 import { fieldAt, objectAt, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
-import { HIDDEN, type Mask } from '#shared/tools/apiserver/display/mask.ts'
+import type { Mask } from '#shared/tools/apiserver/display/mask.ts'
 import { admittedAs } from '#shared/tools/apiserver/input/request.ts'
 import type {
   ExpressionTrace,
@@ -10,6 +10,7 @@ import type {
 } from '#shared/tools/apiserver/trace.ts'
 import type { Simulation } from '#shared/tools/apiserver/types.ts'
 import type { HookCall, HookReply } from '#shared/tools/apiserver/webhook-client.ts'
+import { HIDDEN } from '#shared/url-credentials.ts'
 import type { SecretMasker } from './secret-masker.ts'
 
 /** With any other outcome, a step's reason quotes a message or an error. */

@@ -5,8 +5,9 @@ import { getName, objectAt, stringAt, withMetadata } from '#shared/json/fields.t
 import { isJsonObject, type JsonObject, type JsonValue, stringifyJson } from '#shared/json.ts'
 import { appendRest } from '#shared/listing.ts'
 import { findChanges } from '#shared/tools/apiserver/changes.ts'
-import { HIDDEN, isSecretPath } from '#shared/tools/apiserver/display/mask.ts'
+import { isSecretPath } from '#shared/tools/apiserver/display/mask.ts'
 import { truncate } from '#shared/truncate.ts'
+import { HIDDEN } from '#shared/url-credentials.ts'
 import { readObjects } from './inputs.ts'
 
 /** Differences in one message, and characters of one value: enough to see what went wrong. */

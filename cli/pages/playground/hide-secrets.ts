@@ -7,12 +7,13 @@ import {
   type JsonValue,
   stringifyJson,
 } from '#shared/json.ts'
-import { hideTokens, Mask, mapSecretValues } from '#shared/tools/apiserver/display/mask.ts'
+import { Mask, mapSecretValues } from '#shared/tools/apiserver/display/mask.ts'
 import { formatYaml } from '#shared/tools/apiserver/display/yaml.ts'
 import { readInputDocuments } from '#shared/tools/apiserver/input/documents.ts'
 import { readObjects } from '#shared/tools/apiserver/input/objects.ts'
 import { lastApplied, withLastApplied } from '#shared/tools/apiserver/merge/last-applied.ts'
 import { parseLeniently } from '#shared/tools/apiserver/webhooks/go-json.ts'
+import { hideTokens } from '#shared/url-credentials.ts'
 import { splitDocuments } from '#shared/yaml/split.ts'
 import { FIELDS, type PlaygroundState } from './state.ts'
 

@@ -7,8 +7,8 @@ import { isWithin, resolveRealPath, statIfThere } from '#cli/files/paths.ts'
 import { type JsonValue, stringifyJson } from '#shared/json.ts'
 import { MIB } from '#shared/limits/units.ts'
 import { escapeCharacter } from '#shared/text.ts'
-import { hideCredentials } from '#shared/tools/apiserver/display/mask.ts'
 import { readInputDocuments } from '#shared/tools/apiserver/input/documents.ts'
+import { hideCredentials } from '#shared/url-credentials.ts'
 
 /** One file that a kustomization names, bytes. A bundle of an operator's CRDs has about 15 MiB. */
 const MAX_FILE_BYTES = 64 * MIB

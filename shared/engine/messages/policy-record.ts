@@ -3,6 +3,7 @@ import type { AdmissionError, ErrorCode, FailedCall } from '../../errors.ts'
 import { MAX_RECORDED, MAX_RECORDED_CHARS } from '../../limits/events.ts'
 import { type CompiledPolicy, isImagePolicy, policyKey } from '../../policy/types.ts'
 import { truncate } from '../../truncate.ts'
+import { hideCredentials } from '../../url-credentials.ts'
 import { listFailureCauses } from '../failures/causes.ts'
 import type { Finding } from '../finding.ts'
 import { type FailureCause, isNotFound } from './failure.ts'
@@ -55,7 +56,9 @@ export function toPolicyRecord(finding: Finding): PolicyRecord {
     ...(!isImagePolicy(policy) && { kind: policy.kind }),
     ...(policy.autogen && { autogen: policy.autogen }),
     status: failedOpen ? 'failed-open' : status,
-    ...(status === 'pass' && !failedOpen ? {} : { message: truncateRecorded(message) }),
+    ...(status === 'pass' && !failedOpen
+      ? {}
+      : { message: truncateRecorded(hideCredentials(message)) }),
     ...(causes.length > 0 && { errors: causes.slice(0, MAX_RECORDED_ERRORS).map(toRecordedError) }),
     ...(finding.mutated && { mutated: true }),
     ...(finding.mutatesAgain && { mutatesAgain: true }),

@@ -6,10 +6,13 @@ import { admitted, denied } from '#shared/admission/response.ts'
 import { parseReview } from '#shared/admission/review.ts'
 import type { EngineDecision } from '#shared/engine/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
+import { policyEvents } from '#shared/events/from-review.ts'
 import { parseJson } from '#shared/json.ts'
 import { admitInAuditMode, decide } from '#shared/policy/decide.ts'
 import type { PolicyResult } from '#shared/policy/denial-message.ts'
-import { review } from '#test/fakes/review.ts'
+import { review, sampleRequest } from '#test/fakes/review.ts'
+import { validate } from '#test/shared/engine/validating/setup.ts'
+import { validatingDocument } from '#test/shared/policy/documents.ts'
 
 function result(status: PolicyResult['status'], policy: string): PolicyResult {
   return { policy, validationActions: ['Deny'], status, message: 'it is so' }
@@ -58,4 +61,22 @@ test.each([
   const request = parseReview(parseJson(JSON.stringify(review({ name: DRY_RUN_POD, dryRun }))))
   const outcome = { policySet: '', request, error, decision: ruled([result('error', 'a')]) }
   expect(toDecisionRecord({ name: 'prod' }, 'validate', outcome, nodeHash).cause).toBe(cause)
+})
+
+test('only the response has the credentials of a URL that a policy quotes', async () => {
+  const quote = "'calls https://ci:hunter2@hooks.example.com/a?token=hunter2'"
+  const policy = validatingDocument({
+    validations: [{ expression: 'false', messageExpression: quote }],
+    auditAnnotations: [{ key: 'url', valueExpression: quote }],
+  })
+  const decision = await validate([policy])
+  const about = { cluster: 'prod', request: sampleRequest(), time: 0, ms: 0, deployment: '' }
+  const logged = [
+    toDecisionRecord({ name: 'prod' }, 'validate', { policySet: '', decision }, nodeHash),
+    ...policyEvents({ ...about, phase: 'validate', decision }),
+  ]
+  const message = expect.stringContaining('https://(hidden)@hooks.example.com/a?token=(hidden)')
+  expect(logged).toMatchObject([{ message, policies: [{ message }] }, { message }])
+  expect(JSON.stringify(logged)).not.toContain('hunter2')
+  expect(decision.status?.message).toContain('ci:hunter2@')
 })

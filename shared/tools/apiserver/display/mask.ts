@@ -6,37 +6,17 @@ import {
   type JsonValue,
   stringifyJson,
 } from '../../../json.ts'
+import { HIDDEN, hideTokens } from '../../../url-credentials.ts'
 import type { ScriptedAnswer } from '../answers/scripted.ts'
 import { LAST_APPLIED } from '../merge/last-applied.ts'
 import { parseLeniently } from '../webhooks/go-json.ts'
 import { mapScalars } from './data.ts'
-
-export const HIDDEN = '(hidden)'
 
 /** Shorter values are masked only as whole words, or `1` would garble every number. */
 const MIN_EMBEDDED_CHARS = 6
 
 /** Matches values that could be an ordinary word or number. */
 const ORDINARY = /^([A-Z]?[a-z]{1,12}|.{1,3})$/
-
-/** A token in the path of one of our webhooks, also where the text was cut off in it. */
-const TOKEN_IN_PATH =
-  /(\/v1\/[^/\s]+\/)(?:[^/\s]+(?=\/n?(?:i?v|m)pol\/|\/image-review)|[a-z0-9]+(?=…))/g
-
-/** Replaces the cluster token in each URL of our webhooks that a text has. */
-export function hideTokens(text: string, placeholder = HIDDEN): string {
-  return text.replace(TOKEN_IN_PATH, `$1${placeholder}`)
-}
-
-/** A URL's login, a parameter that is named like a credential, and the API server's quote of a login. */
-const LOGIN_IN_URL =
-  /(:\/\/)[^\s/"']+(?=@(?!sha\d+:))|([?&][\w-]{0,40}(?:token|key|secret|password|sig|signature)=)[^\s&"']+|(")[^"]+(?=": user information is not)/gi
-
-/** Replaces cluster tokens and other credentials in the URLs that a message quotes. */
-export function hideCredentials(message: string): string {
-  if (!/:\/\/|\/v1\/|user information/.test(message)) return message
-  return hideTokens(message).replace(LOGIN_IN_URL, `$1$2$3${HIDDEN}`)
-}
 
 /** Replaces the scalars below the fields of a Secret that hold its values. `path` leads to `value`. */
 export function mapSecretValues(

@@ -1,7 +1,7 @@
 import { fromBase64, toBase64, utf8 } from '../../../bytes.ts'
 import { objectAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
-import { HIDDEN, hideCredentials } from '../../apiserver/display/mask.ts'
+import { HIDDEN, hideCredentials } from '../../../url-credentials.ts'
 import { LAST_APPLIED } from '../../apiserver/merge/last-applied.ts'
 import type { SkippedPolicy } from '../report.ts'
 

@@ -1,5 +1,5 @@
 import { counted } from '../../../numbers.ts'
-import { hideCredentials } from '../../apiserver/display/mask.ts'
+import { hideCredentials } from '../../../url-credentials.ts'
 import { BREAK_GLASS_POLICY } from '../../webhook/selectors.ts'
 import type { ScanCluster } from '../cluster/load.ts'
 import type { ScanDiagnostics } from '../diagnostics.ts'

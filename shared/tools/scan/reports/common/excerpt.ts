@@ -1,5 +1,5 @@
 import { printable } from '../../../../text.ts'
-import { hideTokens } from '../../../apiserver/display/mask.ts'
+import { hideTokens } from '../../../../url-credentials.ts'
 import type { NonEmpty } from '../../../grouped.ts'
 import type { ScanFile } from '../../input.ts'
 import { listSources } from '../../rendered.ts'
