@@ -1,5 +1,5 @@
 import path from 'node:path'
-import { detectEncoding, encodeLike } from '#cli/files/encoding.ts'
+import { decodeLeniently, encodeLike } from '#cli/files/encoding.ts'
 import { readBytesIfThere } from '#cli/files/read.ts'
 import { badInput } from './errors.ts'
 
@@ -74,7 +74,7 @@ function quoteIfNeeded(value: string): string {
 
 function parseEntries(file: string, bytes: Uint8Array): Entry[] {
   // Only a value has to be valid text. A comment may have been saved in another encoding.
-  const whole = new TextDecoder(detectEncoding(bytes)).decode(bytes)
+  const whole = decodeLeniently(bytes)
   const pattern = new RegExp(ENTRY)
   const entries: Entry[] = []
   while (pattern.lastIndex < whole.length) {

@@ -9,6 +9,11 @@ export function decodeText(bytes: Uint8Array): string {
   return new TextDecoder(detectEncoding(bytes), { fatal: true }).decode(bytes)
 }
 
+/** Like `decodeText`, but bytes that are no such text become U+FFFD. */
+export function decodeLeniently(bytes: Uint8Array): string {
+  return new TextDecoder(detectEncoding(bytes)).decode(bytes)
+}
+
 /** The bytes of a text, with the encoding and the byte order mark of `original`. */
 export function encodeLike(original: Uint8Array, text: string): Buffer {
   const encoding = detectEncoding(original)

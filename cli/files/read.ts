@@ -6,7 +6,7 @@ import { MAX_INPUT_BYTES, MAX_POLICY_BYTES } from '#shared/limits/inputs.ts'
 import { counted } from '#shared/numbers.ts'
 import { lookalikeInName } from '#shared/yaml/lookalikes.ts'
 import { withLineFeeds } from '#shared/yaml/parts.ts'
-import { decodeText } from './encoding.ts'
+import { decodeLeniently, decodeText } from './encoding.ts'
 import { fileReason } from './file-reason.ts'
 
 /** A file's contents, with its path as the operator wrote it. */
@@ -71,10 +71,13 @@ export function unreadable(file: string, code: ErrorCode, cause: unknown): Admis
   return new AdmissionError(code, `cannot read ${file}: ${fileReason(cause)}${hint}`, { cause })
 }
 
-/** Text of one file, or undefined where there is none. Throws `CONFIG_INVALID` when it cannot be read. */
+/**
+ * Text of one file in UTF-8 or UTF-16, or undefined where there is none. Throws `CONFIG_INVALID`
+ * when it cannot be read.
+ */
 export async function readTextIfThere(file: string): Promise<string | undefined> {
   try {
-    return (await readToEnd(file)).toString()
+    return decodeLeniently(await readToEnd(file))
   } catch (thrown) {
     const { code } = thrown as { code?: string }
     if (code === 'ENOENT' || code === 'ENOTDIR') return undefined

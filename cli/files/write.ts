@@ -12,6 +12,7 @@ import {
 import { access, chmod, chown, readlink, realpath, rmdir, stat, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { AdmissionError } from '#shared/errors.ts'
+import { decodeLeniently } from './encoding.ts'
 import { fileReason } from './file-reason.ts'
 import { makeFolder, missingFolders, removeAll } from './folders.ts'
 import { isStream } from './paths.ts'
@@ -20,8 +21,8 @@ export interface NewContent {
   file: string
   content: string | Uint8Array | Iterable<string>
   /**
-   * What the command has read in the file, or null if it has found none. Without it, the content
-   * replaces whatever is there, as a report does.
+   * The file's bytes or its text from `readTextIfThere`, or null if the command has found none.
+   * Without it, the content replaces whatever is there, as a report does.
    */
   replaces?: string | Uint8Array | null | undefined
   /** Defaults to the existing file's mode. */
@@ -183,7 +184,7 @@ function refuseChanged({ file, real, replaces }: Staged): void {
   const now = statSync(real, { throwIfNoEntry: false }) && readFileSync(real)
   const isSame =
     typeof replaces === 'string'
-      ? now?.toString() === replaces
+      ? now !== undefined && decodeLeniently(now) === replaces
       : replaces === null
         ? now === undefined
         : now?.equals(replaces)

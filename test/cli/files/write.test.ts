@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { planText, redoIfChanged } from '#cli/files/edit.ts'
-import { readText } from '#cli/files/read.ts'
+import { readText, readTextIfThere } from '#cli/files/read.ts'
 import { ChangedFileError, type NewContent, writeWhole } from '#cli/files/write.ts'
 
 let folder: string
@@ -36,6 +36,17 @@ test.each<[string, string, NewContent['replaces']]>([
   ]
   await expect(writeWhole(files)).rejects.toThrow(ChangedFileError)
   expect([list(), read('a.yaml')]).toEqual([['a.yaml'], 'old'])
+})
+
+test.each([
+  ['a byte order mark', Buffer.from('\uFEFFold'), 'old'],
+  ['UTF-16', Buffer.from('\uFEFFold', 'utf16le'), 'old'],
+  ['Latin-1', Buffer.from('öld', 'latin1'), '\uFFFDld'],
+])('an optional file with %s is read, and is not taken for changed', async (_, bytes, text) => {
+  fs.writeFileSync(at('a.yaml'), bytes)
+  expect(await readTextIfThere(at('a.yaml'))).toBe(text)
+  await write('a.yaml', { replaces: text })
+  expect(read('a.yaml')).toBe('new')
 })
 
 test('content that fails halfway leaves the file as it was', async () => {
