@@ -1,8 +1,8 @@
 import { lstat } from 'node:fs/promises'
 import path from 'node:path'
 import { CommandError } from '#cli/common/errors.ts'
+import { planRules } from '#cli/common/keep-from-git.ts'
 import { isThere } from '#cli/files/folders.ts'
-import { readBytes } from '#cli/files/read.ts'
 import { type NewContent, writeWhole } from '#cli/files/write.ts'
 import { CONFIG_FILE, IGNORE_FILE } from './files.ts'
 
@@ -24,7 +24,7 @@ export async function writeNew(
   others: readonly NewContent[] = [],
 ): Promise<void> {
   await assertNoneExist(folder, files)
-  const ignoring = moreIgnored === undefined ? [] : [await planIgnoreFile(folder, moreIgnored)]
+  const ignoring = moreIgnored === undefined ? [] : await planIgnoreFile(folder, moreIgnored)
   const created = files.map(({ name, text, mode }) => ({
     file: path.join(folder, name),
     content: text,
@@ -34,15 +34,13 @@ export async function writeNew(
   await writeWhole([...ignoring, ...created, ...others])
 }
 
-async function planIgnoreFile(folder: string, more: string): Promise<NewContent> {
+async function planIgnoreFile(folder: string, more: string): Promise<NewContent[]> {
   const file = path.join(folder, IGNORE_FILE)
   if (!(await lstat(file)).isFile()) {
     const message = `${file} is not a regular file, so Git would not ignore the project's secrets; nothing was written`
     throw new CommandError(message)
   }
-  const replaces = await readBytes(file, 'CONFIG_INVALID')
-  // The existing file may not end with a line break.
-  return { file, content: Buffer.concat([replaces, Buffer.from(`\n${more}`)]), replaces }
+  return planRules(file, `\n${more}`)
 }
 
 async function assertNoneExist(folder: string, files: readonly NewFile[]): Promise<void> {

@@ -2,10 +2,11 @@ import { existsSync } from 'node:fs'
 import { lstat, readdir, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { CommandError } from '#cli/common/errors.ts'
+import { planRules } from '#cli/common/keep-from-git.ts'
 import { redoIfChanged } from '#cli/files/edit.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { isThere } from '#cli/files/folders.ts'
-import { readBytesIfThere, readText, readTextIfThere } from '#cli/files/read.ts'
+import { readBytesIfThere, readText } from '#cli/files/read.ts'
 import { type NewContent, SECRET_MODE, writeWhole } from '#cli/files/write.ts'
 import { hashToken } from './token.ts'
 
@@ -70,12 +71,11 @@ async function planIgnoreFile(file: string): Promise<NewContent[]> {
     return [{ file, content: `${IGNORE_RULES}/.gitignore\n`, replaces: null }]
   if (!found.isFile())
     throw new CommandError(`${file} is not a regular file, so Git would not ignore the token`)
-  const text = (await readTextIfThere(file)) ?? ''
-  // The last rule that matches decides.
-  const rules = text.split(/\r?\n/).filter((line) => line === '*.token' || line.startsWith('!'))
-  return rules.at(-1) === '*.token'
-    ? []
-    : [{ file, content: `${text}\n${IGNORE_RULES}`, replaces: text }]
+  return planRules(file, IGNORE_RULES, (text) => {
+    // The last rule that matches decides.
+    const rules = text.split(/\r?\n/).filter((line) => line === '*.token' || line.startsWith('!'))
+    return rules.at(-1) === '*.token'
+  })
 }
 
 /**

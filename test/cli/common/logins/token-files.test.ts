@@ -43,6 +43,7 @@ describe('saved tokens', () => {
   test.each([
     ['no .gitignore', undefined, []],
     ['a .gitignore without a last line break', 'build', ['tokens/.gitignore']],
+    ['a .gitignore in UTF-16', Buffer.from('\uFEFF*.token\n', 'utf16le'), ['tokens/.gitignore']],
     ['a .gitignore that takes tokens back in', '*.token\n!east*\n', ['tokens/.gitignore']],
   ])("Git ignores tokens in the user's own folder with %s", async (_, ignored, more) => {
     git('init')
