@@ -31,7 +31,10 @@ export async function writeNew(
     mode,
     replaces: null,
   }))
-  await writeWhole([...ignoring, ...created, ...others])
+  // If the command is killed halfway, no secret is open to Git, and no config stands for a project.
+  const getRank = ({ file }: NewContent) =>
+    path.basename(file) === IGNORE_FILE ? 0 : file === path.join(folder, CONFIG_FILE) ? 2 : 1
+  await writeWhole([...ignoring, ...created, ...others].toSorted((a, b) => getRank(a) - getRank(b)))
 }
 
 async function planIgnoreFile(folder: string, more: string): Promise<NewContent[]> {

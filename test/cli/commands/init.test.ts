@@ -1,4 +1,5 @@
 import { createPrivateKey, createPublicKey } from 'node:crypto'
+import { watch } from 'node:fs'
 import { readdir, readFile, rm, stat, symlink, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
@@ -64,6 +65,17 @@ describe('init', () => {
     expect(await read('README.md')).not.toContain('aws kms')
   })
 
+  test('writes .gitignore before the key, and the config last', async () => {
+    const created = new Set<string | null>()
+    const all = Promise.withResolvers<void>()
+    const wanted = ['.gitignore', 'image-signing.key', 'countersign.yaml']
+    const watcher = watch(folder, (_, name) => {
+      if (wanted.includes(name ?? '') && created.add(name).size === wanted.length) all.resolve()
+    })
+    await Promise.all([init('--local-key'), all.promise]).finally(() => watcher.close())
+    expect([...created]).toEqual(wanted)
+  })
+
   test('writes over nothing: with one of the files there, none is written', async () => {
     await writeFile(path.join(folder, 'countersign.yaml'), 'mine')
     await symlink('/nowhere', path.join(folder, 'image-signing.key'))
@@ -125,7 +137,7 @@ describe('init', () => {
     const where = path.join(folder, 'file/below')
     expect([code, err]).toEqual([
       2,
-      `countersign init: cannot write ${path.join(where, 'countersign.yaml')}: a parent in the path is not a folder\n`,
+      `countersign init: cannot write ${path.join(where, '.gitignore')}: a parent in the path is not a folder\n`,
     ])
   })
 
