@@ -71,6 +71,18 @@ const withAudit = (more: object) => [{ audit: { ...AUDIT, ...more } }]
 const ENDING = withAudit({ exceptionExpiresAt: '1970-01-14T00:00:00Z' })
 const PROD = { cluster: 'prod' }
 
+/** Adds a label to each series, as Prometheus does with the labels of a target. */
+function withLabel(label: string, all: Series): Series {
+  return Object.fromEntries(
+    Object.entries(all).map(([series, values]) => [
+      series.includes('{') ? series.replace('{', `{${label},`) : `${series}{${label}}`,
+      values,
+    ]),
+  )
+}
+
+const toInput = (all: Series) => Object.entries(all).map(([series, values]) => ({ series, values }))
+
 describe.skipIf(['promtool', 'helm'].some(isMissing))("the chart's alerts", () => {
   let groups: Group[]
   beforeAll(async () => {
@@ -78,7 +90,7 @@ describe.skipIf(['promtool', 'helm'].some(isMissing))("the chart's alerts", () =
   })
   const listRules = () => groups.flatMap(({ rules }) => rules)
 
-  test('are those of the manual', () => {
+  test("are those of the manual, for the release's namespace", () => {
     const shown = ['operations', 'controller']
       .flatMap((name) => blocksOf(readPage(`docs/guides/${name}.md`)))
       .flatMap(({ text }) => (text.startsWith('groups:') ? parse(text).groups : []))
@@ -86,7 +98,8 @@ describe.skipIf(['promtool', 'helm'].some(isMissing))("the chart's alerts", () =
       name,
       rules: rules.map(({ annotations: _, ...rule }) => rule),
     }))
-    expect(plain).toEqual(shown)
+    const anyNamespace = JSON.stringify(plain).replaceAll(/,?namespace=\\"countersign\\"/g, '')
+    expect(JSON.parse(anyNamespace.replaceAll('{}', ''))).toEqual(shown)
   })
 
   test('each have a severity, a summary and a step of the runbook', () => {
@@ -133,16 +146,18 @@ describe.skipIf(['promtool', 'helm'].some(isMissing))("the chart's alerts", () =
     ],
     ['a list that is no longer reported', [{}], { [LIST]: '90000x10' }, { ListNotReported: PROD }],
   ])('fire for %s', async (_, runs, changed, firing) => {
-    const all = { ...SERVER, ...(await scrape(runs)), ...changed }
+    const input_series = toInput({
+      ...withLabel('namespace="countersign"', { ...SERVER, ...(await scrape(runs)), ...changed }),
+      // A healthy release in another namespace must hide nothing.
+      ...withLabel('namespace="other"', { ...SERVER, ...(await scrape([{}])) }),
+    })
     const alert_rule_test = listRules().map(({ alert, labels, annotations }) => {
       const own = firing[alert.replace('Countersign', '')]
       const summary = annotations.summary.replace('{{ $labels.cluster }}', 'prod')
-      const exp_alerts = own
-        ? [{ exp_labels: { ...own, ...labels }, exp_annotations: { ...annotations, summary } }]
-        : []
+      const exp_labels = { namespace: 'countersign', ...own, ...labels }
+      const exp_alerts = own ? [{ exp_labels, exp_annotations: { ...annotations, summary } }] : []
       return { alertname: alert, eval_time: '62m', exp_alerts }
     })
-    const input_series = Object.entries(all).map(([series, values]) => ({ series, values }))
     const file = workspace.write('test.yaml', {
       rule_files: [workspace.write('rules.yaml', { groups })],
       tests: [{ interval: '1m', input_series, alert_rule_test }],
