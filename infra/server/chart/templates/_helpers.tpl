@@ -178,3 +178,18 @@ securityContext:
           audience: {{ quote .audience }}
           expirationSeconds: 3600
 {{- end -}}
+
+{{/*
+Takes a gauge of the controller and a label matcher. Gives the PromQL for "above 0 after three runs in a row".
+A gauge keeps its value until the next run, and each cluster has its own interval, so `for` cannot say that.
+The second line waits until Prometheus has seen three runs. The third counts the runs since the gauge was
+last 0 or absent, which is negative after a restart of the container. A day holds three of the longest intervals.
+*/}}
+{{- define "countersign.inThreeRuns" -}}
+{{- $gauge := print (index . 0) (index . 1) -}}
+{{- $byOutcome := print "countersign_controller_runs_total" (index . 1) -}}
+{{- $runs := printf "sum without (outcome) (%s)" $byOutcome -}}
+{{ $gauge }} > 0
+and sum without (outcome) ({{ $byOutcome }} - min_over_time({{ $byOutcome }}[1d])) >= 2
+unless {{ $runs }} - last_over_time(({{ $runs }} unless {{ $gauge }} > 0)[1d:1m]) > 0 < 3
+{{- end -}}

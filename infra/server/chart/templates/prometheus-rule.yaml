@@ -54,22 +54,24 @@ spec:
     - name: countersign-controller
       rules:
         - alert: CountersignControllerMissing
-          expr: time() - countersign_controller_last_success_timestamp_seconds{{ $own }} > 3 * countersign_controller_interval_seconds{{ $own }} or absent(countersign_controller_interval_seconds{{ $own }})
+          # The ranges bridge a restart, after which the controller does not know its last success.
+          expr: |-
+            time() - max by (namespace, cluster) (max_over_time(countersign_controller_last_success_timestamp_seconds{{ $own }}[1d]))
+            > 3 * max by (namespace, cluster) (max_over_time(countersign_controller_interval_seconds{{ $own }}[10m]))
+            or absent(countersign_controller_interval_seconds{{ $own }})
           for: 15m
           labels: { severity: warning }
           annotations:
             summary: The controller is down or its runs fail, so its other alerts cannot be trusted.
             runbook: "Getting paged: The controller reports a fault"
         - alert: CountersignWebhookDrift
-          expr: countersign_webhook_drift{{ $own }} > 0
-          for: 45m
+          expr: {{ include "countersign.inThreeRuns" (list "countersign_webhook_drift" $own) | quote }}
           labels: { severity: warning }
           annotations:
             summary: The webhooks of {{ $cluster }} keep differing from the policies.
             runbook: "Getting paged: The controller reports a fault"
         - alert: CountersignFunctionsUnhealthy
-          expr: countersign_functions_unhealthy{{ $own }} > 0
-          for: 45m
+          expr: {{ include "countersign.inThreeRuns" (list "countersign_functions_unhealthy" $own) | quote }}
           labels: { severity: critical }
           annotations:
             summary: The functions of {{ $cluster }} are down, or run other policies.
@@ -87,8 +89,7 @@ spec:
             summary: Workloads in {{ $cluster }} run a blocked digest.
             runbook: "Getting paged: A blocked image runs"
         - alert: CountersignCannotAudit
-          expr: countersign_audit_unknown{{ $own }} > 0
-          for: 45m
+          expr: {{ include "countersign.inThreeRuns" (list "countersign_audit_unknown" $own) | quote }}
           labels: { severity: warning }
           annotations:
             summary: Workloads in {{ $cluster }} cannot be checked.
@@ -115,7 +116,11 @@ spec:
             summary: The verified list of {{ $cluster }} is about to run out, or protects nothing.
             runbook: "Getting paged: The controller reports a fault"
         - alert: CountersignListNotReported
-          expr: max by (namespace, cluster) (max_over_time(countersign_replacements_expiry_timestamp_seconds{{ $own }}[1d])) unless on (namespace, cluster) countersign_replacements_expiry_timestamp_seconds{{ $own }}
+          # After a restart, one run that cannot read the list leaves it unreported until the next.
+          expr: |-
+            max by (namespace, cluster) (max_over_time(countersign_replacements_expiry_timestamp_seconds{{ $own }}[1d]))
+            unless on (namespace, cluster) countersign_replacements_expiry_timestamp_seconds{{ $own }}
+            unless sum by (namespace, cluster) (countersign_controller_runs_total{{ $own }}) == 1
           for: 30m
           labels: { severity: warning }
           annotations:
