@@ -47,10 +47,12 @@ const HEALTHY: ControllerRun = {
 type Series = Record<string, string>
 
 const REVIEWS = 'countersign_reviews_total{cluster="prod",cause="inconclusive"}'
+const WORKERS = 'countersign_workers'
 const EXITS = 'countersign_worker_exits_total'
 const CERTIFICATE = 'countersign_tls_certificate_expiry_timestamp_seconds'
 const LIST = 'countersign_replacements_expiry_timestamp_seconds{cluster="prod"}'
-const SERVER: Series = { [REVIEWS]: '0x60', [EXITS]: '0x60', [CERTIFICATE]: '9000000x60' }
+/** A server with one worker, as by default. It has no series for exits. */
+const SERVER: Series = { [REVIEWS]: '0x60', [WORKERS]: '1x60', [CERTIFICATE]: '9000000x60' }
 
 async function listSamples(metrics: ControllerMetrics): Promise<[string, string][]> {
   const text = await formatSamples([await metrics.read()])
@@ -189,7 +191,7 @@ describe.skipIf(['promtool', 'helm'].some(isMissing))("the chart's alerts", () =
 
   test.each<[string, Partial<ControllerRun>[], Series, Record<string, object>]>([
     ['nothing in a healthy fleet', [{}], {}, {}],
-    ['a server that is gone', [{}], { [EXITS]: '0x30' }, { Down: {} }],
+    ['a server that is gone', [{}], { [WORKERS]: '1x30' }, { Down: {} }],
     ['denials without a decision', [{}], { [REVIEWS]: '0+1x60' }, { CannotVerify: PROD }],
     ['a certificate that ends', [{}], { [CERTIFICATE]: '90000x60' }, { CertificateExpires: {} }],
     ['workers that exit', [{}], { [EXITS]: '0+1x60' }, { WorkersDie: {} }],

@@ -17,7 +17,7 @@ spec:
     - name: countersign
       rules:
         - alert: CountersignDown
-          expr: absent(countersign_worker_exits_total{{ $own }})
+          expr: absent(countersign_workers{{ $own }})
           for: 2m
           labels: { severity: critical }
           annotations:
