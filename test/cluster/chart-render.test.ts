@@ -2,6 +2,7 @@ import path from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
 import { parse, parseAllDocuments } from 'yaml'
 import { blocksOf, ROOT, readPage } from '#test/docs/pages.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { ALL_OPTIONS, CHART } from './parts/chart.ts'
 import { isMissing } from './parts/programs.ts'
 import { serverFile } from './parts/serve.ts'
@@ -146,6 +147,33 @@ describe.skipIf(isMissing('helm'))('the chart', () => {
       [true, 'login-controller', 'login-controller'],
     ])
   })
+
+  test(
+    "gives each release's dashboard its own names, and the labels for Grafana",
+    FULL_ONLY,
+    async () => {
+      const findDashboard = async (namespace: string, dashboard: object) => {
+        const values = { ...OWN_IMAGE, serviceMonitor: { enabled: true, dashboard } }
+        const { stdout } = succeeded(await helm(`template a --namespace=${namespace}`, values))
+        const objects = parseAllDocuments(stdout).map((each) => each.toJS())
+        return objects.find(({ kind }) => kind === 'ConfigMap')
+      }
+      const own = { labels: { team: 'a' }, annotations: { grafana_folder: 'Security' } }
+      const both = [await findDashboard('one', {}), await findDashboard('two', own)]
+      expect(both).toMatchObject([
+        { metadata: { labels: { grafana_dashboard: '1' } } },
+        { metadata: own },
+      ])
+      const names = both.flatMap(({ data }) =>
+        Object.entries<string>(data).flatMap(([file, text]) => {
+          const { uid, title } = JSON.parse(text)
+          return [file, uid, title]
+        }),
+      )
+      expect(new Set(names).size).toBe(6)
+      expect(await findDashboard('one', { enabled: false })).toBeUndefined()
+    },
+  )
 
   test('closes the metrics and the controller under a network policy without peers', async () => {
     const enabled = { enabled: true }

@@ -119,6 +119,14 @@ serviceMonitor:
   enabled: false
   labels: {}
   interval: 30s
+  # A ConfigMap with a Grafana dashboard.
+  dashboard:
+    enabled: true
+    # The Grafana of kube-prometheus-stack loads the ConfigMaps that have this label.
+    labels:
+      grafana_dashboard: "1"
+    # Such as the one that Grafana's sidecar.dashboards.folderAnnotation names.
+    annotations: {}
 
 # Runs the tasks of the clusters that have `controller` in the config: sync, audit and replacements.
 controller:

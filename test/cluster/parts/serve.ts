@@ -39,5 +39,5 @@ export async function startServe(
   const logged = (event: string) => recordsOf(log).filter((each) => each.event === event)
   await vi.waitUntil(() => log.includes('"listening"') || child.exitCode !== null, SOON)
   if (child.exitCode !== null) throw new Error(`serve did not start: ${(await ended).stderr}`)
-  return { child, ended, logged, metrics, origin: `https://127.0.0.1:${port}` }
+  return { child, ended, logged, metrics, metricsPort, origin: `https://127.0.0.1:${port}` }
 }
