@@ -137,7 +137,7 @@ function findCommonPrefix(first: string, texts: Iterable<string>): string {
   return prefix
 }
 
-/** A finding about several images is listed under each. */
+/** A finding about several images is listed under each, at the places of that image. */
 function listItems(found: readonly ObjectFinding[]): CauseItem[] {
   const images = new Map<string, NonEmpty<ObjectFinding>>()
   const places: CauseItem[] = []
@@ -147,8 +147,10 @@ function listItems(found: readonly ObjectFinding[]): CauseItem[] {
     if (waiver || fields.length === 0 || !fields.every(({ image }) => image))
       places.push({ subject: undefined, found: [each] })
     else
-      for (const image of new Set(fields.flatMap(({ image }) => image ?? []))) {
-        if (!images.get(image)?.push(each)) images.set(image, [each])
+      for (const own of groupsOf(fields, ({ image, place }) => `${image} ${formatPlace(place)}`)) {
+        const [{ image = '', place }] = own
+        const part = { ...each, finding: { ...each.finding, place, fields: own } }
+        if (!images.get(image)?.push(part)) images.set(image, [part])
       }
   }
   return [...toSubjects(images), ...places]

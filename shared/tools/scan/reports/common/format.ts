@@ -107,9 +107,20 @@ export function formatSuppression({ by, reason, until, place }: Suppression): st
   return `waived by ${source}${until ? ` until ${until}` : ''}${reason && `: ${reason}`}`
 }
 
-/** Formats the fields of a finding with their fixes, and its suppression. */
-export function formatDetails({ fields, waiver }: ScanFinding): string[] {
-  const details = takeFirstFew(fields).map(formatAdvice)
+export function isSamePlace(a: InputPlace, b: InputPlace): boolean {
+  return a.line === b.line && a.column === b.column && a.file === b.file
+}
+
+/** Formats the fields of a finding with their fixes and further places, and its suppression. */
+export function formatDetails(
+  { fields, place, waiver }: ScanFinding,
+  shown = takeFirstFew(fields),
+): string[] {
+  const details = shown.map((field) =>
+    isSamePlace(field.place, place)
+      ? formatAdvice(field)
+      : `${formatAdvice(field)} at ${formatPlace(field.place)}`,
+  )
   if (details.length < fields.length)
     details.push(`and ${fields.length - details.length} more fields`)
   return waiver ? [...details, formatSuppression(waiver)] : details

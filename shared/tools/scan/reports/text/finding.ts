@@ -8,6 +8,7 @@ import {
   formatCheck,
   formatPlace,
   formatSuppression,
+  isSamePlace,
   type PolicyTitles,
 } from '../common/format.ts'
 import { getStatus } from '../common/summary.ts'
@@ -82,8 +83,7 @@ export class FindingWriter {
         INDENT,
         fix ? this.#printer.quote('green', formatAdvice(field)) : printable(formatAdvice(field)),
       )
-    const isNear = place.line === excerpted.line && place.column === excerpted.column
-    if (isNear && place.file === excerpted.file) return line
+    if (isSamePlace(place, excerpted)) return line
     return `${line} at ${paintPlace(this.#printer, place)}`
   }
 

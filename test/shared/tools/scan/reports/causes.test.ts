@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { REPORT_FORMATS } from '#shared/tools/scan/reports/formats.ts'
 import { causesOf, pods, rated } from './causes-fixtures.ts'
-import { check, pod, rendered, sample } from './samples.ts'
+import { check, NO_LATEST, pod, rendered, sample } from './samples.ts'
 
 describe('causes', () => {
   test("the API server's errors come first, one cause for each field", async () => {
@@ -13,6 +13,17 @@ describe('causes', () => {
       'API server: 1 finding',
       '[critical] worst: 1 finding',
     ])
+  })
+
+  test('each image of a finding is at its own place', async () => {
+    const text = pod('a', '    - name: b\n      image: redis:latest')
+    const scan = await sample(text, [...NO_LATEST, rated('other', 'low', 'false')])
+    expect((await causesOf(scan))?.match(/\w+:latest at \S+/g)).toEqual([
+      'nginx:latest at app.yaml:7:7:',
+      'redis:latest at app.yaml:9:7:',
+    ])
+    for (const format of ['html', 'markdown', 'github', 'junit'] as const)
+      expect(await rendered(format, scan), format).toContain('app.yaml:9:7')
   })
 
   test.each([
