@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -24,9 +24,13 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true })
 })
 
-/** Runs the built command in a new folder with these files. `urlOf` addresses what it wrote. */
-export function countersign(line: string, files: Record<string, string> = {}) {
+/**
+ * Runs the built command in a new folder with these files, and with those of an example. `urlOf`
+ * addresses what it wrote.
+ */
+export function countersign(line: string, files: Record<string, string> = {}, example?: string) {
   const cwd = mkdtempSync(path.join(folder, 'run-'))
+  if (example) cpSync(path.join(ROOT, 'examples', example), cwd, { recursive: true })
   for (const [name, text] of Object.entries(files)) writeFileSync(path.join(cwd, name), text)
   const args = [path.join(ROOT, 'dist/cli/countersign.mjs'), ...line.split(' ')]
   const { status, stdout, stderr } = spawnSync(process.execPath, args, {

@@ -1,18 +1,28 @@
 import type { BrowserContextOptions, Page } from 'playwright-core'
 import { expect, test } from 'vitest'
+import { formatBaseline } from '#shared/tools/scan/suppressions/baseline.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
 import { testVariants } from '#test/runner/variants.ts'
 import {
   mixed,
   multiplied,
+  NO_PRIVILEGE,
+  PRIVILEGED,
+  pod,
   rendered,
   type Sample,
+  sample,
   tainted,
 } from '#test/shared/tools/scan/reports/samples.ts'
-import { MARKUP, savedPage, tabTo, visit } from './browser.ts'
+import { countersign, MARKUP, savedPage, tabTo, visit } from './browser.ts'
+import { textsOf } from './findings.ts'
 import { legibilityOf, SCREENS } from './legibility.ts'
 
-const everything = await mixed()
+const unrated = await mixed()
+const policies = unrated.report.policies.map((policy) =>
+  policy.name === 'no-privilege' ? { ...policy, severity: 'critical' } : policy,
+)
+const everything = { ...unrated, report: { ...unrated.report, policies } }
 const open = async (scan: Sample, options?: BrowserContextOptions) =>
   visit(savedPage(await rendered('html', scan)), options)
 const groups = (page: Page) => page.locator('#groups summary b').allInnerTexts()
@@ -43,7 +53,59 @@ test('the keyboard groups, filters and searches', async () => {
   expect(await page.locator('mark').innerText()).toBe('privileged: true')
   await page.keyboard.type(' nowhere')
   expect(await page.getByRole('status').innerText()).toBe('0 of 12 results')
+  const search = async (words: string) => {
+    await page.getByRole('searchbox').fill(words)
+    return textsOf(page.locator('[data-cell=place]'))
+  }
+  expect(await search('critical')).toEqual(['shop/web.yaml:9:9', 'lab/gpu.yaml:10:9'])
+  expect(await textsOf(page.locator('[data-cell=severity]'))).toEqual(['critical', 'critical'])
+  // Line 17 has a finding in column 7, and neither 1 nor 7 is its line.
+  expect(await search('web.yaml:17')).toEqual(['shop/web.yaml:17:7'])
+  expect(await search('web.yaml:7')).toEqual(['shop/web.yaml:7:7'])
+  expect(await search('web.yaml:1')).toEqual([])
+  expect(await search('shop/web.yaml:9:9: Pod')).toEqual(['shop/web.yaml:9:9'])
 })
+
+test('each of two failing images is shown and found at its own line', FULL_ONLY, async () => {
+  const deployment = `apiVersion: apps/v1
+kind: Deployment
+metadata: {name: web}
+spec:
+  selector: {matchLabels: {app: web}}
+  template:
+    metadata: {labels: {app: web}}
+    spec:
+      containers:
+        - name: api
+          image: registry.example.com/api:dev
+        - name: sidecar
+          image: registry.example.com/api@sha256:69c457a118dd57ef4285ea666143a227e13e32f01b6dd3ef9424485a34132d34
+`
+  const line = 'scan web.yaml --registry images -o html=scan.html'
+  const page = await visit(countersign(line, { 'web.yaml': deployment }, 'key').urlOf('scan.html'))
+  await page.locator('.cause > summary').click()
+  expect(await textsOf(page.locator('.cause li'))).toEqual([
+    expect.stringMatching(/api:dev 1 place .*web\.yaml:11:11: Deployment default\/web$/),
+    expect.stringMatching(/api@sha256:\w+ 1 place .*web\.yaml:13:11: Deployment default\/web$/),
+  ])
+  await page.getByRole('searchbox').fill('web.yaml:13')
+  expect(await page.locator('.row').innerText()).toContain('containers[1].image at web.yaml:13:11')
+})
+
+test(
+  'a scan that passes by its baseline says so, and lists what is waived',
+  FULL_ONLY,
+  async () => {
+    const text = `${pod('web', PRIVILEGED)}---\n${pod('cart')}`
+    const { report } = await sample(text, [NO_PRIVILEGE])
+    const baseline = { name: 'baseline.json', text: formatBaseline(report) }
+    const page = await open(await sample(text, [NO_PRIVILEGE], { baseline }))
+    expect(await page.locator('.verdict').innerText()).toContain(
+      'The scan passes only because the baseline waives 1 finding.',
+    )
+    expect(await textsOf(page.locator('.row header'))).toEqual(['waived Pod shop/web app.yaml:9:9'])
+  },
+)
 
 testVariants(SCREENS)(
   'markup is legible text in $colorScheme at $viewport.width px',

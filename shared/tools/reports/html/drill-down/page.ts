@@ -20,7 +20,7 @@ export interface DrillDown<Column extends string = string> extends ScriptSetting
   statuses: readonly RowStatus[]
   /** A row whose cell has several lines is in the group of each line. */
   groupBy: readonly Column[]
-  /** Columns in which the reader can select one value. */
+  /** Columns in which the reader can select one value, which is one line of a cell. */
   selects?: readonly { column: Column; all: string }[]
   /** A checkbox that keeps only the rows with this text in this column. */
   only?: { column: Column; text: string; label: string } | undefined

@@ -3,7 +3,7 @@ export interface ScriptSettings {
   columns: readonly string[]
   /** What the rows are, in the plural. */
   noun: string
-  /** Whether `:12` is a search word of its own, because a file and its line are two cells. */
+  /** Whether rows have places, so that a search for `web.yaml:3` must not find line 30. */
   hasLineNumbers: boolean
 }
 
@@ -36,6 +36,7 @@ export function runDrillDown({ columns, noun, hasLineNumbers }: ScriptSettings):
   const texts: string[] = []
   const getText = (cells: number[], column = '') =>
     texts[cells[columns.indexOf(column)] ?? -1] ?? ''
+  const getLines = (cells: number[], column: string) => getText(cells, column).split('\n')
   const packed: (string | number)[][] = JSON.parse(find('#rows').textContent)
   const statuses = boxes.map((box) => box.value)
   const rows: Row[] = packed
@@ -44,16 +45,24 @@ export function runDrillDown({ columns, noun, hasLineNumbers }: ScriptSettings):
     .sort((a, b) => a.rank - b.rank)
   const lowered = texts.map((text) => text.toLowerCase())
 
+  /** Returns for each text whether it has this word. */
+  function findWord(word: string): boolean[] {
+    const isPlace = hasLineNumbers && /(?<!sha\d+):\d+$/.test(word)
+    const goesOn = (rest: string) => isPlace && /^\d/.test(rest)
+    return lowered.map((text) => text.includes(word) && !text.split(word).slice(1).every(goesOn))
+  }
+
   /** Returns the rows that match every control but those for the statuses. */
   function findRows(): Row[] {
-    const words = search.value.toLowerCase().split(hasLineNumbers ? /\s+|(?=:\d)/ : /\s+/)
-    const hits = words.map((word) => lowered.map((text) => text.includes(word)))
+    // A name that is copied from a message may be cut short, and end in its punctuation.
+    const words = search.value.toLowerCase().split(/[:;,)]*(?:[\s…]+|$)/)
+    const hits = words.filter(Boolean).map(findWord)
     const wanted = [...selects, ...form.querySelectorAll<HTMLInputElement>('.only :checked')]
       .map(({ name, value }) => ({ name, value }))
       .filter(({ value }) => value !== '')
     return rows.filter(
       ({ cells }) =>
-        wanted.every(({ name, value }) => getText(cells, name) === value) &&
+        wanted.every(({ name, value }) => getLines(cells, name).includes(value)) &&
         hits.every((hit) => cells.some((index) => hit[index])),
     )
   }
@@ -68,7 +77,7 @@ export function runDrillDown({ columns, noun, hasLineNumbers }: ScriptSettings):
   function groupRows(some: Row[], column: string): Group[] {
     const groups = new Map<string, Row[]>()
     for (const row of some) {
-      for (const name of getText(row.cells, column).split('\n')) {
+      for (const name of getLines(row.cells, column)) {
         if (!groups.get(name)?.push(row)) groups.set(name, [row])
       }
     }
@@ -133,7 +142,7 @@ export function runDrillDown({ columns, noun, hasLineNumbers }: ScriptSettings):
   }
 
   for (const select of selects) {
-    const names = new Set(rows.map(({ cells }) => getText(cells, select.name)))
+    const names = new Set(rows.flatMap(({ cells }) => getLines(cells, select.name)))
     for (const name of [...names].sort()) select.add(new Option(name, name))
   }
   form.oninput = draw

@@ -5,6 +5,7 @@ import {
   createPolicyTitles,
   formatCheck,
   formatDetails,
+  formatPlace,
   formatSubject,
   formatTitle,
 } from '../common/format.ts'
@@ -20,8 +21,9 @@ export const COLUMNS = [
   'file',
   'namespace',
   'object',
-  'at',
+  'place',
   'message',
+  'severity',
   'details',
   'check',
   'before',
@@ -35,6 +37,7 @@ type Row = { [Column in (typeof COLUMNS)[number]]?: string }
 export function* getRows(report: ScanReport, { files }: ReportSettings): Generator<Row> {
   const excerpts = new Excerpts(files)
   const titleOf = createPolicyTitles(report)
+  const severities = new Map(report.policies.map(({ name, severity }) => [name, severity]))
   for (const scanned of mergeRepeats(report).objects) {
     const shared = locate(scanned, scanned.place)
     const row = (status: string, policy: string, message: string, where = shared): Row => ({
@@ -43,13 +46,13 @@ export function* getRows(report: ScanReport, { files }: ReportSettings): Generat
       file: where.file,
       namespace: where.namespace,
       object: where.object,
-      at: where.at,
+      place: where.place,
       message: printable(message),
     })
     for (const findings of groupByPlace(scanned.findings)) {
       const excerpt = excerptCells(excerpts.of(scanned, findings))
       for (const finding of findings) {
-        const details = formatDetails(finding)
+        const details = formatDetails(finding, finding.fields)
           .map((line) => printable(line))
           .join('\n')
         const cells = row(
@@ -58,7 +61,9 @@ export function* getRows(report: ScanReport, { files }: ReportSettings): Generat
           finding.message,
           locate(scanned, finding.place, finding),
         )
-        yield Object.assign(cells, { details, check: printable(formatCheck(finding)) }, excerpt)
+        const severity = printable(severities.get(finding.policy) ?? '')
+        const check = printable(formatCheck(finding))
+        yield Object.assign(cells, { severity, details, check }, excerpt)
       }
     }
     for (const policy of scanned.passed) yield row('pass', titleOf(policy), '')
@@ -75,7 +80,7 @@ function locate(object: ScannedObject, place: ScanRegion, finding?: MergedFindin
     file: printable(place.file),
     namespace: [...new Set(namespaces)].join('\n'),
     object: printable(formatSubject(object, finding)),
-    at: place.isFileOnly ? '' : `:${place.line}:${place.column}`,
+    place: printable(formatPlace(place)),
   }
 }
 

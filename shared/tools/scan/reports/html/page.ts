@@ -1,4 +1,4 @@
-import { numberText } from '../../../../numbers.ts'
+import { counted, numberText } from '../../../../numbers.ts'
 import { printable } from '../../../../text.ts'
 import type { InputError } from '../../../apiserver/source.ts'
 import { groupsOf, type NonEmpty } from '../../../grouped.ts'
@@ -9,16 +9,18 @@ import {
 } from '../../../reports/html/drill-down/page.ts'
 import { renderMasthead, renderTime } from '../../../reports/html/page.ts'
 import { html, type Markup, renderList } from '../../../reports/html/template.ts'
-import { API_SERVER, type ScanReport, type VerdictCounts } from '../../report.ts'
+import { API_SERVER, type ScanReport, type Suppression, type VerdictCounts } from '../../report.ts'
 import { listCauses } from '../common/causes.ts'
 import { formatContact } from '../common/contact.ts'
 import { type ControlSummary, formatControlResult } from '../common/controls.ts'
 import { formatPlace, getWebUrl } from '../common/format.ts'
+import { listFindings } from '../common/groups.ts'
 import type { ReportSettings } from '../common/settings.ts'
 import {
   type FindingStatus,
   formatCounts,
   formatFigures,
+  isBlocking,
   listPlainNotices,
   listProblems,
   type ScanOutcome,
@@ -46,10 +48,17 @@ const OUTCOME_TONES: Readonly<Record<ScanOutcome, string>> = {
   incomplete: 'undecided',
 }
 
+const WAIVED_BY: Readonly<Record<Suppression['by'], string>> = {
+  baseline: 'the baseline waives',
+  comment: 'comments waive',
+  exception: 'exceptions waive',
+}
+
 const ROW = html`<article class="row" tabindex="-1">
     <header>
-      <span class="badge" data-cell="status"></span> <b data-cell="object"></b>
-      <code class="muted"><span data-cell="file"></span><span data-cell="at"></span></code>
+      <span class="badge" data-cell="status"></span> <span class="badge" data-cell="severity"></span>
+      <b data-cell="object"></b>
+      <code class="muted" data-cell="place"></code>
     </header>
     <p data-cell="message"></p>
     <pre><span data-cell="before"></span><mark data-cell="marked"></mark><span data-cell="after"></span></pre>
@@ -60,8 +69,7 @@ const ROW = html`<article class="row" tabindex="-1">
 /** One page that needs no other file and makes no request. */
 export function renderHtml(report: ScanReport, settings: ReportSettings): Iterable<string> {
   const summary = summarize(report)
-  const hasFindings = report.objects.some(({ findings }) => findings.length > 0)
-  const shown = hasFindings ? ['fail', 'unknown', 'warn'] : ['waived', 'pass']
+  const shown = listShownStatuses(report, summary)
   const drillDown: DrillDown<(typeof COLUMNS)[number]> = {
     columns: COLUMNS,
     noun: 'results',
@@ -78,6 +86,28 @@ export function renderHtml(report: ScanReport, settings: ReportSettings): Iterab
   const title = `${summary.sentence} · countersign scan`
   const body = html`${renderMasthead('scan', renderTime(settings.now))}${renderMain(report, summary, drillDown, settings)}`
   return renderPageWithRows({ title, version: settings.version, style: STYLE }, body, drillDown)
+}
+
+/** The list starts with the most severe results that the scan has, so that it is not empty. */
+function listShownStatuses({ counts }: ScanReport, { findings }: ScanSummary): string[] {
+  if (findings.fail + findings.unknown + findings.warn > 0) return ['fail', 'unknown', 'warn']
+  if (findings.waived > 0) return ['waived']
+  return counts.pass > 0 ? ['pass'] : ['skip']
+}
+
+/** Says so if the scan would not have passed without its suppressions. */
+function renderWaivers(report: ScanReport): Markup | false {
+  if (report.exitCode !== 0) return false
+  const waivers = listFindings(report, (finding) =>
+    isBlocking({ ...finding, waiver: undefined }, report),
+  ).flatMap(({ finding }) => finding.waiver ?? [])
+  const reasons = groupsOf(waivers, ({ by }) => by).map(
+    (same) => `${WAIVED_BY[same[0].by]} ${counted(same.length, 'finding')}`,
+  )
+  return (
+    reasons.length > 0 &&
+    html`<p>The scan passes only because ${reasons.join(' and ')}. Waivers have no effect in a cluster.</p>`
+  )
 }
 
 /** The part of the page that needs no script, which some CI systems block. */
@@ -99,6 +129,7 @@ function renderMain(
   return html`<main class="report">
     <section class="verdict ${OUTCOME_TONES[summary.outcome]}">
       <header><h2>${summary.title}</h2><p>${summary.reason} (exit code ${report.exitCode})</p></header>
+      ${renderWaivers(report)}
       <p class="muted">${[...formatFigures(report, summary), ...formatContact(report, settings)].join(' ')}</p>
     </section>
     ${renderCauses('Failures', 'fail', true)}
