@@ -80,18 +80,30 @@ testVariants([
   expect(await page.locator('#registries').innerText()).toMatch(/whole reviews.*Left out: 1 review/)
 })
 
-test('a denial has its workload, message and reason, and not the signed sidecar', async () => {
+test('a denial has its workload, digest and reason, and not the signed sidecar', async () => {
+  const digest = `sha256:${'0123456789abcdef'.repeat(4)}`
+  const image = `app:1@${digest}`
   const event = eventWith({
     ...denied,
     message: 'must be signed',
-    images: [...images('app:1'), { image: 'sidecar:1', verifiedBy: ['release'] }],
-    reasons: [{ image: 'app:1', attestor: 'release', reason: 'not by this key' }],
+    images: [...images(image), { image: 'sidecar:1', verifiedBy: ['release'] }],
+    reasons: [{ image, attestor: 'release', reason: 'not by this key' }],
   })
   const page = await open([event, { ...event, uid: 'again', time: at(5) }])
   await page.locator('.row summary').click()
   expect(await findingsOf(page)).toEqual([
-    'denied Deployment shop/web prod · 2 reviews signed app:1 must be signed attestor release: not by this key Last seen 2026-11-30 10:05 UTC',
+    `denied Deployment shop/web prod · 2 reviews signed app:1@sha256:0123456789ab must be signed attestor release: not by this key Image: ${image} Last seen 2026-11-30 10:05 UTC`,
   ])
+  const searches = {
+    [digest]: 1,
+    [`${image}:`]: 1,
+    '@sha256:0123456789ab…': 1,
+    [digest.replace(/f$/, '0')]: 0,
+  }
+  for (const [words, count] of Object.entries(searches)) {
+    await page.getByRole('searchbox').fill(words)
+    expect(await page.getByRole('status').innerText(), words).toBe(`${count} of 1 findings`)
+  }
 })
 
 test('findings are grouped, filtered and searched', async () => {
@@ -108,6 +120,21 @@ test('findings are grouped, filtered and searched', async () => {
   ])
   await page.getByRole('searchbox').fill('no sbom')
   expect(await groupsOf(page)).toEqual(['registry.example.com/web:1 1 would be denied'])
+})
+
+test('a place that fails two policies is filed under each', FULL_ONLY, async () => {
+  const sample = new URL('../compat/0.10.0/data/in/inventory.ndjson', import.meta.url)
+  const page = await open([readFileSync(sample, 'utf8')], ' --inventory')
+  const policy = page.getByLabel('Filter by policy')
+  expect((await policy.locator('option').allTextContents()).join(' ')).not.toContain(',')
+  await policy.selectOption('unknown-signers')
+  expect(await findingsOf(page)).toHaveLength(4)
+  await policy.selectOption('block-bb44b30e6714')
+  await page.getByLabel('By policy', { exact: true }).check()
+  expect(await groupsOf(page)).toEqual([
+    'block-bb44b30e6714 1 failing',
+    'unknown-signers 1 failing',
+  ])
 })
 
 test('bars are as high as their counts', FULL_ONLY, async () => {

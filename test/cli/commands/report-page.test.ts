@@ -79,6 +79,16 @@ describe('the page of a log', () => {
     }
   })
 
+  test('tells apart the digests of one tag', () => {
+    const tally = new Tally({})
+    const names = ['a', 'b'].map((digit) => `app:1@sha256:${digit.repeat(64)}`)
+    for (const image of names)
+      tally.add(eventWith({ ...AUDITED, uid: image, images: [{ image, verifiedBy: [] }] }))
+    expect(tally.findings.list().map(({ details }) => details[0])).toEqual(
+      names.map((image) => `Image: ${image}`),
+    )
+  })
+
   test('keeps no more of a finding than it shows', () => {
     const tally = new Tally({})
     const images = Array.from({ length: 50 }, (_, at) => ({

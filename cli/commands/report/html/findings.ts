@@ -42,10 +42,8 @@ export class Findings {
     const isDenied = outcome === 'denied' || outcome === 'undecided'
     const room = isDenied ? 2 * MAX_TALLIED_NAMES : MAX_TALLIED_NAMES
     const time = Date.parse(event.time)
-    const images = new Map(
-      findFailingImages(event).map(({ image }) => [shortenImage(image), image]),
-    )
-    for (const image of images.size > 0 ? images.values() : [undefined]) {
+    const images = new Set(findFailingImages(event).map(({ image }) => image))
+    for (const image of images.size > 0 ? images : [undefined]) {
       const last = toFinding(event, STATUSES[outcome], image)
       const { cluster, namespace, kind, name, policy } = last
       const key = JSON.stringify([
@@ -56,7 +54,7 @@ export class Findings {
         name,
         policy,
         event.policyKind,
-        last.images,
+        image,
       ])
       const row = this.#rows.at(key, () => ({ reviews: 0, time, last }), room)
       if (row === undefined) continue
@@ -72,7 +70,7 @@ export class Findings {
       .map(({ reviews, time, last }) => ({
         ...last,
         facts: [...last.facts, counted(reviews, 'review')],
-        details: [`Last seen ${formatTime(time)} UTC`],
+        details: [...last.details, `Last seen ${formatTime(time)} UTC`],
       }))
   }
 }
@@ -102,16 +100,14 @@ function toFinding(
     facts: facts.filter((fact) => fact !== false),
     message: shorten(withoutDigests(event.message ?? '')),
     reasons: findReasons(event, image).slice(0, MAX_KEPT_REASONS).map(shorten),
-    details: [],
+    details: image?.includes('@') ? [`Image: ${shorten(image)}`] : [],
   }
 }
 
-/** Shortens an image to its tag, or else to the start of its digest. */
+/** Keeps the start of the digest, because one tag can stand for several images. */
 function shortenImage(image: string): string {
   const at = image.indexOf('@')
-  if (at < 0) return image
-  const hasTag = image.lastIndexOf(':', at) > image.lastIndexOf('/', at)
-  return image.slice(0, hasTag ? at : at + '@sha256:'.length + 12)
+  return at < 0 ? image : image.slice(0, at + '@sha256:'.length + 12)
 }
 
 /**

@@ -206,7 +206,8 @@ function toRows(image: SeenImage): WorkloadFinding[] {
   return image.places.map((place) => ({
     ...place,
     status: STATUSES[getLabel(place)],
-    policy: place.policies.map(({ policy }) => policy).join(', ') || undefined,
+    policy: place.policies[0]?.policy,
+    otherPolicies: place.policies.slice(1).map(({ policy }) => policy),
     images: [getRunningReference(image)],
     facts: [describePods(place), formatPeriod(place.firstSeen, place.lastSeen)],
     message: explainPlace(place),

@@ -16,6 +16,8 @@ export interface WorkloadFinding {
   kind: string
   name: string
   policy: string | undefined
+  /** It is filed under each of these too. */
+  otherPolicies?: readonly string[] | undefined
   images: readonly string[]
   /** Short facts that stand beside the cluster, such as `3 Pods`. */
   facts: readonly string[]
@@ -50,7 +52,7 @@ const STYLE = `
 .row .line { display: flex; flex-wrap: wrap; align-items: baseline; gap: 2px 8px; }
 .row .line b { margin-right: auto; }
 .row .why { display: grid; gap: 6px; margin: 4px 16px 12px 48px; padding: 10px 12px; border-radius: 6px; background: var(--inset); }
-.why p { white-space: pre-line; }
+.why p, [data-cell="policy"] { white-space: pre-line; }
 @container (width < 820px) {
   .row > summary { padding-left: 32px; }
   .row > summary::before { left: 15px; }
@@ -108,7 +110,7 @@ function toRow(finding: WorkloadFinding): Row {
     cluster: printable(finding.cluster),
     namespace: printable(namespace || '(cluster-scoped)'),
     workload: printable(`${kind} ${namespace ? `${namespace}/` : ''}${name}`),
-    policy: printable(finding.policy ?? '(no policy)'),
+    policy: toLines([finding.policy ?? '(no policy)', ...(finding.otherPolicies ?? [])]),
     image: toLines(finding.images) || '(no image)',
     facts: printable(finding.facts.join(' · ')),
     message: printable(finding.message),
