@@ -279,11 +279,12 @@ export class Parser {
   }
 
   #failAfter(node: Syntax): never {
-    const { at, lineStart } = this.#cursor
+    const { text, at, lineStart } = this.#cursor
     if (node.kind === 'scalar' && node.isPlain) return fail(at, NO_MAP_HERE)
     // The quote that has ended this scalar was probably meant to open another.
     if (node.kind === 'scalar' && node.start < lineStart) return fail(node.start, UNCLOSED_QUOTE)
-    return fail(at, 'only a comment may follow this value: text that goes on must be quoted whole')
+    const quotes = text[node.start] === '"' ? 'single' : 'double'
+    return fail(at, `text follows the end of this value: put the whole value in ${quotes} quotes`)
   }
 }
 

@@ -51,7 +51,10 @@ function readDocument(text: string, from: number, end: number, options: ReadOpti
     return { root, failure: undefined, errors, losses, repeated, comments }
   } catch (thrown) {
     if (!(thrown instanceof YamlError)) throw thrown
-    const { message, offset, kind } = thrown
+    // After an unknown tag, as in `!a || b`, the rest of the line is misread, so the tag is the cause.
+    const lineStart = text.lastIndexOf('\n', thrown.offset - 1)
+    const tag = losses.find((each) => each.offset > lineStart)
+    const { message, offset, kind }: TextError = tag ?? thrown
     const failure = { message, offset: Math.min(offset, end), ...(kind && { kind }) }
     return { root: undefined, failure, errors: [failure], losses: [], repeated: [], comments }
   }
