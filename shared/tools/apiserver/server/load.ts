@@ -43,6 +43,7 @@ import {
 } from './cluster.ts'
 import { create } from './create.ts'
 import { deleteCollection, deleteObject } from './delete.ts'
+import { findMisspeltFields } from './misspelt.ts'
 import { type RoutedRequest, route, toAttributes } from './route.ts'
 import { RequestRun } from './run.ts'
 import { type ChainStages, runMutation, runValidation } from './stages.ts'
@@ -110,7 +111,7 @@ export async function loadUsable(
 
 /** Only objects that configure the chain must be valid. Other objects may be incomplete. */
 function configurationErrors(
-  { object, resource, locate }: ClusterEntry,
+  { object, resource, locate, unknownFields = [] }: ClusterEntry,
   isDumped: boolean,
   context: ChainContext,
 ): InputError[] {
@@ -125,16 +126,22 @@ function configurationErrors(
       throw thrown
     }
   }
-  return findErrors(context.cluster.minor)
-    .filter((error) => !(isDumped && isLegacy(error)))
-    .map((error) => ({
+  const errors = findErrors(context.cluster.minor).filter((error) => !(isDumped && isLegacy(error)))
+  const { misspelt, others } = findMisspeltFields(unknownFields, errors)
+  return [
+    ...misspelt.map(({ path, hint }) => ({
+      message: `${resource.kind.gvk.kind} ${JSON.stringify(getName(object))}: unknown field "${path}"${hint}`,
+      place: locate?.(path),
+    })),
+    ...others.map((error) => ({
       message: withVersionAdvice(
         invalid(resource.kind.gvk, getName(object), [error]).message,
         context.cluster,
         (minor) => findErrors(minor).every(({ path }) => path !== error.path),
       ),
       place: locate?.(error.path, error.offset),
-    }))
+    })),
+  ]
 }
 
 function dynamicStages(
