@@ -6,6 +6,7 @@ import type { PlaygroundState } from '#cli/pages/playground/state.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
 import { testVariants } from '#test/runner/variants.ts'
 import { countersign, MARKUP, tabTo, visit } from './browser.ts'
+import { textsOf } from './findings.ts'
 import { legibilityOf, SCREENS } from './legibility.ts'
 
 function traceOf({ object = POD, cluster = '', answers = '"*": allow' }: PlaygroundState): string {
@@ -54,6 +55,9 @@ test('verdict and cause come first, and need no script', async () => {
     /^Denied.*Denied by gate.example.com cluster.yaml:\d+/s,
   )
   expect(await page.locator('.step[open] .name').allInnerTexts()).toEqual(['gate.example.com'])
+  expect(await textsOf(page.locator('.card > .causes li'))).toEqual([
+    expect.stringMatching(/^Changed by notes.example.com cluster.yaml:\d+$/),
+  ])
 })
 
 test('mutating calls follow each other, and validating ones start together', async () => {
@@ -117,6 +121,21 @@ test('foreign text stays text, and the paths of webhooks stay out', async () => 
   }
   expect(await page.locator('marquee, script').count()).toBe(0)
   expect(await page.content()).not.toContain('s3cret')
+})
+
+test('a rewritten image has its MutatingPolicy and its file beside it', FULL_ONLY, async () => {
+  const line = 'simulate -f denied.yaml --registry images --offline --html trace.html'
+  const page = await visit(countersign(line, {}, 'cache').urlOf('trace.html'))
+  const policy = 'MutatingPolicy use-cache policies/use-cache.yaml:2'
+  const rewrite = page.locator('.step.changed', { hasText: 'by MutatingPolicy use-cache' })
+  await rewrite.locator('summary').first().click()
+  for (const part of [rewrite, page.locator('.card:has(> .diff)')])
+    expect(await textsOf(part)).toEqual([
+      expect.stringMatching(`${policy}.*cache.example.com/api:dev`),
+    ])
+  expect(await textsOf(page.locator('.verdict .causes'))).toEqual([
+    'Denied by ImageValidatingPolicy signed-with-key policies/policy.yaml:2',
+  ])
 })
 
 test('of several requests the refused one leads, whatever its name', FULL_ONLY, async () => {

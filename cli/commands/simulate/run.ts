@@ -7,6 +7,7 @@ import { escapeOutput } from '#cli/common/output/terminal.ts'
 import { findConfigIn } from '#cli/config/default-path.ts'
 import { refuseOverwrite } from '#cli/files/overwrite.ts'
 import { writeWhole } from '#cli/files/write.ts'
+import { withPolicies } from '#cli/pages/trace/policies.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import {
   createScriptedClient,
@@ -26,7 +27,7 @@ import { findHooks, parseOwnRoute } from './hooks.ts'
 import { createWebhookNetwork, type WebhookNetwork } from './network.ts'
 import type { SimulateOptions, SimulateSession } from './options.ts'
 import { startFunctions } from './own/functions.ts'
-import { withoutKyvernoDocuments, withPolicyPlaces } from './own/policies.ts'
+import { withoutKyvernoDocuments } from './own/policies.ts'
 import { readProject, type SimulatedProject } from './own/project.ts'
 import { formatRecording } from './record.ts'
 import { redact } from './redact.ts'
@@ -85,7 +86,7 @@ async function play(session: SimulateSession) {
     return {
       ...played,
       unsubmitted,
-      simulations: played.simulations.map((each) => withPolicyPlaces(each, policies)),
+      simulations: played.simulations.map((each) => withPolicies(each, policies)),
     }
   } finally {
     network.close()

@@ -5,7 +5,7 @@ import type { TraceStep } from '#shared/tools/apiserver/trace.ts'
 import type { ChainResult, Simulation } from '#shared/tools/apiserver/types.ts'
 import { html, type Markup, renderList } from '#shared/tools/reports/html/template.ts'
 import { renderDiff } from './diff.ts'
-import { durationText, formatCost, type PlaceView } from './step.ts'
+import { durationText, formatCost, type PlaceView, renderActors } from './step.ts'
 import { renderTimeline } from './timeline.ts'
 
 /** Steps of all requests on a page, about a kilobyte each. Further requests show only their verdict. */
@@ -89,8 +89,7 @@ function verdictView(
     `${durationText(result.ms)} simulated`,
     cost && `CEL cost ${cost}`,
   ]
-  const causeView = ([label, { name, place }]: Cause) =>
-    html`${label} <b>${name}</b> ${place && placeView(place)}`
+  const causeView = ([label, step]: Cause) => html`${label} ${renderActors(step, placeView)}`
   return html`<section class="verdict ${verdict}">
     <header><h2>${headline}</h2><p>${title}</p>${ownerNote(owner)}</header>
     ${status.message && html`<pre class="message">${status.message}</pre>`}
@@ -125,16 +124,23 @@ function getSections(simulation: Simulation, placeView: PlaceView): Markup {
     ${card('Warnings', 'as the client gets them', renderList('notes warned', result.warnings, String))}
     ${card('Timeline', 'open a step for its reasons and changes', renderTimeline(result, placeView))}
     ${card('Assumptions', 'about what the input does not specify', renderList('notes unknown', result.assumptions, String))}
-    ${objectCard(simulation)}
+    ${objectCard(simulation, placeView)}
     ${card('Audit annotations', `${annotations.length}`, renderList('boxes', annotations, annotationView), false)}`
 }
 
-function objectCard({ request, result }: Simulation): Markup | undefined {
+function objectCard({ request, result }: Simulation, placeView: PlaceView): Markup | undefined {
   const { object, oldObject, verdict } = result
   if (object === null) return undefined
   const title = verdict === 'refused' ? 'Object when the request was denied' : 'Final object'
   const note = `compared with ${oldObject ? 'the stored one' : 'what was sent'}`
-  return card(title, note, renderDiff(diffObjects(oldObject ?? request.object ?? null, object)))
+  const actors = result.steps
+    .filter(({ stage, changes }) => /^mutating-(policy|webhook)$/.test(stage) && changes?.length)
+    .flatMap((step) => renderActors(step, placeView))
+  // One that is called in both rounds is named once.
+  const distinct = [...new Map(actors.map((actor) => [actor.html, actor])).values()]
+  const list = renderList('causes', distinct, (actor) => html`Changed by ${actor}`)
+  const diff = renderDiff(diffObjects(oldObject ?? request.object ?? null, object))
+  return card(title, note, html`${list}${diff}`)
 }
 
 /** A section that can be closed. Undefined if it has no body. */

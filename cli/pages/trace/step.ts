@@ -9,13 +9,22 @@ import { renderDiff } from './diff.ts'
 /** Renders a source location: as text in a trace, as a link to the editor in the playground. */
 export type PlaceView = (place: InputPlace) => Markup
 
+/** Who acted in a step: the Kyverno policies behind its webhook, or else the step itself. */
+export function renderActors(step: TraceStep, placeView: PlaceView): Markup[] {
+  const actors = step.policies ?? [{ kind: '', name: step.name, place: step.place }]
+  return actors.map(
+    ({ kind, name, place }) => html`${kind} <b>${name}</b> ${place && placeView(place)} `,
+  )
+}
+
 /** What opens below a step: its settings, its expressions and what it changed. */
 export function renderStepDetails(step: TraceStep, placeView: PlaceView): Markup {
-  const { call, place } = step
+  const { call, place, policies } = step
   const facts = {
     [step.stage.endsWith('policy') ? 'Binding' : 'Configuration']: step.parent,
     Parameter: step.param,
-    Source: place && placeView(place),
+    Policy: policies && html`${renderActors(step, placeView)}`,
+    Source: place && !policies?.some((each) => each.place?.file === place.file) && placeView(place),
     failurePolicy: call?.failurePolicy,
     timeoutSeconds: call?.timeoutSeconds,
     Start: durationText(step.startMs),

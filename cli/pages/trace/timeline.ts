@@ -86,12 +86,15 @@ function isRoutine({ stage, outcome }: TraceStep): boolean {
 function stepView(step: TraceStep, { spanMs, refusal, placeView }: Timeline): Markup {
   const percent = (ms: number) => `${((100 * ms) / spanMs).toFixed(2)}%`
   const cost = formatCost([step])
+  // A denial or a warning names its policies already.
+  const policies = step.outcome === 'changed' ? step.policies : undefined
+  const by = policies && ` by ${policies.map(({ kind, name }) => `${kind} ${name}`).join(', ')}`
   return html`<details class="step ${step.outcome} ${isRoutine(step) && 'routine'}"
     data-key="${getKey(step)}" ${step === refusal && 'open'}>
     <summary class="row">
       <span class="name">${step.name}</span>
       <span class="badge">${step.outcome}</span>
-      <span class="reason">${step.reason}</span>
+      <span class="reason">${step.reason}${by}</span>
       <span class="track">
         <i class="${step.ms > 0 ? 'bar' : 'dot'}" style="--start:${percent(step.startMs)};--length:${percent(step.ms)}"></i>
       </span>

@@ -68,6 +68,8 @@ export interface TraceStep {
   /** `namespace/name` of a policy's parameter object. */
   param?: string
   place?: InputPlace | undefined
+  /** The Kyverno policies that changed the object or objected to it, in a webhook of Countersign. */
+  policies?: readonly { kind: string; name: string; place: InputPlace | undefined }[]
   /** Counts from 0 each time the chain starts over: after a conflict, or per object of a collection. */
   attempt: number
   /** 1 in the second pass of the mutating stages. */

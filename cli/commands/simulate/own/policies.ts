@@ -2,12 +2,11 @@ import { badInput, throwIfErrors } from '#cli/common/errors.ts'
 import type { TextFile } from '#cli/files/read.ts'
 import { isDefinition } from '#shared/policy/compile/definitions.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
-import { type CompiledPolicy, getClusterScope } from '#shared/policy/types.ts'
+import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { getIdentity } from '#shared/tools/apiserver/input/cluster.ts'
 import { compileKyvernoPolicies } from '#shared/tools/apiserver/input/kyverno-policies.ts'
 import { isKyvernoDocument, readObjects } from '#shared/tools/apiserver/input/objects.ts'
 import type { InputObject } from '#shared/tools/apiserver/source.ts'
-import type { Simulation } from '#shared/tools/apiserver/types.ts'
 import type { GivenObjects } from '../files.ts'
 
 /** Throws `CONFIG_INVALID` if nothing is left to submit. */
@@ -37,29 +36,4 @@ export async function compileTogether(
   })
   throwIfErrors(errors)
   return policies
-}
-
-/** Generated webhooks have no source file, so their steps point at their policy instead. */
-export function withPolicyPlaces(
-  simulation: Simulation,
-  policies: readonly CompiledPolicy[],
-): Simulation {
-  const { request, result } = simulation
-  const inScope = policies.filter(
-    ({ namespace = request.namespace }) => namespace === request.namespace,
-  )
-  const steps = result.steps.map((step) => {
-    if (step.place !== undefined || !step.stage.endsWith('webhook')) return step
-    const [, scope = 'ivpol'] = /(?:^|\.)n?([vm]pol)[-.]/.exec(step.name) ?? []
-    const policy = inScope
-      .filter((each) => getClusterScope(each) === scope)
-      .find(
-        ({ name }) =>
-          [' ', ':'].some((end) => step.reason.includes(`Policy ${name}${end}`)) ||
-          step.name.startsWith(`${name}.`),
-      )
-    const [, file, line] = /^(.+):(\d+)$/.exec(policy?.source ?? '') ?? []
-    return file === undefined ? step : { ...step, place: { file, line: Number(line), column: 1 } }
-  })
-  return { ...simulation, result: { ...result, steps } }
 }

@@ -36,7 +36,13 @@ export function toSimulationData(simulations: readonly Simulation[], notes: read
   return { verdict: getOverallVerdict(simulations), requests, notes }
 }
 
-function stepData({ call, fault: _fault, mismatch: _mismatch, ...step }: TraceStep) {
+function stepData({
+  call,
+  fault: _fault,
+  mismatch: _mismatch,
+  policies: _policies,
+  ...step
+}: TraceStep) {
   if (call === undefined) return step
   const { exchanges, ...settings } = call
   return { ...step, ...settings, answeredBy: exchanges.at(-1)?.reply.by }
