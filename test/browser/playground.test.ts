@@ -6,7 +6,7 @@ import type { Page } from 'playwright-core'
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { evaluateState } from '#cli/pages/playground/engine/evaluate.ts'
 import { EXAMPLES } from '#cli/pages/playground/examples/all.ts'
-import { POD, validatingPolicy } from '#cli/pages/playground/examples/parts.ts'
+import { POD, POD_RULE, validatingPolicy } from '#cli/pages/playground/examples/parts.ts'
 import { readLink, toFragment } from '#cli/pages/playground/link.ts'
 import { renderOutcome } from '#cli/pages/playground/outcome.ts'
 import type { PlaygroundState } from '#cli/pages/playground/state.ts'
@@ -15,6 +15,7 @@ import { MAX_PLAYGROUND_BYTES } from '#shared/limits/pages.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
 import { testVariants } from '#test/runner/variants.ts'
 import { blankPage, countersign, MARKUP, tabTo, visit } from './browser.ts'
+import { textsOf } from './findings.ts'
 import { legibilityOf, SCREENS } from './legibility.ts'
 
 let url: string
@@ -38,13 +39,49 @@ async function replacePolicies(page: Page, text: string): Promise<void> {
   await page.keyboard.insertText(text)
 }
 
-test('every example gets the same verdict in the browser as in Node', async () => {
+const kyverno = (name: string, expression: string) => `apiVersion: policies.kyverno.io/v1
+kind: ValidatingPolicy
+metadata: {name: ${name}}
+spec:
+  validationActions: [Deny]
+  validations: [{expression: "${expression}"}]
+  matchConstraints: {resourceRules: [${POD_RULE}]}`
+
+/** Policies, and what the result says of them. */
+const MISTAKES: readonly [string, string | RegExp][] = [
+  [policy('!has(object.spec) || true'), /line 6 [^|]* starts with ! must be quoted$/],
+  [policy('!has(object.spec) && true'), /line 6 [^&]* starts with ! must be quoted$/],
+  [policy("'team' in object.metadata.labels"), /line 6 .* whole value in double quotes$/],
+  [
+    policy('true').replace('validations', 'validation'),
+    /^1 error .* line 5 .* unknown field "spec.validation"; did you mean "validations"\?$/,
+  ],
+  [
+    policy('"!has(object.spec.hostNetwrk)"'),
+    /^Admitted .* line 6 .* no Pod has the field spec.hostNetwrk.* did you mean "hostNetwork"/,
+  ],
+  [
+    `${kyverno('passes', 'true')}\n---\n${kyverno('fails', 'false')}`,
+    'Denied by ValidatingPolicy fails Policies and webhooks, line 10 HTTP',
+  ],
+]
+
+test('every example gets its verdict as in Node, and a mistake is shown at its line', async () => {
   const page = await visit(url)
   for (const { title, lesson, state } of EXAMPLES) {
     await page.getByLabel('Example').selectOption(title)
     expect(await verdictOn(page), title).toBe(renderOutcome(await evaluateState(state, 0)).headline)
     expect(await page.locator('#lesson').innerText()).toBe(lesson)
   }
+  await page.getByLabel('Example').selectOption('Start empty')
+  await editor(page, 'Object').fill(POD)
+  for (const [text, said] of MISTAKES) {
+    await replacePolicies(page, text)
+    await verdictOn(page)
+    expect((await textsOf(page.locator('#result'))).join(), text).toMatch(said)
+  }
+  await page.locator('.verdict .place').click()
+  expect(await page.locator('.cm-focused .cm-activeLine').innerText()).toMatch(/^apiVersion/)
 })
 
 test('value and cost follow the input, and an opened step stays open', FULL_ONLY, async () => {

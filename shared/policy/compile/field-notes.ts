@@ -19,6 +19,11 @@ const MAX_NAMED_KINDS = 3
 /** The expressions of a document, each with its path. */
 export type WrittenExpressions = readonly (readonly [Path, CheckedExpression])[]
 
+interface PolicyParts {
+  variables?: CompiledPolicy['variables'] | undefined
+  mutations?: readonly { patchType: string }[] | undefined
+}
+
 export function listWritten(
   spec: unknown,
   specPath: Path,
@@ -34,7 +39,7 @@ export function listWritten(
 export function addFieldNotes(
   expressions: WrittenExpressions,
   rules: readonly ResourceRule[],
-  { variables = [], mutations = [] }: Partial<Pick<CompiledPolicy, 'variables' | 'mutations'>>,
+  { variables = [], mutations = [] }: PolicyParts,
   notes: Diagnostics,
 ): void {
   const resources = listMatchedResources(rules)

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { POD, webhook } from '#cli/pages/playground/examples/parts.ts'
+import { POD, validatingPolicy, webhook } from '#cli/pages/playground/examples/parts.ts'
 import type { PlaygroundState } from '#cli/pages/playground/state.ts'
 import { evaluate, imagePolicy, SIGNED, shown } from './evaluate-setup.ts'
 
@@ -55,6 +55,49 @@ test.each<[string, PlaygroundState, string]>([
   expect(
     findings.map(({ severity, place }) => `${severity} ${place?.file}:${place?.line}`),
   ).toEqual([expected])
+})
+
+const native = (lines: string) => ({ cluster: validatingPolicy('a', `\n  ${lines}`) })
+const PASSES = '\n  validations: [{expression: "true"}]'
+
+test.each<[string, PlaygroundState, RegExp[]]>([
+  [
+    'a misspelt field replaces the error that it causes',
+    native('validations:\n  - expresion: "true"'),
+    [/^6 .*unknown field "spec.validations\[0\].expresion"; did you mean "expression"/],
+  ],
+  [
+    'another unknown field stands before the missing ones',
+    native('rules: []'),
+    [/^5 .*unknown field "spec.rules"$/, /^4 .*Required value/, /^4 .*Required value/],
+  ],
+  [
+    'an unknown field hides no other error',
+    native('later: 1\n  validations: [{expression: objekt}]'),
+    [/^6 .*undeclared reference/s],
+  ],
+  [
+    'a field that a match condition misspells is noted',
+    native(`matchConditions: [{name: a, expression: "has(object.spec.hostPid)"}]${PASSES}`),
+    [/^5 .*no Pod has the field spec.hostPid/],
+  ],
+  [
+    'a field that is misspelt behind a variable is noted',
+    native(
+      'variables: [{name: spec, expression: object.spec}]\n  validations: [{expression: has(variables.spec.hostPid)}]',
+    ),
+    [/^6 .*no Pod has the field spec.hostPid/],
+  ],
+  [
+    'a field that exists is not noted',
+    native('validations: [{expression: has(object.spec.hostPID)}]'),
+    [],
+  ],
+])('in a native policy, %s', async (_, state, expected) => {
+  const { findings } = await shown(state)
+  expect(findings.map(({ place, message }) => `${place?.line} ${message}`)).toEqual(
+    expected.map((pattern) => expect.stringMatching(pattern)),
+  )
 })
 
 test('the same input gives the same page', async () => {

@@ -9,10 +9,13 @@ import { readObjects } from '#shared/tools/apiserver/input/objects.ts'
 import { simulate } from '#shared/tools/apiserver/input/simulate.ts'
 import type { InputError, InputObject, InputPlace } from '#shared/tools/apiserver/source.ts'
 import type { Simulation } from '#shared/tools/apiserver/types.ts'
+import { ASSUMED_MINOR } from '#shared/tools/apiserver/versions.ts'
 import type { WebhookClient } from '#shared/tools/apiserver/webhook-client.ts'
 import { findUnrendered } from '#shared/tools/scan/cluster/unrendered.ts'
+import { withPolicies } from '../../trace/policies.ts'
 import type { KeyedError, PlaygroundResult } from '../outcome.ts'
 import type { PaneName, PlaygroundState } from '../state.ts'
+import { findFieldNotes } from './field-notes.ts'
 import { readOptions } from './options.ts'
 import { createEngineClient, isEngineCall, loadKyvernoPolicies } from './policies.ts'
 
@@ -60,11 +63,15 @@ export async function evaluateState(
     },
     { answer, startedAt: now, random: fixedRandom() },
   )
+  const { minor = ASSUMED_MINOR } = request.options
+  // Only a chain that has loaded proves that its policies are well-formed.
+  const usable = catalog === undefined ? [] : given.objects
   return {
-    simulations,
+    simulations: simulations.map((each) => withPolicies(each, loaded.policies)),
     errors,
     notes: [
       ...loaded.notes,
+      ...usable.flatMap((each) => findFieldNotes(each, minor)),
       ...ours.notes(),
       ...findUndecodedFields([...given.objects, ...old.objects], catalog),
       ...findUnusedAnswers(answers.places, [...loaded.cluster, ...manifests.objects]),

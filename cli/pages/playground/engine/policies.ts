@@ -137,7 +137,8 @@ async function offlineReply(
   const decision = await engine[call.phase](request, getRoute(call, policies))
   if (hasReachedOut) return undefined
   for (const note of describeRepeats(decision.applied?.() ?? [])) notes.add(note)
-  const body = JSON.stringify(toReview(request.uid, decision, call.phase))
+  const explanation = { policies: decision.record.policies }
+  const body = JSON.stringify({ ...toReview(request.uid, decision, call.phase), explanation })
   const headers = { 'content-type': 'application/json' }
   return { by: BY, type: 'response', status: 200, headers, body, ms: 0 }
 }

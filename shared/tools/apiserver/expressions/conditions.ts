@@ -24,6 +24,7 @@ export interface ConditionsVerdict extends Faulted {
 export interface CompiledConditions {
   /** Why the API server would not store them. */
   errors: FieldError[]
+  expressions: readonly AdmissionExpression[]
   /** For a webhook. The request's objects are in the version of `matched`. */
   evaluate(
     matched: ServedResource,
@@ -62,6 +63,7 @@ export function compileConditions(
   }
   return {
     errors: list.errors,
+    expressions,
     evaluateWith,
     evaluate(matched, request, context) {
       const evaluator = new Evaluator(context, places)
