@@ -36,6 +36,7 @@ export function appliedPolicies(findings: readonly Finding[], resolver: Resolver
       causes: finding.causes,
       exceptions: finding.exceptions ?? [],
       exempted: finding.exempted,
+      skippedImages: finding.skippedImages,
       endedExceptions: finding.endedExceptions,
     }
   })
@@ -62,6 +63,7 @@ function toCheck({ query, settled }: Learned, resolver: Resolver): AppliedCheck 
           : 'live',
     ...(query.platform && { platformDigest: query.platform.digest }),
     ...(status === 'verified' && { signer: settled.signer, keyVersion: settled.keyVersion }),
+    ...(status === 'sealed' && { signer: settled.signer }),
     ...('error' in settled && { error: settled.error }),
   }
 }

@@ -47,6 +47,8 @@ export interface Finding extends Pick<EvaluationError, 'stage' | 'fault'> {
   exceptions?: readonly string[]
   /** An exception covers the whole policy, so it was not evaluated. */
   exempt?: true
+  /** The images that such a policy matches. Only `listReported` sets them. */
+  skippedImages?: readonly string[]
   /** Exempt image → name of its exception. */
   exempted?: ReadonlyMap<string, string>
   /** Why exceptions that might have applied could not be evaluated; never empty. */

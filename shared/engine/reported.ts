@@ -21,7 +21,16 @@ export function listReported(
   const isReported = (each: Finding) =>
     views.some((of) => !isLeftOut(each.prepared, of)) || tells(each)
   const reported = forCommand?.listsUnmatched ? findings : findings.filter(isReported)
-  return reported.flatMap(copyForSkipped).sort(compareFindings)
+  return reported
+    .flatMap((each) => copyForSkipped(withSkippedImages(each, view)))
+    .sort(compareFindings)
+}
+
+/** An exception can spare a policy its whole evaluation, and the log still has to say what got in. */
+function withSkippedImages(found: Finding, view: RequestView): Finding {
+  if (!found.exempt || !isImagePolicy(found.prepared.policy)) return found
+  const images = getImages(found.prepared, view)
+  return images.status === 'ok' ? { ...found, skippedImages: images.all } : found
 }
 
 /** True for an image policy that matches no image. It is reported and sealed only if it has something to tell. */

@@ -261,6 +261,7 @@ function factOf(
     digest: platform?.digest ?? digest,
     attestor,
     ...(inputs && { inputsHash: inputs.hash }),
+    ...(settled.signer && { signer: settled.signer }),
   }
   if (attestation === undefined) return fact
   if ('unread' in settled) return undefined

@@ -134,8 +134,8 @@ export interface AppliedCheck {
   attestation: string | undefined
   status: 'verified' | 'rejected' | 'inconclusive'
   from: 'sealed' | 'cached' | 'live'
-  /** A seal records neither the signer nor the version of its key. */
-  signer?: string
+  signer?: string | undefined
+  /** A seal does not record it. */
   keyVersion?: KeyVersion | undefined
   /** What made it inconclusive. */
   error?: AdmissionError | undefined
@@ -195,6 +195,8 @@ export interface AppliedPolicy {
   exceptions: readonly string[]
   /** The exception of each image that is exempt by itself. */
   exempted?: ReadonlyMap<string, string> | undefined
+  /** The images that the policy matches, if an exception covers all of it. */
+  skippedImages?: readonly string[] | undefined
   /** The exceptions that would have applied to a failure, had they not ended. */
   endedExceptions?: readonly string[] | undefined
 }

@@ -16,6 +16,14 @@ export interface EventImage {
   digest?: string | undefined
   /** Attestors whose signature was good, and `attestor/attestation` where an attestation of theirs was. */
   verifiedBy: string[]
+  /** Who those signers were: the names in a certificate, or a key with its fingerprint. */
+  identities?: string[] | undefined
+}
+
+/** An image that a policy did not look at, because of an exception. */
+export interface ExemptImage extends Pick<EventImage, 'image' | 'digest'> {
+  /** Absent if the event's `exceptions` cover the whole policy. */
+  exception?: string | undefined
 }
 
 /** What a request is about. An ImageReview is a resource of its own, without a name. */
@@ -77,6 +85,9 @@ export interface PolicyEvent {
   properties?: Record<string, string> | undefined
   images: EventImage[]
   imagesOmitted?: number | undefined
+  /** Absent in the logs of 0.10.0 and earlier. */
+  exempt?: ExemptImage[] | undefined
+  exemptOmitted?: number | undefined
   /** Why signatures were rejected. Absent on a pass or a skip, and in logs of earlier releases. */
   reasons?: AppliedReason[] | undefined
   reasonsOmitted?: number | undefined

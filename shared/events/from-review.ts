@@ -23,6 +23,7 @@ import {
   type EventImage,
   type EventResource,
   type EventStatus,
+  type ExemptImage,
   isFinal,
   type PolicyEvent,
 } from './event.ts'
@@ -105,6 +106,7 @@ function getEvent(common: Common, applied: AppliedPolicy): PolicyEvent {
   const scope = getClusterScope(applied)
   const variant = `${autogen === undefined ? '' : `:${autogen}`}${scope === 'ivpol' ? '' : `:${scope}`}`
   const omitted = new Set(images).size - MAX_RECORDED
+  const exempt = getExemptImages(applied)
   const reasons = status === 'pass' || status === 'skip' ? undefined : applied.reasons
   const reasonsOmitted = (reasons?.length ?? 0) - MAX_EVENT_REASONS
   return {
@@ -133,6 +135,8 @@ function getEvent(common: Common, applied: AppliedPolicy): PolicyEvent {
     properties: boundedProperties(applied.auditAnnotations),
     images: getImages(applied),
     imagesOmitted: omitted > 0 ? omitted : undefined,
+    exempt: exempt.length > 0 ? exempt.slice(0, MAX_RECORDED) : undefined,
+    exemptOmitted: exempt.length > MAX_RECORDED ? exempt.length - MAX_RECORDED : undefined,
     reasons: reasons?.slice(0, MAX_EVENT_REASONS).map(boundedReason),
     reasonsOmitted: reasonsOmitted > 0 ? reasonsOmitted : undefined,
     exceptions: exceptions.length > 0 ? exceptions.slice(0, MAX_RECORDED) : undefined,
@@ -167,10 +171,11 @@ function getImages({ images, checks, reasons }: AppliedPolicy): EventImage[] {
     if (found.size === MAX_RECORDED) break
     found.set(image, { image: cut(image), digest: pinnedDigest(image), verifiedBy: [] })
   }
-  for (const { image, status, attestor, attestation, platformDigest } of checks) {
-    if (status !== 'verified') continue
+  for (const { image, status, attestor, attestation, platformDigest, signer } of checks) {
+    const entry = found.get(image)
+    if (status !== 'verified' || entry === undefined) continue
     const by = attestation === undefined ? attestor : `${attestor}/${attestation}`
-    const { verifiedBy = [] } = found.get(image) ?? {}
+    const { verifiedBy, identities = [] } = entry
     // An index is listed once as verified by an attestor, and only if none of its platforms lacks that.
     const lacks = (each: AppliedCheck) =>
       each.status !== 'verified' &&
@@ -178,8 +183,18 @@ function getImages({ images, checks, reasons }: AppliedPolicy): EventImage[] {
       each.attestor === attestor &&
       each.attestation === attestation
     if (!platformDigest || !(verifiedBy.includes(by) || checks.some(lacks))) verifiedBy.push(by)
+    if (signer && verifiedBy.includes(by) && !identities.includes(cut(signer)))
+      entry.identities = [...identities, cut(signer)]
   }
   return [...found.values()]
+}
+
+function getExemptImages({ exempted, skippedImages }: AppliedPolicy): ExemptImage[] {
+  return (skippedImages ?? [...(exempted?.keys() ?? [])]).map((image) => ({
+    image: cut(image),
+    digest: pinnedDigest(image),
+    exception: exempted?.get(image),
+  }))
 }
 
 function boundedReason({ image, attestor, attestation, reason }: AppliedReason): AppliedReason {

@@ -27,8 +27,8 @@ export interface SealBody {
  *
  * A fact about an attestation has two more indices, into `attestations` and `blobs: [[digest,
  * size]]`. These tables exist only with such facts, and a reader that predates them refuses the
- * body. `record`, `silent: [[name, milliseconds]]` and `added: [image]` are optional, and older
- * readers ignore them.
+ * body. `record`, `silent: [[name, milliseconds]]`, `added: [image]` and `signers: [[name, fact…]]`
+ * are optional, and older readers ignore them.
  *
  * A fact's digest is the suffix of its image; facts about unpinned images are left out. Throws
  * `SEAL_TOO_LARGE`.
@@ -42,7 +42,9 @@ export function encodeBody({ outcomes, issuedAt, expiresAt }: SealBody): Bytes {
   const blobs = new Table()
   for (const { policy, policyHash } of outcomes.policies) policies.index([policy, policyHash, 1])
   const evaluated = policies.size
-  const facts = outcomes.facts.filter(isLasting).map((fact) => {
+  const signers = new Map<string, number[]>()
+  const facts = outcomes.facts.filter(isLasting).map((fact, index) => {
+    if (fact.signer) signers.set(fact.signer, [...(signers.get(fact.signer) ?? []), index])
     const known = policies.find([fact.policy, fact.policyHash, 1])
     return [
       known ?? policies.index([fact.policy, fact.policyHash, 0]),
@@ -60,21 +62,23 @@ export function encodeBody({ outcomes, issuedAt, expiresAt }: SealBody): Bytes {
     ]
   })
   const added = outcomes.added?.map((image) => images.index(image))
-  const bytes = utf8(
-    stringifyJson({
-      iat: issuedAt,
-      exp: expiresAt,
-      policies: policies.rows,
-      functions: functions.rows,
-      images: images.rows,
-      attestors: attestors.rows,
-      ...(attestations.size === 0 ? {} : { attestations: attestations.rows, blobs: blobs.rows }),
-      facts,
-      ...(outcomes.record !== undefined && { record: outcomes.record }),
-      ...(outcomes.silent?.length && { silent: outcomes.silent.map((row) => [...row]) }),
-      ...(added && { added }),
-    }),
-  )
+  const body = {
+    iat: issuedAt,
+    exp: expiresAt,
+    policies: policies.rows,
+    functions: functions.rows,
+    images: images.rows,
+    attestors: attestors.rows,
+    ...(attestations.size === 0 ? {} : { attestations: attestations.rows, blobs: blobs.rows }),
+    facts,
+    ...(outcomes.record !== undefined && { record: outcomes.record }),
+    ...(outcomes.silent?.length && { silent: outcomes.silent.map((row) => [...row]) }),
+    ...(added && { added }),
+  }
+  const named = signers.size > 0 && { signers: [...signers].map((row) => row.flat()) }
+  let bytes = utf8(stringifyJson({ ...body, ...named }))
+  // Only the log needs the signers, so they must not cost a Pod its seal.
+  if (bytes.length > MAX_SEAL_BYTES) bytes = utf8(stringifyJson(body))
   if (bytes.length > MAX_SEAL_BYTES) {
     throw new AdmissionError(
       'SEAL_TOO_LARGE',
@@ -114,6 +118,11 @@ export function decodeBody(bytes: Uint8Array): SealBody {
         : {}),
     }
   })
+  for (const row of getOwn(body, 'signers') === undefined ? [] : list(body, 'signers')) {
+    const [name, ...indexes] = Array.isArray(row) ? row : []
+    const signer = text(name)
+    for (const index of indexes) at(facts, index).signer = signer
+  }
   const evaluated = policies.filter(([, , flag]) => flag === 1)
   const record = getOwn(body, 'record')
   const silent = getOwn(body, 'silent') === undefined ? [] : list(body, 'silent').map(readSilent)

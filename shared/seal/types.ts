@@ -33,6 +33,8 @@ export interface Fact {
    */
   attestation?: string
   payload?: { digest: string; size: number }
+  /** The key or identity that has signed. It goes into the log, and decides nothing. */
+  signer?: string
 }
 
 /** The result of one mutate call: the policies that it fully evaluated, and the facts. */

@@ -5,6 +5,9 @@ import { isRecord } from '#shared/json.ts'
 
 const text = z.string()
 const optionalText = text.optional()
+const texts = z.array(text)
+
+const IMAGE = z.object({ image: text, digest: optionalText })
 
 /** `z.record` is not used, because it skips a member named `__proto__`. */
 const PROPERTIES = z.custom(
@@ -48,9 +51,10 @@ const EVENT = z.object({
   message: optionalText,
   validationIndex: z.int().optional(),
   properties: PROPERTIES.optional(),
-  images: z.array(z.object({ image: text, digest: optionalText, verifiedBy: z.array(text) })),
+  images: z.array(IMAGE.extend({ verifiedBy: texts, identities: texts.optional() })),
+  exempt: z.array(IMAGE.extend({ exception: optionalText })).optional(),
   reasons: REASONS.optional(),
-  exceptions: z.array(text).optional(),
+  exceptions: texts.optional(),
   checks: z.object({ sealed: z.int(), cached: z.int(), live: z.int() }),
   seal: optionalText,
   ms: z.number(),

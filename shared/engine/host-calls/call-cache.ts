@@ -327,7 +327,7 @@ export class CallCache implements KnownCalls {
       if (!this.#options.isSealed(image)) return undefined
       return { status: 'uncovered', isRejected: !!this.#facts.find(toRejectionFact(query)) }
     }
-    return { status: 'sealed', ...(fact.payload === undefined ? {} : { blob: fact.payload }) }
+    return { status: 'sealed', signer: fact.signer, ...(fact.payload && { blob: fact.payload }) }
   }
 
   /**

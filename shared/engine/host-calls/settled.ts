@@ -10,7 +10,7 @@ import type { AttestationVerification, AttestedBlob, Verification } from '../../
 export type Settled =
   | Verification
   | AttestationVerification
-  | { status: 'sealed'; blob?: AttestedBlob }
+  | { status: 'sealed'; blob?: AttestedBlob; signer?: string | undefined }
   /** With `isRejected`, the seal says that mutate has looked, and found no such signature. */
   | { status: 'uncovered'; isRejected?: boolean }
   /** The attestor's expressions gave an invalid key or certificate. */

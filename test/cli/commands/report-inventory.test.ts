@@ -124,6 +124,12 @@ test.each<[string, unknown[], string[], string[]]>([
     [],
     ['prod log'],
   ],
+  [
+    'exempt images that were left out',
+    [...LINES, admitted({ exemptOmitted: 1 })],
+    [],
+    ['prod log'],
+  ],
 ])('it names as a gap %s', async (_, lines, args, expected) => {
   const { code, out } = await report(lines, '-o', 'json', '--fail-on', 'fail', ...args)
   const { gaps }: History = JSON.parse(out)
@@ -133,7 +139,19 @@ test.each<[string, unknown[], string[], string[]]>([
 
 const audited = admitted({ status: 'fail', action: 'audit', ...verifiedBy() })
 const byDefaultDeny = admitted({ policy: 'default-deny', ...verifiedBy() })
+const exempt = [{ image: 'registry.example.com/web:1', exception: 'shop/web' }]
+const excepted = admitted({
+  id: 'scan',
+  policy: 'scan',
+  images: [],
+  exempt,
+  exceptions: ['shop/web'],
+})
+const ofOtherPod = { resource: { ...POD, uid: 'other' } }
 test.each<[string, PolicyEvent[], string[]]>([
+  ['is exempt if an exception let it in', [excepted], ['exempt']],
+  ['is signed if it is exempt only from another policy', [excepted, admitted()], ['signed']],
+  ['is exempt if only another Pod had a signer', [excepted, admitted(ofOtherPod)], ['exempt']],
   ['is signed if a signer passed it', [admitted(), byDefaultDeny], ['signed']],
   [
     'is unchecked if it got in before a signer was asked',
@@ -173,6 +191,15 @@ test.each([
     { ...web, time: at(30) },
   ]
   expect((await read(lines)).images).toMatchObject([{ state }])
+})
+
+test('two keys under the name of one attestor make two places', async () => {
+  const signedBy = (key: string) =>
+    admitted({ id: key, images: [{ image: WEB, verifiedBy: ['release'], identities: [key] }] })
+  const { images, limits } = await read([signedBy('old'), signedBy('new')])
+  const keys = images[0]?.places.map(({ policies }) => policies[0]?.identities)
+  expect(keys).toEqual([['new'], ['old']])
+  expect(limits.join()).not.toContain('only the attestor')
 })
 
 test('a decision joins the runs of its image', async () => {
@@ -224,6 +251,26 @@ test.each<[string, unknown[], string[], string]>([
     [],
     'Some runs could not decide about 1 image',
   ],
+  ['the exception of a Pod', [excepted], [], 'exempt: exception shop/web to policy scan\n'],
+  [
+    'the exception that covers a whole policy',
+    [{ ...excepted, status: 'skip', exempt: [{ image: WEB }] }],
+    [],
+    'exempt: exception shop/web to policy scan\n',
+  ],
+  [
+    'that of a signed Pod',
+    [excepted, admitted()],
+    [],
+    'release; exception shop/web to policy scan',
+  ],
+  [
+    'an exception that an earlier version logged without its images',
+    [{ ...excepted, exempt: undefined }],
+    [],
+    'the exceptions shop/web, and their decisions do not say for which images',
+  ],
+  ['that a decision lacks the key', [admitted()], [], 'Some decisions name only the attestor'],
   ['that a controller may have stopped', LINES, [], 'The report ends with the last line'],
   [
     'the period and the filter in a CSV',

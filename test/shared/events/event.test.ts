@@ -62,7 +62,7 @@ describe('events of real reviews', () => {
     ])
   })
 
-  test('a pass names image, digest, attestor, and whether it was found out, remembered or sealed', async () => {
+  test('a pass names image, digest, attestor, key, and whether it was found out, remembered or sealed', async () => {
     const engine = await world.engine([policyText(world.keys)])
     const pod = podWith([signed.pinned])
     const [live] = await validated(engine, pod)
@@ -93,7 +93,14 @@ describe('events of real reviews', () => {
       policyHash: live?.policyHash,
       status: 'pass',
       action: 'allow',
-      images: [{ image: signed.pinned, digest: signed.digest, verifiedBy: ['release'] }],
+      images: [
+        {
+          image: signed.pinned,
+          digest: signed.digest,
+          verifiedBy: ['release'],
+          identities: [expect.stringMatching(/ key sha256:[0-9a-f]{64}$/)],
+        },
+      ],
       checks: { sealed: 0, cached: 0, live: 1 },
       seal: 'absent',
       ms: 4,
@@ -184,7 +191,16 @@ spec:
       rule: 'exception',
       exceptions: ['ops/legacy'],
       message: 'rule is skipped due to policy exception: ops/legacy',
+      exempt: [{ image: unsigned.pinned, digest: unsigned.digest }],
     })
+    const forOne = await world.engine([policy, `${exception}  images: ['${unsigned.pinned}']\n`])
+    expect(await validated(forOne, podWith([unsigned.pinned, signed.pinned]))).toMatchObject([
+      {
+        status: 'pass',
+        images: [{ image: signed.pinned }],
+        exempt: [{ image: unsigned.pinned, exception: 'ops/legacy' }],
+      },
+    ])
     const [failed] = await validated(await world.engine([policy]), deployment)
     expect(failed).toMatchObject({ policy: 'signed', autogen: 'defaults', status: 'fail' })
     expect(failed?.resource).toMatchObject({ group: 'apps', kind: 'Deployment', name: 'web' })
@@ -272,6 +288,12 @@ describe('policyEvents', () => {
     const exceptions = ['ops/legacy']
     const [event] = policyEvents(reviewed(withApplied({ status: 'skip', exceptions }), pod))
     expect(event).toMatchObject({ status: 'skip', action: 'allow', rule: 'exception', exceptions })
+  })
+
+  test('counts the exempt images that it leaves out', () => {
+    const skippedImages = Array.from({ length: MAX_RECORDED + 2 }, (_, at) => `app:${at}`)
+    const [event] = policyEvents(reviewed(withApplied({ status: 'skip', skippedImages }), pod))
+    expect([event?.exempt?.length, event?.exemptOmitted]).toEqual([MAX_RECORDED, 2])
   })
 
   test('an attestation that verified is named after its attestor', () => {

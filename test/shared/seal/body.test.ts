@@ -1,6 +1,7 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { fromUtf8, utf8 } from '#shared/bytes.ts'
+import { MAX_SEAL_BYTES } from '#shared/limits/seal.ts'
 import { decodeBody, encodeBody, type SealBody } from '#shared/seal/body.ts'
 import type { Fact } from '#shared/seal/types.ts'
 
@@ -39,6 +40,20 @@ describe('the body of a seal', () => {
       attestors: ['key'],
       facts: [[0, 0, 0, 0]],
     })
+  })
+
+  test('names each signer once, and gives the facts back with their signers', () => {
+    const facts = [
+      { ...SIGNED, signer: 'a' },
+      { ...SIGNED, attestor: 'b' },
+      { ...ATTESTED, signer: 'a' },
+    ]
+    expect(jsonOf(...facts).signers).toEqual([['a', 0, 2]])
+    expect(decodeBody(encodeBody(bodyOf(...facts)))).toEqual(bodyOf(...facts))
+  })
+
+  test('leaves the signers out if only its facts fit', () => {
+    expect(jsonOf({ ...SIGNED, signer: 'a'.repeat(MAX_SEAL_BYTES) })).toEqual(jsonOf(SIGNED))
   })
 
   test('with attestations names each and its blob once', () => {
@@ -123,6 +138,8 @@ describe('the body of a seal', () => {
       name: 'an attestation that is not in the table',
       change: (body) => ({ ...body, facts: [[0, 1, 0, 0, 1, 0]] }),
     },
+    { name: 'the signer of no fact', change: (body) => ({ ...body, signers: [['a', 2]] }) },
+    { name: 'a signer without a name', change: (body) => ({ ...body, signers: [[0]] }) },
     { name: 'no table of attestations', change: ({ attestations: _, ...body }) => body },
     { name: 'no table of blobs', change: ({ blobs: _, ...body }) => body },
     {

@@ -1,5 +1,7 @@
 import type { EventImage, PolicyEvent } from '#shared/events/event.ts'
 import { pinnedDigest, withoutDigest } from '#shared/image/pin.ts'
+import { compareTexts } from '#shared/policy/types.ts'
+import type { InventoryPolicy } from '#shared/tools/fleet/audit/inventory/format.ts'
 import { getKindPrefix, isFinding } from '../fold.ts'
 import { findFailingImages } from '../html/findings.ts'
 import { REPORT_PAIRING_REVIEWS } from '../older-events.ts'
@@ -10,11 +12,11 @@ import type { SeenState, Sighting } from './types.ts'
  * so an event waits for a while: another webhook may have denied the same Pod.
  */
 export class AdmittedPods {
-  readonly #emit: (event: PolicyEvent) => void
+  readonly #emit: (ofPod: PolicyEvent[]) => void
   /** The oldest comes first. */
   readonly #pods = new Map<string, { isDenied: boolean; events: Map<string, PolicyEvent> }>()
 
-  constructor(emit: (event: PolicyEvent) => void) {
+  constructor(emit: (ofPod: PolicyEvent[]) => void) {
     this.#emit = emit
   }
 
@@ -34,7 +36,7 @@ export class AdmittedPods {
     for (const [key, { isDenied, events }] of this.#pods) {
       if (this.#pods.size <= kept) return
       this.#pods.delete(key)
-      if (!isDenied) for (const event of events.values()) this.#emit(event)
+      if (!isDenied) this.#emit([...events.values()])
     }
   }
 }
@@ -47,29 +49,67 @@ function mayStartImage({ phase, dryRun, operation, resource }: PolicyEvent): boo
   return isPod && (operation === 'CREATE' || operation === 'UPDATE')
 }
 
-/** Reads what one policy found about each image of an admitted Pod. */
-export function toSightings(event: PolicyEvent): Sighting[] {
-  const { cluster, resource, policy } = event
+/** Reads what each policy found about each image of one admitted Pod, and when. */
+export function toSightings(events: readonly PolicyEvent[]): [Sighting, number][] {
+  // Webhooks answer in any order, and equal Pods have to give equal sightings.
+  const sorted = events.toSorted((a, b) => compareTexts(a.policy ?? '', b.policy ?? ''))
+  const timed = (list: (event: PolicyEvent) => Sighting[]) =>
+    sorted.flatMap((event) =>
+      list(event).map((each): [Sighting, number] => [each, Date.parse(event.time)]),
+    )
+  const evaluated = timed(listEvaluated)
+  const unsigned: [Sighting, number][] = []
+  for (const [exempt, time] of timed(listExempt)) {
+    // As in a run, one policy that verifies an image is enough, and the exception is named beside it.
+    const [signed] =
+      evaluated.find(
+        ([{ image, digest, state }]) =>
+          (state === 'signed' || state === 'onTrial') &&
+          image === exempt.image &&
+          digest === (exempt.digest ?? digest),
+      ) ?? []
+    if (signed) signed.policies = [...signed.policies, ...exempt.policies]
+    else unsigned.push([exempt, time])
+  }
+  return [...evaluated, ...unsigned]
+}
+
+function listEvaluated(event: PolicyEvent): Sighting[] {
   const failing = isFinding(event) ? findFailingImages(event) : []
   return event.images.map((each) => {
-    const digest = each.digest ?? pinnedDigest(each.image)
     const state = getState(event, each, failing.includes(each))
     const isReason =
       each.verifiedBy.length > 0 && ['signed', 'onTrial', 'unchecked'].includes(state)
-    const signers = isReason ? each.verifiedBy.toSorted() : undefined
-    const exceptions = state === 'exempt' ? event.exceptions : undefined
-    return {
-      source: 'decision',
-      cluster,
-      namespace: resource.namespace ?? '',
-      kind: 'Pod',
-      name: resource.name ?? `${resource.generateName ?? ''}*`,
-      image: digest ? withoutDigest(each.image) : each.image,
-      digest,
-      state,
-      policies: policy === undefined ? [] : [{ policy, signers, exceptions }],
-    }
+    return toSighting(event, each, state, {
+      signers: isReason ? each.verifiedBy.toSorted() : undefined,
+      identities: isReason ? each.identities?.toSorted() : undefined,
+    })
   })
+}
+
+function listExempt(event: PolicyEvent): Sighting[] {
+  return (event.exempt ?? []).map(({ exception, ...image }) =>
+    toSighting(event, image, 'exempt', { exceptions: exception ? [exception] : event.exceptions }),
+  )
+}
+
+function toSighting(
+  { cluster, resource, policy }: PolicyEvent,
+  { image, digest = pinnedDigest(image) }: Pick<EventImage, 'image' | 'digest'>,
+  state: SeenState,
+  why: Omit<InventoryPolicy, 'policy'>,
+): Sighting {
+  return {
+    source: 'decision',
+    cluster,
+    namespace: resource.namespace ?? '',
+    kind: 'Pod',
+    name: resource.name ?? `${resource.generateName ?? ''}*`,
+    image: digest ? withoutDigest(image) : image,
+    digest,
+    state,
+    policies: policy === undefined ? [] : [{ policy, ...why }],
+  }
 }
 
 function getState(
@@ -80,5 +120,5 @@ function getState(
   if (isAtFault) return status === 'fail' ? 'failing' : 'unknown'
   // An attestation, such as a scan, does not say who made the image.
   if (verifiedBy.some((by) => !by.includes('/'))) return mode === 'audit' ? 'onTrial' : 'signed'
-  return status === 'skip' ? 'exempt' : 'unchecked'
+  return 'unchecked'
 }

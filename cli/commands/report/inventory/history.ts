@@ -7,7 +7,7 @@ import { AdmittedPods, toSightings } from './decisions.ts'
 import type { FinishedLine, InventoryLine } from './lines.ts'
 import { HOW_TO_RECORD, Runs } from './runs.ts'
 import { Sightings } from './sightings.ts'
-import type { Gap, History, SeenImage, Sighting } from './types.ts'
+import type { Gap, History, Place, SeenImage, Sighting } from './types.ts'
 import { isUnverified } from './words.ts'
 
 /** The most names in one sentence. */
@@ -21,6 +21,8 @@ const UNNAMED_CLUSTERS =
   'A cluster without any line in these logs is missing, unless --cluster names it.'
 const OPEN_END =
   'The report ends with the last line of the logs. Pass --since or --until, so that a record that has stopped is a gap.'
+const NO_IDENTITY =
+  'Some decisions name only the attestor, so a search for its key or identity misses their Pods.'
 const OTHER_DIGESTS =
   "--image compares the digest that was logged. For an image with several platforms, pass the index's digest and those of its platforms."
 
@@ -38,8 +40,9 @@ export class HistoryFold {
   readonly #filters: HistoryFilters
   readonly #clusters = new Map<string, Runs>()
   readonly #sightings = new Sightings()
-  readonly #admitted = new AdmittedPods((event) => this.#addAdmitted(event))
+  readonly #admitted = new AdmittedPods((events) => this.#addAdmitted(events))
   readonly #withDecisions = new Set<string>()
+  /** The exceptions of decisions that do not say which images they exempt. */
   readonly #exceptions = new Set<string>()
   /** The images that a digest of `--image` could not be compared with. */
   readonly #withoutDigest = new Set<string>()
@@ -137,13 +140,17 @@ export class HistoryFold {
     return false
   }
 
-  #addAdmitted(event: PolicyEvent): void {
-    for (const name of event.exceptions ?? []) this.#exceptions.add(name)
-    const isUndecided = event.status === 'error' || event.status === 'warn'
-    if (event.imagesOmitted || (isUndecided && event.images.length === 0))
-      this.#withUnnamed.add(event.cluster)
-    for (const each of toSightings(event))
-      if (this.#matches(each)) this.#sightings.add('decision', each, Date.parse(event.time))
+  #addAdmitted(events: readonly PolicyEvent[]): void {
+    for (const event of events) {
+      const named = event.exempt?.flatMap(({ exception }) => exception ?? event.exceptions)
+      for (const name of event.exceptions ?? [])
+        if (!named?.includes(name)) this.#exceptions.add(name)
+      const isUndecided = event.status === 'error' || event.status === 'warn'
+      if (event.imagesOmitted || event.exemptOmitted || (isUndecided && event.images.length === 0))
+        this.#withUnnamed.add(event.cluster)
+    }
+    for (const [each, time] of toSightings(events))
+      if (this.#matches(each)) this.#sightings.add('decision', each, time)
   }
 
   #listImageGaps(): Gap[] {
@@ -174,11 +181,16 @@ export class HistoryFold {
       silent.length > 0 &&
         `The logs have no decision of ${joinNames(silent)}, so every Pod that ${lived} there between two runs is missing. Pass the log of the validate function too.`,
       this.#exceptions.size > 0 &&
-        `Pods were admitted with the exceptions ${joinNames(this.#exceptions)}. Decisions do not name exempt images, so only the runs show them.`,
+        `Pods were admitted with the exceptions ${joinNames(this.#exceptions)}, and their decisions do not say for which images.`,
+      seen.some(({ places }) => places.some(lacksIdentity)) && NO_IDENTITY,
       this.#filters.images.some(({ digest }) => digest) && OTHER_DIGESTS,
       this.#filters.clusters === undefined && UNNAMED_CLUSTERS,
     ].filter((sentence) => sentence !== false)
   }
+}
+
+function lacksIdentity({ source, policies }: Place): boolean {
+  return source === 'decision' && policies.some(({ signers, identities }) => signers && !identities)
 }
 
 function joinNames(names: Iterable<string>): string {
