@@ -10,7 +10,7 @@ import { checkConfig, readPolicySettings } from '#cli/config/files.ts'
 import { readYaml } from '#cli/files/yaml.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import type { Account } from '#shared/tools/fleet/rbac/account.ts'
-import { createBreakGlassPolicy } from '#shared/tools/fleet/rbac/break-glass.ts'
+import { createBreakGlassPolicies } from '#shared/tools/fleet/rbac/break-glass.ts'
 import { createMap } from '#shared/tools/fleet/rbac/digest-map.ts'
 import { CONTROLLER_TASKS } from '#shared/tools/fleet/rbac/tasks.ts'
 import { createList } from '#shared/tools/fleet/rbac/verified-list.ts'
@@ -89,7 +89,7 @@ async function run(io: Io, flags: Flags): Promise<ExitCode> {
     notes.push(
       `${LOGINS[login]}.tokenFile is set: name the account of that token with --service-account`,
     )
-  if (login === 'controller') objects.push(...createBreakGlassPolicy())
+  if (login === 'controller') objects.push(...createBreakGlassPolicies())
   if (
     login === 'controller' &&
     (tasks?.includes('replacements') ?? cluster.controller?.replacements)
@@ -151,8 +151,8 @@ bound to a service account of that name in countersign-system, or for a login wi
 of it. Unless the login has eks or tokenFile, the account gets a Secret NAME-token of the type
 kubernetes.io/service-account-token, whose token does not expire.
 
-Except for events, api and pull-secrets, the output also has the ValidatingAdmissionPolicy
-countersign-break-glass and its binding, which limit who may add the break-glass label.
+Except for events, api and pull-secrets, the output also has the ValidatingAdmissionPolicies
+countersign-break-glass* and their bindings, which guard and record the break-glass label.
 
 The task replacements refreshes the verified list. With it, the output also has the list's
 empty role and its binding. With replacements.tags, it has the digest map's empty role, its

@@ -101,11 +101,10 @@ describe.skipIf(MISSING.length > 0 || isMissing('moto_server'))('clusters add an
       .slice(known)
       .filter(({ verb }) => verb === 'delete')
       .map(({ objectRef }) => objectRef?.resource)
-    expect(deleted.slice(0, 5)).toEqual([
+    expect(deleted.slice(0, 9)).toEqual([
       'validatingwebhookconfigurations',
       'mutatingwebhookconfigurations',
-      'validatingadmissionpolicybindings',
-      'validatingadmissionpolicies',
+      ...Array(3).fill(['validatingadmissionpolicybindings', 'validatingadmissionpolicies']).flat(),
       'clusterrolebindings',
     ])
     expect([await listOurs(), await kubectl('get reports -o name')]).toEqual([

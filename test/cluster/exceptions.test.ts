@@ -3,6 +3,7 @@ import { FULL_ONLY } from '#test/runner/full.ts'
 import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
 import { type KubeObject, pod, workload } from './parts/objects.ts'
 import { DEFAULT_DENY, exception, matching, ownWebhooks } from './parts/policies.ts'
+import { testRecord } from './parts/record.ts'
 import { describeCluster, ns, stage } from './parts/suite.ts'
 
 const inDays = (days: number) =>
@@ -120,4 +121,6 @@ describeCluster('an exception', () => {
     expect(await apply('web'), 'unchanged').toBe(warning)
     expect(await apply('covered')).toBe('')
   })
+
+  describe('and break-glass in the record', testRecord)
 })

@@ -85,8 +85,9 @@ It shows what it will change, and asks. A new cluster gets an entry with its pla
 address, and a token in tokens/NAME.token. The webhooks come with the next \`countersign sync\`,
 after you have deployed.
 
-It also creates or repairs the ValidatingAdmissionPolicy countersign-break-glass and its binding,
-which limit who may add the break-glass label to a namespace. Only --with writes more to a cluster.
+It also creates or repairs the ValidatingAdmissionPolicies countersign-break-glass* and their
+bindings, which limit who may add the break-glass label to a namespace, and write its use into the
+audit log. Only --with writes more to a cluster.
 
 The tokens of --with go to Secrets Manager if the sealing key is in KMS, and otherwise to
 secrets.env and controller.env beside the config.
@@ -104,8 +105,9 @@ ${ADD_EXAMPLES}`
 const REMOVE_EXAMPLES = '  $ countersign clusters remove prod-eu\n'
 
 const REMOVE_HELP = `
-It shows what it will delete, and asks. It deletes the webhooks first, then the break-glass policy,
-the accounts, roles and reports, and last the cluster's entry and saved tokens. Deploy afterwards.
+It shows what it will delete, and asks. It deletes the webhooks first, then the break-glass
+policies, the accounts, roles and reports, and last the cluster's entry and saved tokens. Deploy
+afterwards.
 
 ${EXIT_CODES}
 

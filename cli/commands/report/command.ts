@@ -11,7 +11,7 @@ import { buildReportDocuments } from './documents.ts'
 import { Fold, type FoldOptions, type Omissions, type Result, summarize } from './fold.ts'
 import { renderPage } from './html/page.ts'
 import { Tally } from './html/tally.ts'
-import { type InventoryOptions, reportInventory } from './inventory/run.ts'
+import { type InventoryOptions, listAuditLogs, reportInventory } from './inventory/run.ts'
 import { renderJunit } from './junit.ts'
 import { Coverage, describeGaps, readLogs } from './logs.ts'
 import { renderSarif } from './sarif.ts'
@@ -60,6 +60,9 @@ export function reportCommand(cli: Cli): Command {
     )
     .option('--until <time>', 'with --inventory: ignore this time and later ones')
     .addOption(repeatable('--image <reference>', 'with --inventory: this digest, tag or glob only'))
+    .addOption(
+      repeatable('--audit-log <cluster=file>', "with --inventory: an API server's audit log"),
+    )
     .option('--cluster <name...>', 'these clusters only')
     .option('--policy <name...>', 'these policies only, by name or namespace/name')
     .option('--admitted', 'leave out requests that were denied')
@@ -72,29 +75,32 @@ export function reportCommand(cli: Cli): Command {
     .addHelpText('after', HELP)
     .action(
       cli.action('report', (files: string[], options: ReportOptions) =>
-        report(cli.io, getLogs(cli.io, files), options),
+        report(cli.io, files, options),
       ),
     )
 }
 
-function getLogs(io: Io, files: readonly string[]): readonly string[] {
-  if (files.length > 0) return files
+function getLogs(io: Io, files: readonly string[], auditLogs: string[]): readonly string[] {
+  if (files.length > 0 || auditLogs.includes('-')) return files
   if (!io.isInputTerminal) return ['-']
+  if (auditLogs.length > 0) return []
   throw badInput(
     'no log to read: name a file, as in `countersign report validate.log`, or pipe one in',
   )
 }
 
-async function report(io: Io, files: readonly string[], options: ReportOptions): Promise<ExitCode> {
+async function report(io: Io, named: readonly string[], options: ReportOptions): Promise<ExitCode> {
   const { output, outputFile, html, failOn } = options
+  const auditLogs = listAuditLogs(options).map(({ file }) => file)
+  const files = getLogs(io, named, auditLogs)
   if (html !== undefined) await refuseLogAsPage(html)
   await refuseOverwrite(
     [outputFile, html].flatMap((file = '-') => (file === '-' ? [] : file)),
-    files.map((file) => (file === '-' ? '/dev/stdin' : file)),
+    [...files, ...auditLogs].map((file) => (file === '-' ? '/dev/stdin' : file)),
   )
   if (options.inventory) return reportInventory(io, files, options)
-  if (options.until !== undefined || options.image?.length)
-    throw badInput('--until and --image select from what ran: add --inventory')
+  if (options.until !== undefined || options.image?.length || auditLogs.length > 0)
+    throw badInput('--until, --image and --audit-log are about what ran: add --inventory')
   const filters: FoldOptions = {
     ...(options.since !== undefined && { since: parseTime('--since', options.since, Date.now()) }),
     ...(options.cluster !== undefined && { clusters: options.cluster }),
@@ -175,6 +181,7 @@ unless you also pass -o or --output-file.
 
 --inventory joins the decisions with the lines of a controller that has inventory: true, or of
 audit -o inventory. It writes text, json, csv or html, and says what the logs do not show.
+--audit-log adds who used break-glass, and the Pods that came in under it.
 
 Exit codes: 0 success, 1 --fail-on found something, 2 bad input, or --fail-on with missing or
 unreadable events.

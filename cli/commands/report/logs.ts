@@ -59,13 +59,16 @@ export interface Reading {
   errors: string[]
 }
 
-/** Reads files, or standard input for `-`. Throws `CONFIG_INVALID` for one that cannot be read. */
+/**
+ * Reads files, or standard input for `-`, and adds to `reading`. Throws `CONFIG_INVALID` for one that
+ * cannot be read.
+ */
 export async function readLogs(
   io: Io,
   files: readonly string[],
   into: Omit<LogSink, 'addError'>,
+  reading: Reading = { events: 0, decisions: 0, unreadable: 0, errors: [] },
 ): Promise<Reading> {
-  const reading: Reading = { events: 0, decisions: 0, unreadable: 0, errors: [] }
   const older = new OlderEvents(into.event)
   for (const file of files) {
     const name = file === '-' ? STDIN : file

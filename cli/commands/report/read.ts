@@ -5,6 +5,7 @@ import { REPORT_MAX_BATCH_BYTES, REPORT_MAX_NESTING } from '#shared/limits/event
 import { isEvent } from './event-guard.ts'
 import { listExportedLines } from './exports.ts'
 import { Gaps } from './gaps.ts'
+import { type AuditEvent, parseAuditEvent } from './inventory/audit-log.ts'
 import { type InventoryLine, isInventoryEvent, parseInventoryLine } from './inventory/lines.ts'
 import { type LogError, LogScanner } from './scanner.ts'
 import { decodeText, isGzip } from './text-stream.ts'
@@ -17,6 +18,8 @@ export interface LogSink {
   /** The line of a controller's run, unchecked. */
   controller?(record: Readonly<Record<string, unknown>>): void
   inventory?(line: InventoryLine): void
+  /** Set only for an API server's audit log, because any Pod can print a line that looks like one. */
+  audit?(event: AuditEvent): void
   /** Reports a location that may have held an event, at most once per line. */
   addError(message: string, line: number | undefined): void
 }
@@ -83,7 +86,11 @@ class Records {
   }
 
   #record(record: Record<string, unknown>, depth: number, line: number): void {
-    if (record.event === 'policy') {
+    if (this.#sink.audit && 'auditID' in record) {
+      const event = parseAuditEvent(record)
+      if (event) this.#sink.audit(event)
+      else this.addError('event', line)
+    } else if (record.event === 'policy') {
       if (isEvent(record)) this.#sink.event(record)
       else this.addError('event', line)
     } else if (record.event === 'decision') {

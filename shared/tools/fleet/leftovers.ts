@@ -13,7 +13,7 @@ import { getName, stringAt } from '../../json/fields.ts'
 import type { JsonObject } from '../../json.ts'
 import { counted } from '../../numbers.ts'
 import { LIBRARY_LABEL } from '../controls/control.ts'
-import { listBreakGlassPolicy } from './inspect/cluster/break-glass.ts'
+import { listBreakGlassPolicies } from './inspect/cluster/break-glass.ts'
 import { listMapObjects } from './inspect/cluster/digest-map.ts'
 import { BINDING, getCollection } from './inspect/cluster/objects.ts'
 import { MANAGED_BY, type Manifest, OWN_NAMESPACE } from './rbac/account.ts'
@@ -62,11 +62,11 @@ export async function findLeftovers(
     const what =
       own.length === 0 ? 'accounts, roles and reports' : `reports and namespace ${OWN_NAMESPACE}`
     const kept = [
-      `another deployment of Countersign has webhooks in this cluster, so the break-glass policy, ${what} stay`,
+      `another deployment of Countersign has webhooks in this cluster, so the break-glass policies, ${what} stay`,
     ]
     return { objects: own, reports: 0, isShared: true, kept }
   }
-  const all = [...listBreakGlassPolicy(admission), ...own, ...(await listUnlabelled(client))]
+  const all = [...listBreakGlassPolicies(admission), ...own, ...(await listUnlabelled(client))]
   // The kinds of admission policies are not among these, so they stay first.
   const objects = all.toSorted(
     (a, b) => ACCOUNT_KINDS.indexOf(a.kind) - ACCOUNT_KINDS.indexOf(b.kind),

@@ -14,6 +14,11 @@ import { PLATFORMS, type PlatformName } from './platforms.ts'
 export const BREAK_GLASS_LABEL = 'countersign.dev/break-glass'
 /** The name of that policy, and of its binding. */
 export const BREAK_GLASS_POLICY = 'countersign-break-glass'
+/** The names of the policies that write its use into the audit log, and of their bindings. */
+export const BREAK_GLASS_RECORDERS = {
+  label: 'countersign-break-glass-label',
+  pods: 'countersign-break-glass-pods',
+}
 export const UNVERIFIED_NAMESPACES = ['kube-node-lease', 'kube-system']
 
 /** Excludes the namespaces that must keep working while the functions are down. */

@@ -49,8 +49,10 @@ describe('rbac', () => {
   ])('%s', async (_, cluster, flags, names) => {
     expect((await rbac(cluster, flags)).names).toEqual([
       ...names,
-      'ValidatingAdmissionPolicy countersign-break-glass',
-      'ValidatingAdmissionPolicyBinding countersign-break-glass',
+      ...['', '-label', '-pods'].flatMap((suffix) => [
+        `ValidatingAdmissionPolicy countersign-break-glass${suffix}`,
+        `ValidatingAdmissionPolicyBinding countersign-break-glass${suffix}`,
+      ]),
     ])
   })
 
@@ -70,15 +72,16 @@ describe('rbac', () => {
   })
 
   // A pruning apply of the webhooks deletes the admission policies that have this label.
-  test("labels everything but somebody else's account and the break-glass policy", async () => {
+  test("labels everything but somebody else's account and the break-glass policies", async () => {
     const { objects } = await rbac({}, '--for sync --service-account tools/ci')
     const unlabelled = objects.filter(
       ({ metadata }) => metadata.labels?.['countersign.dev/cluster'] !== 'prod',
     )
-    expect(unlabelled.map(({ kind }) => kind)).toEqual([
-      'ServiceAccount',
-      'ValidatingAdmissionPolicy',
-      'ValidatingAdmissionPolicyBinding',
+    expect(unlabelled.map(({ kind, metadata }) => `${kind} ${metadata.name}`)).toEqual([
+      'ServiceAccount ci',
+      ...Array(6).fill(
+        expect.stringMatching(/^ValidatingAdmissionPolicy\w* countersign-break-glass/),
+      ),
     ])
   })
 
@@ -150,7 +153,7 @@ describe('rbac with replacements', () => {
       metadata: { name: 'countersign-controller-replacements' },
       rules: [],
     })
-    expect([await listRights(withTasks({ audit: true })), names.length]).toEqual([[], 6])
+    expect([await listRights(withTasks({ audit: true })), names.length]).toEqual([[], 10])
   })
 
   test('replacements.tags adds the digest map, and no right to write its policy', async () => {

@@ -58,8 +58,10 @@ test.each(['text', 'csv', 'html'])('the report in %s has the added members', asy
 
 test('the CSV has its added columns last', async () => {
   const { out } = await report(LINES, '-o', 'csv')
-  expect(out).toMatch(/,message,identities,exceptionEnds,exclusion,isTagMoved\r?\n.*,break-glass,/)
-  expect(out).toMatch(/,shop\/db=never,,true\r?\n/)
+  expect(out).toMatch(
+    /,message,identities,exceptionEnds,exclusion,isTagMoved,user\r?\n.*,break-glass,/,
+  )
+  expect(out).toMatch(/,shop\/db=never,,true,\r?\n/)
 })
 
 test.each([

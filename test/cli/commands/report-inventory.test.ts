@@ -270,6 +270,7 @@ test.each<[string, unknown[], string[], string]>([
     [],
     'the exceptions shop/web, and their decisions do not say for which images',
   ],
+  ['that it has no audit log', LINES, [], 'Break-glass between two runs was not seen in prod.'],
   ['that a decision lacks the key', [admitted()], [], 'Some decisions name only the attestor'],
   ['that a controller may have stopped', LINES, [], 'The report ends with the last line'],
   [
@@ -299,6 +300,9 @@ test.each([
   ['--inventory --since 1d --until 2d', 'later than --since'],
   ['--inventory --until 2026-02-31', 'that month has no such day'],
   ['--until 1d', 'add --inventory'],
+  ['--audit-log prod=audit.log', 'add --inventory'],
+  ['--inventory --audit-log audit.log', 'name the cluster and the file'],
+  ['--inventory --audit-log prod=missing/audit.log', 'cannot read missing/audit.log'],
 ])('report %s is refused', async (flags, message) => {
   const ran = await countersign(['report', '-', ...flags.split(' ')])
   expect(ran).toMatchObject({ code: 2, err: expect.stringContaining(message) })

@@ -11,7 +11,7 @@ const OWN = [
 
 /** Beside the content of a new namespace, only these are known to leave no trace once they are gone. */
 const ERASABLE =
-  /^(namespaces|pods|events|clusterroles|clusterrolebindings|(mutating|validating)webhookconfigurations)\/|^validatingadmissionpolic\w+\/countersign-break-glass$/
+  /^(namespaces|pods|events|clusterroles|clusterrolebindings|(mutating|validating)webhookconfigurations)\/|^validatingadmissionpolic\w+\/countersign-break-glass(-label|-pods)?$/
 
 export interface Leftovers {
   /** Deleting these keys undoes what was written. */

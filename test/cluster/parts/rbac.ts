@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { vi } from 'vitest'
-import { createBreakGlassPolicy } from '#shared/tools/fleet/rbac/break-glass.ts'
+import { createBreakGlassPolicies } from '#shared/tools/fleet/rbac/break-glass.ts'
 import { toPlural } from '#shared/tools/plural.ts'
 import type { Api } from './api.ts'
 
@@ -22,8 +22,8 @@ export async function waitForRbac(api: Api): Promise<void> {
   await vi.waitUntil(async () => JSON.parse(await ask()).status.allowed, 60_000)
 }
 
-/** Creates the break-glass policy, as `clusters add` does. */
+/** Creates the break-glass policies, as `clusters add` does. */
 export async function guardBreakGlass(api: Api): Promise<void> {
-  for (const object of createBreakGlassPolicy())
+  for (const object of createBreakGlassPolicies())
     await api('POST', `/apis/${object.apiVersion}/${toPlural(object.kind)}`, object)
 }

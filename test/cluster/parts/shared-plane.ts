@@ -24,10 +24,10 @@ const CLEAN = { timeout: 20_000, interval: 50 }
 
 /**
  * A write in the audit log whose object has an effect for a while even after it is deleted. The
- * break-glass policy has none on an administrator.
+ * break-glass policies have none on an administrator.
  */
 const LINGERING =
-  /"resource":"(customresourcedefinitions|(mutating|validating)admissionpolicies)"(?!,"name":"countersign-break-glass")/
+  /"resource":"(customresourcedefinitions|(mutating|validating)admissionpolicies)"(?!,"name":"countersign-break-glass)/
 
 interface Shared {
   workspace: Workspace

@@ -10,7 +10,7 @@ import { policyKey } from '#shared/policy/types.ts'
 import { RESOURCES, SYNC_RULES } from '#shared/tools/fleet/inspect/cluster/objects.ts'
 import { syncCluster } from '#shared/tools/fleet/sync/sync.ts'
 import type { SyncOptions } from '#shared/tools/fleet/sync/types.ts'
-import { BREAK_GLASS_POLICY } from '#shared/tools/webhook/selectors.ts'
+import { BREAK_GLASS_POLICY, BREAK_GLASS_RECORDERS } from '#shared/tools/webhook/selectors.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { IMAGE_VOLUME_FLAGS, startApiServer } from './control-plane.ts'
 import { pod } from './objects.ts'
@@ -77,9 +77,10 @@ export async function startFleet(workspace: Workspace) {
       cluster: clusters[0].cluster,
       token: users[0].user.token,
       objects: async () => (await Promise.all(Object.values(RESOURCES).map(list))).flat(),
-      /** Deletes everything but the break-glass policy, which no sync writes. */
+      /** Deletes everything but the break-glass policies, which no sync writes. */
       async clear() {
-        const others = `fieldSelector=metadata.name!=${BREAK_GLASS_POLICY}`
+        const kept = [BREAK_GLASS_POLICY, ...Object.values(BREAK_GLASS_RECORDERS)]
+        const others = `fieldSelector=${kept.map((each) => `metadata.name!=${each}`).join()}`
         for (const resource of Object.values(RESOURCES))
           await plane.send('DELETE', `${ADMISSION}/${resource}?${others}`)
       },

@@ -58,7 +58,7 @@ interface AddRun {
   planned: YamlFile
   /** The clusters whose plans change what the functions or the controller need. */
   toDeploy: Set<string>
-  /** The clusters whose plans change more than the break-glass policy, which needs no sync. */
+  /** The clusters whose plans change more than the break-glass policies, which need no sync. */
   toSync: Set<string>
 }
 

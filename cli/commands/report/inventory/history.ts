@@ -1,17 +1,16 @@
 import type { ImageFilter } from '#cli/common/image-filter.ts'
 import type { PolicyEvent } from '#shared/events/event.ts'
-import { joinFirst } from '#shared/listing.ts'
+import { listSome } from '#shared/listing.ts'
 import { counted } from '#shared/numbers.ts'
 import { compareTexts } from '#shared/policy/types.ts'
+import { type AuditEvent, toBreakGlassSightings } from './audit-log.ts'
+import { BreakGlassLog } from './break-glass.ts'
 import { AdmittedPods, toSightings } from './decisions.ts'
 import type { FinishedLine, InventoryLine } from './lines.ts'
 import { HOW_TO_RECORD, Runs } from './runs.ts'
 import { Sightings } from './sightings.ts'
 import type { Gap, History, Place, SeenImage, Sighting } from './types.ts'
 import { isUnverified } from './words.ts'
-
-/** The most names in one sentence. */
-const MAX_NAMED = 5
 
 const BETWEEN_RUNS =
   'A Pod that lived between two runs is missing if it reached no function, as listed Pods and those that the webhooks leave out do, or if no policy evaluated its image.'
@@ -35,12 +34,13 @@ export interface HistoryFilters {
   images: readonly ImageFilter[]
 }
 
-/** Reduces inventories and decisions to what ran, as their lines stream by. */
+/** Reduces inventories, decisions and audit logs to what ran, as their lines stream by. */
 export class HistoryFold {
   readonly #filters: HistoryFilters
   readonly #clusters = new Map<string, Runs>()
   readonly #sightings = new Sightings()
   readonly #admitted = new AdmittedPods((events) => this.#addAdmitted(events))
+  readonly #breakGlass: BreakGlassLog
   readonly #withDecisions = new Set<string>()
   /** The exceptions of decisions that do not say which images they exempt. */
   readonly #exceptions = new Set<string>()
@@ -48,12 +48,17 @@ export class HistoryFold {
   readonly #withoutDigest = new Set<string>()
   /** The clusters that have admitted a Pod whose event lacks images. */
   readonly #withUnnamed = new Set<string>()
+  /** The Pods whose images an audit log lacks, as `cluster/namespace/name`. */
+  readonly #cutPods = new Set<string>()
   #first = Infinity
   #last = -Infinity
 
-  constructor(filters: HistoryFilters) {
+  /** `withAuditLog` names the clusters whose audit logs are read. */
+  constructor(filters: HistoryFilters, withAuditLog: readonly string[]) {
     this.#filters = filters
+    this.#breakGlass = new BreakGlassLog(withAuditLog)
     for (const name of filters.clusters ?? []) this.#clusters.set(name, new Runs())
+    for (const name of withAuditLog) this.addCluster(name)
   }
 
   /** Notes that a cluster exists, so that it is named if it has no inventory. */
@@ -89,6 +94,17 @@ export class HistoryFold {
     this.#admitted.add(event)
   }
 
+  addAuditEvent(cluster: string, { time, label, pod }: AuditEvent): void {
+    this.#breakGlass.noteEvent(cluster, time)
+    const selected = (label ?? pod) && this.#select({ cluster, time })
+    if (selected === undefined) return
+    if (label) this.#breakGlass.addChange({ time, cluster, ...label })
+    if (pod === undefined) return
+    if (pod.isIncomplete) this.#cutPods.add(`${cluster}/${pod.namespace}/${pod.name}`)
+    for (const each of toBreakGlassSightings(cluster, pod))
+      if (this.#matches(each)) this.#sightings.add('audit-log', each, selected)
+  }
+
   /** `logErrors` says what could not be read. */
   finish(logErrors: readonly string[], now: number): History {
     this.#admitted.release()
@@ -99,21 +115,24 @@ export class HistoryFold {
     const from = since ?? Math.min(this.#first, to)
     const hasPeriod = Number.isFinite(from)
     const clusters = [...this.#clusters].sort(([a], [b]) => compareTexts(a, b))
+    const names = clusters.map(([name]) => name)
     const none: Gap = { type: 'no-inventory', message: `no inventory found: ${HOW_TO_RECORD}` }
     const seen = this.#sightings.listImages()
     return {
       ...(hasPeriod && { from: new Date(from).toISOString(), to: new Date(to).toISOString() }),
       imageFilters: images.map(({ text }) => text),
       clusters: clusters.map(([name, runs]) => ({ name, ...runs.count() })),
+      breakGlass: this.#breakGlass.listChanges(),
       gaps: [
         ...(clusters.length === 0 ? [none] : []),
         ...logErrors.map((message): Gap => ({ type: 'log', message })),
+        ...this.#breakGlass.listGaps(names),
         ...this.#listImageGaps(),
         ...clusters.flatMap(([cluster, runs]) =>
           hasPeriod ? runs.listGaps(cluster, from, to) : { ...none, cluster },
         ),
       ],
-      limits: this.#listLimits(seen),
+      limits: [...this.#breakGlass.listLimits(names), ...this.#listLimits(seen)],
       images: seen,
     }
   }
@@ -161,8 +180,12 @@ export class HistoryFold {
         message: 'Pods were admitted whose decisions do not name all their images',
       }),
     )
+    if (this.#cutPods.size > 0) {
+      const message = `the audit log does not name all images of these Pods under break-glass: ${listSome([...this.#cutPods])}`
+      gaps.push({ type: 'log', message })
+    }
     if (this.#withoutDigest.size === 0) return gaps
-    const message = `--image may match these, which were seen without a digest: ${joinNames(this.#withoutDigest)}`
+    const message = `--image may match these, which were seen without a digest: ${listSome([...this.#withoutDigest])}`
     return [...gaps, { type: 'no-digest', message }]
   }
 
@@ -179,9 +202,9 @@ export class HistoryFold {
         `Some runs could not decide about ${counted(interrupted.length, 'image')}. Such an image counts as verified, because earlier and later runs verified it.`,
       (since ?? until) === undefined && OPEN_END,
       silent.length > 0 &&
-        `The logs have no decision of ${joinNames(silent)}, so every Pod that ${lived} there between two runs is missing. Pass the log of the validate function too.`,
+        `The logs have no decision of ${listSome(silent)}, so every Pod that ${lived} there between two runs is missing. Pass the log of the validate function too.`,
       this.#exceptions.size > 0 &&
-        `Pods were admitted with the exceptions ${joinNames(this.#exceptions)}, and their decisions do not say for which images.`,
+        `Pods were admitted with the exceptions ${listSome([...this.#exceptions])}, and their decisions do not say for which images.`,
       seen.some(({ places }) => places.some(lacksIdentity)) && NO_IDENTITY,
       this.#filters.images.some(({ digest }) => digest) && OTHER_DIGESTS,
       this.#filters.clusters === undefined && UNNAMED_CLUSTERS,
@@ -191,8 +214,4 @@ export class HistoryFold {
 
 function lacksIdentity({ source, policies }: Place): boolean {
   return source === 'decision' && policies.some(({ signers, identities }) => signers && !identities)
-}
-
-function joinNames(names: Iterable<string>): string {
-  return joinFirst([...names].sort(), MAX_NAMED)
 }

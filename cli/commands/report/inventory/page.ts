@@ -19,6 +19,7 @@ import { html, type Markup, renderList } from '#shared/tools/reports/html/templa
 import { formatPercent, formatTime, shorten } from '../html/parts.ts'
 import type { History, Place, SeenImage, SeenState } from './types.ts'
 import {
+  describeChange,
   describeGap,
   describePods,
   describeScope,
@@ -80,6 +81,7 @@ export function renderPage(history: History): Iterable<string> {
     <main class="report">
       ${renderVerdict(history)}
       ${rows.length > 0 && renderTotals(history)}
+      ${renderLabelChanges(history)}
       ${renderBreakGlass(history)}
       ${renderUnverified(history)}
       ${renderRecord(history)}
@@ -118,6 +120,22 @@ function renderTotals({ images }: History): Markup {
       note: states.map((state) => `${numberText(count(state))} ${formatState(state)}`).join(', '),
     })),
   )
+}
+
+function renderLabelChanges({ breakGlass: rows }: History): Markup | false {
+  if (rows.length === 0) return false
+  const table = renderTable({
+    columns: ['Namespace', 'Time'],
+    rows,
+    advice,
+    cells: (each) => html`<th scope="row">
+        <b>${shorten(`${each.cluster}/${each.namespace}`)}</b>
+        <p class="muted">${shorten(describeChange(each))}</p>
+      </th>
+      ${renderFigure('Time', formatTime(Date.parse(each.time)))}`,
+  })
+  const note = "These are the changes of the label in the API servers' audit logs."
+  return renderCard('label-changes', 'Who used break-glass', note, table)
 }
 
 function renderBreakGlass(history: History): Markup | false {

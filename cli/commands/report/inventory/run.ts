@@ -3,8 +3,10 @@ import { parseImageFilters } from '#cli/common/image-filter.ts'
 import type { ExitCode, Io } from '#cli/common/io.ts'
 import { writeOutput } from '#cli/common/output/file.ts'
 import { counted } from '#shared/numbers.ts'
+import { printable } from '#shared/text.ts'
 import { describeUnreadable, readLogs } from '../logs.ts'
 import { parseTime } from '../time.ts'
+import type { AuditEvent } from './audit-log.ts'
 import { HistoryFold } from './history.ts'
 import { renderPage } from './page.ts'
 import type { History } from './types.ts'
@@ -25,7 +27,19 @@ export interface InventoryOptions {
   until?: string
   cluster?: string[]
   image?: string[]
+  auditLog?: string[]
   failOn?: 'fail' | 'error'
+}
+
+/** Reads the values of `--audit-log`. An audit event does not say which cluster it is from. */
+export function listAuditLogs({ auditLog = [] }: InventoryOptions) {
+  return auditLog.map((text) => {
+    const [, cluster, file] = /^([^=/]+)=(.+)$/s.exec(text) ?? []
+    if (cluster !== undefined && file !== undefined) return { cluster, file }
+    throw badInput(
+      `--audit-log ${printable(text)}: name the cluster and the file, as in --audit-log prod-eu=audit.log`,
+    )
+  })
 }
 
 /** `report --inventory`: says what ran, and what the logs do not show. */
@@ -63,12 +77,20 @@ async function readHistory(io: Io, files: readonly string[], options: InventoryO
   if ((since ?? -Infinity) >= (until ?? Infinity))
     throw badInput('--until must be later than --since')
   const images = parseImageFilters(options.image ?? [])
-  const fold = new HistoryFold({ since, until, clusters: options.cluster, images })
+  const auditLogs = listAuditLogs(options)
+  const fold = new HistoryFold(
+    { since, until, clusters: options.cluster, images },
+    auditLogs.map(({ cluster }) => cluster),
+  )
   const read = await readLogs(io, files, {
     event: (event) => fold.addEvent(event),
     decision: ({ cluster }) => fold.addCluster(cluster),
     controller: ({ cluster }) => fold.addCluster(cluster),
     inventory: (line) => fold.addLine(line),
   })
+  for (const { cluster, file } of auditLogs) {
+    const audit = (event: AuditEvent) => fold.addAuditEvent(cluster, event)
+    await readLogs(io, [file], { event: () => undefined, decision: () => undefined, audit }, read)
+  }
   return fold.finish(describeUnreadable(read), now)
 }

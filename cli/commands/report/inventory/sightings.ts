@@ -11,7 +11,7 @@ import { isBreakGlass, ranUnderBreakGlass, WORST_FIRST } from './words.ts'
 const MAX_PLACES = 200_000
 
 /** A Pod's webhooks all answer within their longest timeout, and a run usually follows within an hour. */
-const NEARBY_MS = { decision: 30_000, run: 3_600_000 }
+const NEARBY_MS = { request: 30_000, run: 3_600_000 }
 
 /** The times are epoch milliseconds. */
 type Row = Sighting & { first: number; last: number }
@@ -28,10 +28,10 @@ export class Sightings {
     last = first,
   ): void {
     const { cluster, namespace, kind, name, image, digest, pods } = sighting
-    const { state, policies, exclusion, isTagMoved } = sighting
-    const why = [source, state, policies, exclusion, isTagMoved]
-    // Each Pod has a new name, so decisions are merged within their namespace.
-    const owner = source !== 'decision' && name
+    const { state, policies, exclusion, isTagMoved, user } = sighting
+    const why = [source, state, policies, exclusion, isTagMoved, user]
+    // Each Pod has a new name, so requests are merged within their namespace.
+    const owner = !isRequest(source) && name
     const key = JSON.stringify([cluster, namespace, kind, owner, image, digest, why])
     const row = this.#rows.get(key)
     if (row !== undefined) {
@@ -56,6 +56,7 @@ export class Sightings {
       policies,
       exclusion,
       isTagMoved,
+      user,
       image,
       digest,
       first,
@@ -85,6 +86,10 @@ export class Sightings {
   }
 }
 
+function isRequest(source: Sighting['source']): boolean {
+  return source === 'decision' || source === 'audit-log'
+}
+
 /**
  * Default deny and block lists pass an image without verifying it themselves. Such a decision is
  * left out if other rows of that namespace say more about the image at that time.
@@ -96,7 +101,7 @@ function dropUninformative(rows: readonly Row[]): readonly Row[] {
     rows
       .filter((row) => !isSilent(row))
       .map(({ source, digest, first, last }) => {
-        const marginMs = NEARBY_MS[source === 'decision' ? source : 'run']
+        const marginMs = NEARBY_MS[isRequest(source) ? 'request' : 'run']
         return { key: digest, first: first - marginMs, last: last + marginMs }
       }),
   )

@@ -7,10 +7,10 @@ export type SeenState = ImageState | 'signed'
 /** An image in one place, for as long as it had one state for one reason. */
 export interface Sighting extends Pick<InventoryEntry, 'exclusion' | 'isTagMoved'> {
   /** A run gives the first three: running Pods, finished ones, and CronJobs that left none. */
-  source: 'inventory' | 'finished' | 'template' | 'decision'
+  source: 'inventory' | 'finished' | 'template' | 'decision' | 'audit-log'
   cluster: string
   namespace: string
-  /** The top owner, or for decisions the last Pod that was admitted. */
+  /** The top owner, or for decisions and audit logs the last Pod that was admitted. */
   kind: string
   name: string
   image: string
@@ -19,6 +19,20 @@ export interface Sighting extends Pick<InventoryEntry, 'exclusion' | 'isTagMoved
   pods?: number | undefined
   state: SeenState
   policies: readonly InventoryPolicy[]
+  /** Who sent the request. Only an audit log says that. */
+  user?: string | undefined
+}
+
+export const LABEL_CHANGES = ['added', 'changed', 'removed'] as const
+
+/** A change of a namespace's break-glass label. */
+export interface LabelChange {
+  /** RFC 3339. */
+  time: string
+  cluster: string
+  namespace: string
+  change: (typeof LABEL_CHANGES)[number]
+  user: string
 }
 
 /** Both are RFC 3339. */
@@ -52,6 +66,8 @@ export interface History {
   /** The values of `--image`. */
   imageFilters: readonly string[]
   clusters: readonly { name: string; runs: number; completeRuns: number }[]
+  /** The oldest comes first. */
+  breakGlass: readonly LabelChange[]
   gaps: readonly Gap[]
   /** What even complete logs do not show, as sentences. */
   limits: readonly string[]

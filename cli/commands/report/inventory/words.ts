@@ -6,7 +6,7 @@ import type {
 } from '#shared/tools/fleet/audit/inventory/format.ts'
 import { BREAK_GLASS_LABEL } from '#shared/tools/webhook/selectors.ts'
 import { formatTime } from '../html/parts.ts'
-import type { Gap, History, Place, SeenImage, SeenState } from './types.ts'
+import type { Gap, History, LabelChange, Place, SeenImage, SeenState } from './types.ts'
 
 /** `signed` is last, so that an image has that state only if no inventory says more. */
 export const WORST_FIRST: readonly SeenState[] = [...STATES.toReversed(), 'signed']
@@ -40,10 +40,11 @@ const EXCLUDED: Readonly<Record<InventoryExclusion, string>> = {
 
 /** Says why an image was let in, or what is wrong with it. */
 export function explainPlace(place: Place): string {
-  const { state, source, exclusion, isTagMoved } = place
+  const { state, source, exclusion, isTagMoved, user } = place
   return [
     !(state === 'excluded' && exclusion) && explainState(place),
     exclusion && EXCLUDED[exclusion],
+    user && `requested by ${user}`,
     isTagMoved && 'the exempt tag had moved to another digest',
     source === 'template' && 'the image is taken from its template',
   ]
@@ -83,6 +84,10 @@ function explainPolicy({
   if (exceptions) return `exception ${exceptions.map(withEnd).join(', ')} to policy ${policy}`
   if (!signers) return `policy ${policy}`
   return `policy ${policy}, signer ${signers.join(', ')}${identities ? `: ${identities.join(', ')}` : ''}`
+}
+
+export function describeChange({ user, change }: LabelChange): string {
+  return `${user} ${change} the label ${BREAK_GLASS_LABEL}`
 }
 
 export function describePods({ source, pods }: Place): string {

@@ -4,8 +4,10 @@ import { jsonText, printable } from '#shared/text.ts'
 import { getRunningReference } from '#shared/tools/fleet/audit/pod.ts'
 import { formatJsonItems, withLineEnds } from '#shared/tools/reports/chunks.ts'
 import { writeCsvRow } from '#shared/tools/reports/csv.ts'
+import { formatTime } from '../html/parts.ts'
 import type { History, Place } from './types.ts'
 import {
+  describeChange,
   describeGap,
   describePods,
   describeScope,
@@ -18,12 +20,21 @@ import {
   summarizeImages,
 } from './words.ts'
 
-/** Writes a paragraph for each image, then what was not seen, then the totals. */
+/** Writes who used break-glass, a paragraph for each image, what was not seen, then the totals. */
 export function* renderText(history: History, io: Io): Generator<string> {
   const { bold, dim, green, red, yellow } = io.colors
   const paint = (place: Place) => {
     const isBad = place.state === 'failing' || isBreakGlass(place)
     return (isBad ? red : isUnverified(place) ? yellow : green)(formatState(getLabel(place)))
+  }
+  if (history.breakGlass.length > 0) {
+    yield `${bold('Break-glass')}\n`
+    for (const each of history.breakGlass) {
+      const when = formatTime(Date.parse(each.time), 'second')
+      yield `  ${printable(`${each.cluster}/${each.namespace}`)}  ${dim(when)}\n`
+      yield `    ${red(printable(describeChange(each)))}\n`
+    }
+    yield '\n'
   }
   for (const image of history.images) {
     yield `${bold(printable(getRunningReference(image)))}\n`
@@ -69,6 +80,7 @@ const COLUMNS = [
   'exceptionEnds',
   'exclusion',
   'isTagMoved',
+  'user',
 ] as const
 
 /** Gaps and limits are rows too, because the file is passed on without the command's messages. */
@@ -78,6 +90,10 @@ export function* renderCsv(history: History): Generator<string> {
     row: { [Column in (typeof COLUMNS)[number]]?: string | number | true | undefined },
   ) => writeCsvRow(COLUMNS.map((column) => String(row[column] ?? '')))
   yield writeCsvRow(COLUMNS)
+  for (const each of history.breakGlass) {
+    const times = { firstSeen: each.time, lastSeen: each.time }
+    yield write({ ...each, ...times, type: 'break-glass', message: describeChange(each) })
+  }
   for (const { image, digest, places } of images) {
     for (const place of places) {
       const join = (member: 'policy' | 'signers' | 'identities' | 'exceptions', separator = ' ') =>

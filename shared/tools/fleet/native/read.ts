@@ -104,8 +104,12 @@ export function mayDecide(binding: JsonObject): boolean {
   )
 }
 
-/** An unknown kind of parameter, or an error in an audit annotation, refuses under any binding. */
+/**
+ * An unknown kind of parameter, or an error in an audit annotation, refuses under any binding, unless
+ * the policy fails open.
+ */
 function mayFail(policy: JsonObject): boolean {
+  if (stringAt(policy, 'spec', 'failurePolicy') === 'Ignore') return false
   return (
     stringAt(policy, 'spec', 'paramKind', 'kind') !== '' ||
     objectsAt(policy, 'spec', 'auditAnnotations').length > 0

@@ -1,6 +1,7 @@
 import { ADMISSION_GROUP } from '../../apiserver/api-version.ts'
 import { BREAK_GLASS_LABEL, BREAK_GLASS_POLICY } from '../../webhook/selectors.ts'
 import { MANAGED_BY, type Manifest } from './account.ts'
+import { LABEL_WRITES, RECORDER_SPECS } from './break-glass-record.ts'
 
 // This file has the admission policy that limits who may put a namespace under break-glass. The API
 // server evaluates it by itself, so it also works while the functions are down.
@@ -23,43 +24,30 @@ const IS_ADMINISTRATOR = `authorizer.group('${ADMISSION_GROUP}').resource('valid
 const MESSAGE = `the label ${BREAK_GLASS_LABEL} turns off Countersign's checks in a namespace, so adding it needs the permission to use break-glass in the API group countersign.dev: leave the label out, or ask an administrator of the cluster`
 
 /**
- * The objects, in the order in which they are created, with the API server's defaults written out.
- * They are the same for every cluster and deployment. They lack the label with the cluster's name,
+ * That policy and those that record break-glass, each before its binding, as they are created. They
+ * are the same for every cluster and deployment. They lack the label with the cluster's name,
  * because `kubectl apply --prune` of the webhooks deletes the admission policies that have it.
  */
-export function createBreakGlassPolicy(): [policy: Manifest, binding: Manifest] {
-  const apiVersion = `${ADMISSION_GROUP}/v1`
-  const metadata = { name: BREAK_GLASS_POLICY, labels: MANAGED_BY }
-  const matchConstraints = {
-    matchPolicy: 'Equivalent',
-    namespaceSelector: {},
-    // This selects a request if the old or the new object has the label.
-    objectSelector: { matchExpressions: [{ key: BREAK_GLASS_LABEL, operator: 'Exists' }] },
-    resourceRules: [
-      {
-        apiGroups: [''],
-        apiVersions: ['v1'],
-        operations: ['CREATE', 'UPDATE'],
-        // A write to either subresource can change the labels too.
-        resources: ['namespaces', 'namespaces/finalize', 'namespaces/status'],
-        scope: '*',
-      },
-    ],
-  }
+export function createBreakGlassPolicies(): [policy: Manifest, binding: Manifest, ...Manifest[]] {
   const expression = `(${HAD_LABEL}) || ${HAS_PERMISSION} || ${IS_ADMINISTRATOR}`
   const validations = [{ expression, message: MESSAGE, reason: 'Forbidden' }]
+  const guard = { failurePolicy: 'Fail', matchConstraints: LABEL_WRITES, validations }
   return [
-    {
-      apiVersion,
-      kind: 'ValidatingAdmissionPolicy',
-      metadata,
-      spec: { failurePolicy: 'Fail', matchConstraints, validations },
-    },
+    ...bindPolicy(BREAK_GLASS_POLICY, guard, 'Deny'),
+    ...Object.entries(RECORDER_SPECS).flatMap(([name, spec]) => bindPolicy(name, spec, 'Audit')),
+  ]
+}
+
+function bindPolicy(name: string, spec: object, action: string): [Manifest, Manifest] {
+  const apiVersion = `${ADMISSION_GROUP}/v1`
+  const metadata = { name, labels: MANAGED_BY }
+  return [
+    { apiVersion, kind: 'ValidatingAdmissionPolicy', metadata, spec },
     {
       apiVersion,
       kind: 'ValidatingAdmissionPolicyBinding',
       metadata,
-      spec: { policyName: BREAK_GLASS_POLICY, validationActions: ['Deny'] },
+      spec: { policyName: name, validationActions: [action] },
     },
   ]
 }

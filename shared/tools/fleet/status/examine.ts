@@ -4,7 +4,7 @@ import type { JsonObject } from '../../../json.ts'
 import { selectPolicies } from '../../webhook/cluster-options.ts'
 import { noteGitOpsPods } from '../gitops-pods/problems.ts'
 import { type Applied, compareObjects, readApplied } from '../inspect/cluster/applied.ts'
-import { noteBreakGlassPolicy } from '../inspect/cluster/break-glass.ts'
+import { noteBreakGlassPolicies } from '../inspect/cluster/break-glass.ts'
 import { getWebhooks } from '../inspect/cluster/objects.ts'
 import { notePlatform, noteVersion } from '../inspect/cluster/platform.ts'
 import {
@@ -88,7 +88,7 @@ export async function examine(start: StatusRun, record: Recorder): Promise<void>
   record({ breakGlass, problems: notLast ? [notLast] : [] })
   const ofBreakGlass = [
     ...breakGlass.map((name) => describeBreakGlass(name, commands)),
-    ...noteBreakGlassPolicy(applied.all, cluster),
+    ...noteBreakGlassPolicies(applied.all, cluster),
   ]
   const known = { namespaces, wanted, stored: applied.all }
   if (applied.own.length === 0) {

@@ -3,6 +3,7 @@ import { type JsonObject, stringifyJson } from '../../../json.ts'
 import { isKyvernoDocument } from '../../apiserver/input/objects.ts'
 import type { InputObject } from '../../apiserver/source.ts'
 import { isUnsupportedPolicy } from '../../apiserver/unsupported-policies.ts'
+import { BREAK_GLASS_RECORDERS } from '../../webhook/selectors.ts'
 import type { ScanDiagnostics } from '../diagnostics.ts'
 import type { ScanFile, ScanInput } from '../input.ts'
 import { readManifests } from '../read/manifests.ts'
@@ -39,8 +40,14 @@ export function gatherCluster(input: ScanInput, diagnostics: ScanDiagnostics): G
     listObjects(input[from] ?? [], diagnostics).map((each) => ({ ...each, from })),
   )
   const scanned = getScanned(input.files, CLUSTER_KINDS, (each) => !isUnsupportedPolicy(each))
-  const known = withLibraryParams([...held, ...scanned])
+  const known = withLibraryParams([...held, ...scanned].filter((each) => !recordsBreakGlass(each)))
   return [...known, ...readByPolicies(input.files, known)]
+}
+
+/** Those policies check nothing, so an object that only they match must not count as evaluated. */
+function recordsBreakGlass(each: InputObject): boolean {
+  const name = stringAt(each.object, 'spec', 'policyName') || getName(each.object)
+  return isAdmissionRule(each) && Object.values(BREAK_GLASS_RECORDERS).includes(name)
 }
 
 /** Selects params, the roles behind `authorizer`, and the objects that Kyverno's policies look up. */

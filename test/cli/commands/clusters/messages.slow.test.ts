@@ -7,7 +7,7 @@ import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { closeServer, listenLocally } from '#cli/http/loopback.ts'
 import { getName } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
-import { createBreakGlassPolicy } from '#shared/tools/fleet/rbac/break-glass.ts'
+import { createBreakGlassPolicies } from '#shared/tools/fleet/rbac/break-glass.ts'
 import { createMap } from '#shared/tools/fleet/rbac/digest-map.ts'
 import { createList } from '#shared/tools/fleet/rbac/verified-list.ts'
 import { toPlural } from '#shared/tools/plural.ts'
@@ -237,8 +237,8 @@ test.each<[string, string, Given, string[]]>([
   expect(said.match(/(?<=^ {2})(set replacements\.tags|\w+ \w+(?= countersign-digests$))/gm) ?? []).toEqual(changes)
 })
 
-const [GUARD, GUARD_BINDING] = createBreakGlassPolicy()
-const GUARDED = { objects: [GUARD, GUARD_BINDING] as JsonObject[] }
+const [GUARD, GUARD_BINDING, ...RECORDERS] = createBreakGlassPolicies()
+const GUARDED = { objects: [GUARD, GUARD_BINDING, ...RECORDERS] as JsonObject[] }
 const TURNED_OFF = { ...GUARD, spec: { ...(GUARD.spec as object), failurePolicy: 'Ignore' } }
 const OF_OTHER = validating({ name: 'validate.first.test' }, calling('first.test', 'x'.repeat(32)))
 

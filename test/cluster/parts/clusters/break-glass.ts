@@ -136,5 +136,5 @@ export function testBreakGlass(): void {
 async function listGuard(): Promise<string[]> {
   const kinds = 'validatingadmissionpolicies,validatingadmissionpolicybindings'
   const names = await kubectl(`get ${kinds} -o name`)
-  return names.split('\n').filter((name) => name.endsWith(BREAK_GLASS_POLICY))
+  return names.split('\n').filter((name) => name.includes(BREAK_GLASS_POLICY))
 }

@@ -4,6 +4,7 @@ import type { JsonObject } from '#shared/json.ts'
 import { createApiSource } from '#shared/tools/fleet/audit/resources.ts'
 import { openNativePolicies } from '#shared/tools/fleet/native/open.ts'
 import { MUTATING_KIND, VALIDATING_KIND } from '#shared/tools/fleet/native/read.ts'
+import { createBreakGlassPolicies } from '#shared/tools/fleet/rbac/break-glass.ts'
 import { changing, requiring } from '#test/fakes/native-policies.ts'
 import { storedNamespace } from '#test/fakes/running.ts'
 import { ownedPod } from '#test/fakes/workloads.ts'
@@ -34,6 +35,7 @@ const [policy, binding] = requiring("params.metadata.labels.open == 'yes'", {
   binding: { paramRef: { name: 'gate', parameterNotFoundAction: 'Deny' } },
 })
 const [mutating, mutatingBinding] = changing('Object{spec: Object.spec{hostname: object.spec.a}}')
+const [recorder, recorderBinding] = createBreakGlassPolicies().slice(-2) as JsonObject[]
 
 const USUAL: Answers = {
   '/version': { gitVersion: 'v1.34.0' },
@@ -50,6 +52,7 @@ const WITH_BETA = { '/apis': groups(V1, BETA, RBAC), [BETA]: serving(MUTATING_KI
 test.each<[string, Answers, string[]]>([
   ['serves no mutating policies, and a parameter that admits', {}, []],
   ['has an empty list without items', { [BINDINGS]: { kind: 'ValidatingAdmissionPolicyBindingList' }, [POLICIES]: 500 }, []],
+  ['has a policy that only records, which needs no model', { [POLICIES]: toList(recorder), [BINDINGS]: toList(recorderBinding), '/version': 500 }, []],
   ['lacks the parameter', { [GATE]: 404 }, ['refused']],
   ['does not serve the kind of the parameter', { '/apis': groups(V1) }, ['refused']],
   ['withholds the parameter', { [GATE]: 403 }, ['undecided']],

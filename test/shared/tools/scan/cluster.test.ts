@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest'
 import type { JsonObject } from '#shared/json.ts'
-import { createBreakGlassPolicy } from '#shared/tools/fleet/rbac/break-glass.ts'
+import { createBreakGlassPolicies } from '#shared/tools/fleet/rbac/break-glass.ts'
 import { BREAK_GLASS_LABEL } from '#shared/tools/webhook/selectors.ts'
 import { gate, POD, params } from './cluster-fixtures.ts'
 import { pod, reported } from './objects.ts'
 import { binding, policy, scanned, yamlOf } from './scanned.ts'
 
-const BREAK_GLASS = createBreakGlassPolicy() as JsonObject[]
+const BREAK_GLASS = createBreakGlassPolicies() as JsonObject[]
 
 describe('a scan never passes in silence', () => {
   test.each([
@@ -42,6 +42,12 @@ describe('the break-glass policy', () => {
 
   const metadata = { name: 'shop', labels: { [BREAK_GLASS_LABEL]: 'true' } }
   const labelled = yamlOf({ apiVersion: 'v1', kind: 'Namespace', metadata })
+
+  test('does not count a Pod under the label as evaluated', async () => {
+    const inside = yamlOf({ ...pod(), metadata: { name: 'web', namespace: 'shop' } })
+    const policies = [...BREAK_GLASS, { apiVersion: 'v1', kind: 'Namespace', metadata }]
+    expect(await scanned(inside, policies)).toMatchObject({ exitCode: 2, counts: { pass: 0 } })
+  })
 
   test.each([
     ['refuses the label of a user without the permission', { username: 'jane' }, 1],

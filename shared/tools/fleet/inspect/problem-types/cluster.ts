@@ -52,7 +52,7 @@ export const CLUSTER_PROBLEMS = {
   'break-glass-unguarded': {
     ...about('webhooks', ['note'], 'plain'),
     meaning:
-      'The policy that limits [who may add the break-glass label](docs/guides/operations.md#grant-break-glass) is missing or was changed',
+      'A policy that limits [who may add the break-glass label](docs/guides/operations.md#grant-break-glass), or records its use, is missing or was changed',
   },
   'gitops-blocked': {
     ...about('webhooks', ['note'], 'plain'),

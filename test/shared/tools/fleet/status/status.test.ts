@@ -3,12 +3,12 @@ import { parseConfig } from '#cli/config/parse.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { hashAccess, hashSettings } from '#shared/deployment/settings-hash.ts'
 import type { JsonObject } from '#shared/json.ts'
-import { noteBreakGlassPolicy } from '#shared/tools/fleet/inspect/cluster/break-glass.ts'
+import { noteBreakGlassPolicies } from '#shared/tools/fleet/inspect/cluster/break-glass.ts'
 import {
   describeBreakGlass,
   listBreakGlass,
 } from '#shared/tools/fleet/inspect/cluster/uncovered-namespaces.ts'
-import { createBreakGlassPolicy } from '#shared/tools/fleet/rbac/break-glass.ts'
+import { createBreakGlassPolicies } from '#shared/tools/fleet/rbac/break-glass.ts'
 import { listSettingsProblems } from '#shared/tools/fleet/status/differences.ts'
 import { BREAK_GLASS_LABEL } from '#shared/tools/webhook/selectors.ts'
 import { minimal } from '#test/cli/config/parse-setup.ts'
@@ -84,17 +84,23 @@ test('break-glass counts only in a namespace that a webhook would cover', () => 
   expect(listBreakGlass(namespaces, wanted)).toEqual(['open'])
 })
 
-const [POLICY, BINDING] = createBreakGlassPolicy()
+const [POLICY, BINDING, ...RECORDERS] = createBreakGlassPolicies()
 const WARNING = { ...BINDING, spec: { ...(BINDING.spec as object), validationActions: ['Warn'] } }
 
 test.each<[string, object[], object, RegExp?]>([
-  ['is as it should be', [POLICY, BINDING], {}],
+  ['is as it should be', [POLICY, BINDING, ...RECORDERS], {}],
+  [
+    'records nothing',
+    [POLICY, BINDING],
+    {},
+    /-label is missing: .*the audit log misses break-glass/,
+  ],
   ['is missing', [], {}, /Policy \S+ is missing, and .*Binding \S+ is missing/],
   ['has no binding', [POLICY], {}, /^ValidatingAdmissionPolicyBinding \S+ is missing/],
   ['only warns', [POLICY, WARNING], {}, /^ValidatingAdmissionPolicyBinding \S+ was changed/],
   ['is missing where the label does nothing', [], { webhooks: { safeSelectors: false } }],
 ])('status has at most a note if the break-glass policy %s', (...[, stored, keys, says]) => {
-  expect(noteBreakGlassPolicy(stored as JsonObject[], { ...cluster, ...keys })).toMatchObject(
+  expect(noteBreakGlassPolicies(stored as JsonObject[], { ...cluster, ...keys })).toMatchObject(
     says ? [{ level: 'note', message: expect.stringMatching(says) }] : [],
   )
 })
