@@ -15,6 +15,7 @@ const NAME = /[&*][\w-]+(?=[ \t\n?:,\]}%@`])/y
 const LENIENT_NAME = /[&*][^ \t\n,[\]{}]*[^ \t\n,[\]{}:](?=[ \t\n:,\]}])/y
 const TAG = /!(?:<[\w;/?:@&=+$,.!~*'()[\]%-]+>|[\w;/?:@&=+$,.!~*'()[\]%-]*)(?=[ \t\n])/y
 const LENIENT_TAG = /!(?:<[^ \t\n>]+>|[\w;/?:@&=+$.!~*'()%-]*)(?=[ \t\n,\]}])/y
+const EXPRESSION = / +(?:[A-Za-z_]\w*[.([]|\()/y
 
 const UNKNOWN_TAG = 'unknown tag: a value that starts with ! must be quoted'
 const TWICE = 'a value can have only one anchor and one tag: if this is text, it must be quoted'
@@ -77,7 +78,9 @@ function readTag(cursor: Cursor): string {
   // A prefix such as `!name!` needs a directive, and kubectl reads none.
   if (/^!(?:[\w-]+!|!$)/.test(written)) fail(at, UNKNOWN_TAG)
   const tag = decodeTag(written.replace(/^!<(.*)>$/, '$1').replace(/^!!/, STANDARD_TAG), at)
-  if (tag !== '!' && !tag.startsWith(STANDARD_TAG))
+  // kubectl takes the `!` of `! has(a.b)` for a tag, which turns that expression into its opposite.
+  const isNegation = written === '!' && endOfMatch(text, EXPRESSION, cursor.at) !== undefined
+  if (isNegation || (tag !== '!' && !tag.startsWith(STANDARD_TAG)))
     cursor.losses.push({ message: UNKNOWN_TAG, offset: at })
   return tag
 }

@@ -302,6 +302,7 @@ describe('text that is not a document', () => {
     { name: 'a tab as indentation', text: 'a:\n\tb: 1\n', line: 2 },
     { name: 'an open bracket', text: 'a: [1\n', line: 2 },
     { name: 'an unknown tag', text: 'a: !secret x\n', line: 1 },
+    { name: 'a negation that would be taken for a tag', text: 'a: ! has(x.y)\n', line: 1 },
   ])('$name is an error at its line', async ({ text, line }) => {
     const { policies, errors } = await yaml(text)
     expect(policies).toEqual([])
