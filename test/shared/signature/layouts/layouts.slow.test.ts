@@ -105,7 +105,7 @@ const MATERIALS: Readonly<Record<string, Material>> = {
     attestor: () => keyAttestor({ trust: { root } }),
     signer: witnessed(ours, world),
     wrong: ours,
-    says: 'found in 0 trusted transparency logs, expected 1',
+    says: 'expected 1; if this signer uses no log, set ctlog.insecureIgnoreTlog: true',
   },
   'an identity': {
     attestor: identityAttestor,

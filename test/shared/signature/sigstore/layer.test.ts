@@ -139,7 +139,8 @@ describe('a layer is rejected', () => {
       name: 'by a key without a log entry',
       plainKey: true,
       rekor: 'none',
-      reason: 'found in 0 trusted transparency logs, expected 1',
+      reason:
+        'found in 0 trusted transparency logs, expected 1; if this signer uses no log, set ctlog.insecureIgnoreTlog: true in its attestor',
     },
     {
       name: 'with an empty object as its bundle annotation',

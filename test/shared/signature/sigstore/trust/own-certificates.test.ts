@@ -190,7 +190,8 @@ describe('own certificates are rejected', () => {
       name: 'that no log has seen when one is asked for',
       policy: { chain: CHAIN },
       trust: (place) => ({ rekorPubKey: keyPem(place.rekor) }),
-      reason: 'found in 0 trusted transparency logs, expected 1',
+      reason:
+        'found in 0 trusted transparency logs, expected 1; if this signer uses no log, set ctlog.insecureIgnoreTlog: true in its attestor',
     },
     {
       name: 'that no certificate log has seen when the trust names one',

@@ -502,7 +502,8 @@ describe('a bundle is rejected', () => {
       name: 'a plain key that no log has seen',
       bundle: { plainKey: true, signer: P256, rekor: 'none' },
       key: spkiOf(P256),
-      reason: 'found in 0 trusted transparency logs, expected 1',
+      reason:
+        'found in 0 trusted transparency logs, expected 1; if this signer uses no log, set ctlog.insecureIgnoreTlog: true in its attestor',
     },
   ]
   test.each(rows)('with $name', async ({ name: _, reason, ...setup }) => {
