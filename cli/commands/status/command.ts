@@ -74,11 +74,11 @@ cluster's API server, and say which version, policies and mode they run. Static 
 only by that Pod. In further dry runs, the functions try their keys and verify a sample of the
 running Pods, with the current MutatingPolicies applied. Status writes nothing and needs no token.
 
-The table says how many of the running images need a signature to pass a denying policy. A cluster
-that matches your files but denies no unsigned image has the status "audit-only" or
-"covers-nothing". A cluster that denies unsigned images but does not match your files has the
-status "differs". One that denies what cannot be verified during an outage has the status
-"fails-closed".
+The table says how many of the running images need a signature to pass a denying policy, and how
+many are on trial. A cluster that matches your files but denies no unsigned image has the status
+"audit-only" or "covers-nothing". A cluster that denies unsigned images but does not match your
+files has the status "differs". One that denies what cannot be verified during an outage has the
+status "fails-closed".
 
 For a cluster with a verified list, status also says how many workloads would come back during an
 outage, as of the last refresh, when the list expires, and which policies would block listed Pods.

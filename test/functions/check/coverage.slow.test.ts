@@ -103,12 +103,18 @@ const ROWS: Row[] = [
     ['note policy-not-tried'],
     /running images: (signed-\d+,? ){5}and 6 more/,
   ],
-  ['a policy that audits', () => ({ policies: [policy(AUDIT)] }), 'audits 0+0/1', []],
-  ['audit mode', () => ({ cluster: { mode: 'audit' } }), 'audits 0+0/1', []],
+  ['a policy that audits', () => ({ policies: [policy(AUDIT)] }), 'audits 0+0/1, 1 on trial', []],
+  ['audit mode', () => ({ cluster: { mode: 'audit' } }), 'audits 0+0/1, 1 on trial', []],
+  [
+    'a trial that leaves an image out',
+    () => ({ policies: [policy(AUDIT)], objects: [...pods('signed'), foreign('shop')] }),
+    'audits 0+0/2, 1 on trial',
+    [],
+  ],
   [
     'an auditing image policy beside another that denies',
     () => ({ policies: [policy(AUDIT), validating('true')] }),
-    'covers-nothing 0+0/1',
+    'covers-nothing 0+0/1, 1 on trial',
     [],
   ],
   [
@@ -417,7 +423,7 @@ const ROWS: Row[] = [
   [
     'functions that are still in audit mode',
     () => ({ deployed: { policies: [policy()], cluster: { mode: 'audit' } } }),
-    'audits 0+0/1',
+    'audits 0+0/1, 1 on trial',
     [],
   ],
   ['webhooks with another timeout', () => ({ edit: { timeoutSeconds: 3 } }), 'denies 1+0/1', []],
@@ -439,7 +445,8 @@ test.each(ROWS)('status reports %s', async (_, scene, state, said, text) => {
   const found = await examineScene({ policies: [policy()], objects: pods('signed'), ...scene() })
   const { enforcement, coverage: count } = found
   const counts = count ? ` ${count.denying}+${count.partly}/${count.images}` : ''
-  expect([enforcement + counts, found.said], found.text).toEqual([state, said])
+  const trial = count?.auditing ? `, ${count.auditing} on trial` : ''
+  expect([enforcement + counts + trial, found.said], found.text).toEqual([state, said])
   if (text) expect(found.text).toMatch(text)
 })
 

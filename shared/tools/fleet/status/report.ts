@@ -73,6 +73,8 @@ export interface Coverage {
   denying: number
   /** The images that such a policy covers in only some of their Pods. */
   partly: number
+  /** The images that are on trial: a policy wants their signatures in every Pod, but none denies. */
+  auditing: number
   /** The cluster has more Pods than were read. */
   isSample: boolean
 }

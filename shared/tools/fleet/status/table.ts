@@ -95,10 +95,13 @@ export function listStatusCells(cluster: ClusterStatus): string[] {
 
 function describeCoverage({ coverage }: ClusterStatus): string {
   if (coverage === undefined) return '-'
-  const { images, denying, partly, isSample } = coverage
-  const sampled = isSample ? ' sampled' : ''
-  const more = partly > 0 ? ` (${numberText(partly)} partly)` : ''
-  return `${numberText(denying)} of ${numberText(images)}${sampled}${more}`
+  const { images, denying, partly, auditing, isSample } = coverage
+  const all = `of ${numberText(images)}${isSample ? ' sampled' : ''}`
+  if (auditing > 0 && denying + partly === 0) return `${numberText(auditing)} ${all} on trial`
+  const others = Object.entries({ partly, 'on trial': auditing }).flatMap(([label, count]) =>
+    count > 0 ? `${numberText(count)} ${label}` : [],
+  )
+  return `${numberText(denying)} ${all}${others.length > 0 ? ` (${others.join(', ')})` : ''}`
 }
 
 function describeForecast({ replacements }: ClusterStatus): string {

@@ -22,31 +22,36 @@ const MAX_TRIED_PODS = 4
 const UNSIGNED_DIGEST = `sha256:${'0'.repeat(64)}`
 
 /**
- * Counts the running images that a denying policy would not pass without a signature. The Pods in
- * `unchecked` count as uncovered, because the webhooks miss them or the cluster is in audit mode.
+ * Counts the running images that a policy would not pass without a signature. The Pods in `missed`
+ * count as uncovered, because the webhooks miss them. In audit mode, no policy denies.
  */
-export function countCoverage(survey: Survey, unchecked: ReadonlySet<SampledPod>): Coverage {
-  const denying = new Set(survey.policies.filter(denies).map(policyId))
-  const [covered, open] = [new Set<string>(), new Set<string>()]
-  for (const each of survey.pods.filter(({ isSystem }) => !isSystem)) {
-    const { pod, exclusion } = each
-    const policies = exclusion || unchecked.has(pod) ? [] : each.covered
-    const verified = policies.flatMap(({ policy, needSignature }) =>
-      denying.has(policy) ? needSignature : [],
+export function countCoverage(
+  survey: Survey,
+  missed: ReadonlySet<SampledPod>,
+  isAuditMode: boolean,
+): Coverage {
+  const denying = new Set(isAuditMode ? [] : survey.policies.filter(denies).map(policyId))
+  const uses = survey.pods
+    .filter(({ isSystem }) => !isSystem)
+    .flatMap(({ pod, exclusion, covered }) =>
+      pod.images.map((image) => {
+        const applied = exclusion || missed.has(pod) ? [] : covered
+        const wanting = applied.filter(({ needSignature }) => needSignature.includes(image))
+        return {
+          running: pod.rewrites?.find(({ to }) => to === image)?.running ?? image,
+          isCovered: wanting.length > 0,
+          isDenied: wanting.some(({ policy }) => denying.has(policy)),
+        }
+      }),
     )
-    for (const image of pod.images) {
-      const running = pod.rewrites?.find(({ to }) => to === image)?.running ?? image
-      const own = verified.includes(image) ? covered : open
-      own.add(running)
-    }
+  const counts = { denying: 0, partly: 0, auditing: 0 }
+  const images = groupsOf(uses, ({ running }) => running)
+  for (const same of images) {
+    if (same.every(({ isDenied }) => isDenied)) counts.denying++
+    else if (same.some(({ isDenied }) => isDenied)) counts.partly++
+    else if (same.every(({ isCovered }) => isCovered)) counts.auditing++
   }
-  const partly = [...covered].filter((image) => open.has(image)).length
-  return {
-    images: covered.size + open.size - partly,
-    denying: covered.size - partly,
-    partly,
-    isSample: survey.seen === 'some',
-  }
+  return { images: images.length, ...counts, isSample: survey.seen === 'some' }
 }
 
 /** Returns the enforcement of a cluster whose functions run the files' policies in enforce mode. */

@@ -111,8 +111,9 @@ async function measureEnforcement(
   const isMissed = createMissTest(applied, wanted, true)
   const pods = survey.pods.map(({ pod }) => pod)
   const missed = await Promise.all(pods.map(isMissed))
-  const unchecked = new Set(pods.filter((_, at) => isAuditMode || missed[at]))
-  const coverage = survey.seen === 'none' ? undefined : countCoverage(survey, unchecked)
+  const unchecked = new Set(pods.filter((_, at) => missed[at]))
+  const coverage =
+    survey.seen === 'none' ? undefined : countCoverage(survey, unchecked, isAuditMode)
   const found = isAuditMode ? 'audits' : getEnforcement(reader, survey, coverage)
   const isDoubtful = found === 'denies' && (await hasGap(reader, known, survey))
   return { enforcement: isDoubtful ? 'unknown' : found, ...(coverage && { coverage }) }

@@ -35,8 +35,15 @@ test.each([
 
 test.each([
   [undefined, '-'],
-  [{ images: 5, denying: 3, partly: 0, isSample: false }, '3 of 5'],
-  [{ images: 5, denying: 3, partly: 1, isSample: true }, '3 of 5 sampled (1 partly)'],
+  [{ images: 5, denying: 3, partly: 0, auditing: 0, isSample: false }, '3 of 5'],
+  [{ images: 5, denying: 3, partly: 1, auditing: 0, isSample: true }, '3 of 5 sampled (1 partly)'],
+  [{ images: 7, denying: 0, partly: 0, auditing: 5, isSample: false }, '5 of 7 on trial'],
+  [{ images: 7, denying: 0, partly: 0, auditing: 0, isSample: false }, '0 of 7'],
+  [{ images: 7, denying: 3, partly: 0, auditing: 2, isSample: false }, '3 of 7 (2 on trial)'],
+  [
+    { images: 7, denying: 0, partly: 1, auditing: 2, isSample: false },
+    '0 of 7 (1 partly, 2 on trial)',
+  ],
 ])('the coverage %j is shown as %s', (coverage, cell) => {
   const found = { ...cluster('denies'), ...(coverage && { coverage }) }
   expect(listStatusCells(found)[listStatusColumns([found]).indexOf('Images covered')]).toBe(cell)
