@@ -145,7 +145,7 @@ const SHARED_FLAGS = [
   // The user who sends the request
   '--user: scan, simulate',
   // Print more detail
-  '--verbose: audit, demo, scan, simulate',
+  '--verbose: audit, demo, lint, scan, simulate',
   // Do not ask for confirmation
   '--yes: attest, clusters, sign, sync, tokens',
 ]

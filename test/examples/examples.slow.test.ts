@@ -35,7 +35,7 @@ describe.each(readdirSync(path.join(ROOT, 'examples')))('examples/%s', (name) =>
   test('lint notes only its endpoint and what Kyverno ignores', async () => {
     process.chdir(folder)
     const { code, out, err } = await countersign(['lint', '--strict'])
-    const notes = `${out}${err}`.match(/^note: (?!.*Kyverno does not enforce).*/gm)
+    const notes = `${out}${err}`.match(/^note: (?!Kyverno would ignore).*/gm)
     expect([code, notes]).toEqual([0, [expect.stringMatching(/endpoint: .* is a placeholder/)]])
   })
 })

@@ -28,6 +28,7 @@ interface LintOptions {
   config?: string
   outputFile?: string
   strict?: true
+  verbose?: true
   output: (typeof FORMATS)[number]
 }
 
@@ -39,6 +40,7 @@ export function lintCommand(cli: Cli): Command {
     .argument('[path...]', "files and folders (default: the config's policies)")
     .addOption(configOption('optional'))
     .option('--strict', 'treat warnings as errors')
+    .option('-v, --verbose', 'list each field that Kyverno would ignore')
     .addOption(formatOption(FORMATS))
     .addOption(outputFileOption())
     .addHelpText('after', HELP)
@@ -52,12 +54,19 @@ export function lintCommand(cli: Cli): Command {
 async function lint(
   io: Io,
   paths: readonly string[],
-  { config, strict, output, outputFile }: LintOptions,
+  { config, strict, verbose, output, outputFile }: LintOptions,
   isNearest: boolean,
 ): Promise<ExitCode> {
   const result = await lintPaths(paths, config, isNearest)
-  for (const { path, message, fix } of result.notes)
+  const { notes, kyvernoNotes } = result
+  for (const { path, message, fix } of verbose ? [...notes, ...kyvernoNotes] : notes)
     io.err(`note: ${path}: ${message}\n${formatFix(fix)}`)
+  if (!verbose && kyvernoNotes.length > 0) {
+    const fields = counted(kyvernoNotes.length, 'field')
+    io.err(
+      `note: Kyverno would ignore ${fields} that Countersign enforces (--verbose says where)\n`,
+    )
+  }
   if (result.namesManual) io.err(`${describeManualFolder()}\n`)
   const diagnostics = strict ? result.diagnostics.map(asError) : result.diagnostics
   const errors = diagnostics.filter(({ severity }) => severity === 'error').length
@@ -176,9 +185,9 @@ do not exist or have no effect, gaps in what a policy covers, identities that a 
 with, and mutations that break a pinned image. What cannot work is an error in a policy that denies,
 and a warning in a trial.
 
-Notes never fail the command. A field gets a note if Countersign enforces it and Kyverno ignores it.
-A config gets one for keys that have no effect. An exception gets one if it exempts every image from
-default deny, and without a config also if it may apply outside its namespace.
+Notes never fail the command. One note counts the fields that Countersign enforces and Kyverno
+ignores. A config gets one for keys that have no effect. An exception gets one if it exempts every
+image from default deny, and without a config also if it may apply outside its namespace.
 
 A folder with a config in it is checked as a project: the config, its policies, and its test files.
 Deployment templates and other files outside the policy folder are skipped.

@@ -43,10 +43,12 @@ export interface LintResult {
   policies: ReadonlySet<string>
   diagnostics: readonly LintDiagnostic[]
   /**
-   * These are no findings. A project must pass `--strict` before it has an endpoint, with fields
-   * that only Kyverno ignores, and with the keys that other readers of its config may still need.
+   * These are no findings. A project must pass `--strict` before it has an endpoint, and with the
+   * keys that other readers of its config may still need.
    */
   notes: readonly Finding[]
+  /** A note for each field that only Kyverno ignores. There is nothing to correct. */
+  kyvernoNotes: readonly Finding[]
   /** True if a note refers to a page of the manual. */
   namesManual: boolean
 }
@@ -126,7 +128,6 @@ export async function lintFiles(
     ...retired,
     ...(deployment && named ? findNeedlessEntries(named, deployment.config, loaded) : []),
     ...findExceptionNotes(loaded, files).map(toNote),
-    ...kyverno.notes.map(locatePolicyError).map(toNote),
     ...[...ignored.notes, ...(await lintSignerAnnotations(loaded))].map(toNote),
   ]
   return {
@@ -134,6 +135,7 @@ export async function lintFiles(
     policies,
     diagnostics: inOrder(diagnostics),
     notes,
+    kyvernoNotes: kyverno.notes.map(locatePolicyError).map(toNote),
     namesManual: retired.length > 0,
   }
 }

@@ -1,6 +1,5 @@
 import type { TextFile } from '#cli/files/read.ts'
 import { isRecord } from '#shared/json.ts'
-import { counted } from '#shared/numbers.ts'
 import { isPolicyKind, POLICY_GROUP } from '#shared/policy/document/kinds.ts'
 import {
   listObjects,
@@ -10,7 +9,6 @@ import {
 } from '#shared/policy/document/read.ts'
 import { Diagnostics, formatPath, own, type Path } from '#shared/policy/document/shape.ts'
 import { isImagePolicy, type PolicyError } from '#shared/policy/types.ts'
-import { groupRepeated } from '#shared/tools/grouped.ts'
 
 /** A field that Kyverno accepts but ignores, with a note on what Countersign does with it. */
 interface UnenforcedField {
@@ -82,16 +80,7 @@ export function findKyvernoNotes(files: readonly TextFile[]) {
   const all = listNotes(files)
   const pick = (isNote: boolean) =>
     all.filter(({ isEnforced = false }) => isEnforced === isNote).map(({ error }) => error)
-  return { warnings: pick(false), notes: foldRepeated(pick(true)) }
-}
-
-/** There is nothing to correct, so one note can stand for many places. */
-function foldRepeated(notes: readonly PolicyError[]): PolicyError[] {
-  return groupRepeated(notes, ({ message }) => message).map(([note, ...others]) =>
-    others.length === 0
-      ? note
-      : { ...note, message: `${note.message} (also in ${counted(others.length, 'other place')})` },
-  )
+  return { warnings: pick(false), notes: pick(true) }
 }
 
 function listNotes(files: readonly TextFile[]) {

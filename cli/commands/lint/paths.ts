@@ -77,14 +77,15 @@ export async function lintPaths(
     files: [...files.values()],
     policies: new Set(results.flatMap((each) => [...each.policies])),
     diagnostics: inOrder(diagnostics),
-    // Each group of a folder's files repeats the notes about that folder.
-    notes: [
-      ...new Map(
-        results.flatMap((each) => each.notes).map((each) => [JSON.stringify(each), each]),
-      ).values(),
-    ],
+    notes: dropRepeated(results.flatMap((each) => each.notes)),
+    kyvernoNotes: dropRepeated(results.flatMap((each) => each.kyvernoNotes)),
     namesManual: results.some((each) => each.namesManual),
   }
+}
+
+/** Each group of a folder's files repeats the notes about that folder. */
+function dropRepeated(notes: LintResult['notes']): LintResult['notes'] {
+  return [...new Map(notes.map((each) => [JSON.stringify(each), each])).values()]
 }
 
 function isSame(a: string, b: string): boolean {

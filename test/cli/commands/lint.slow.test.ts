@@ -120,7 +120,13 @@ spec:
       'a.yaml': policy().replace('  attestors: []\n', keyless),
       'b.yaml': exception,
     }
-    const { out, err } = await lint(files, '-o', 'json')
+    const brief = await lint(files, '-o', 'json', '--strict')
+    expect(brief.err.match(/^note: Kyverno.*/gm)).toEqual([
+      'note: Kyverno would ignore 5 fields that Countersign enforces (--verbose says where)',
+    ])
+    expect(brief.err.match(/^note: /gm)).toHaveLength(2)
+    const { code, out, err } = await lint(files, '-o', 'json', '--strict', '--verbose')
+    expect([code, out]).toEqual([brief.code, brief.out])
     expect(out).not.toContain('Kyverno ')
     expect(err.match(/^note: \S+ [^:]+/gm)).toEqual([
       'note: @/b.yaml:4:1: spec.matchConditions',
