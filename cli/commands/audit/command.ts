@@ -19,6 +19,7 @@ import {
   describeUnlisted,
   describeWebhooks,
   listSkipped,
+  summarizeUnforeseen,
 } from '#shared/tools/fleet/audit/blind-spots.ts'
 import { writeAuditCsv } from '#shared/tools/fleet/audit/csv.ts'
 import type { AuditOptions } from '#shared/tools/fleet/audit/fleet.ts'
@@ -105,7 +106,7 @@ export function auditCommand(cli: Cli): Command {
     .addOption(outputFileOption())
     .option('--html <file>', 'also write the findings as one self-contained page')
     .addOption(writeReportsOption())
-    .option('-v, --verbose', 'list every Pod and finding')
+    .option('-v, --verbose', 'list every Pod and finding, and what the audit cannot foresee')
     .addHelpText('after', HELP)
     .action(cli.action('audit', (options: AuditFlags) => audit(cli.io, options)))
 }
@@ -186,7 +187,8 @@ async function audit(io: Io, options: AuditFlags): Promise<ExitCode> {
         ...(isReports || output === 'csv' ? describeNative(cluster) : []),
       ])
         io.err(escapePlain(`countersign audit: cluster ${cluster.name}: ${line}\n`))
-    for (const line of describeUnforeseen(report)) io.err(`countersign audit: ${line}\n`)
+    for (const line of options.verbose ? describeUnforeseen(report) : summarizeUnforeseen(report))
+      io.err(`countersign audit: ${line}\n`)
     for (const { names, why } of listSkipped(report))
       io.err(escapePlain(`countersign audit: policy ${names} is left out: ${why}\n`))
   }

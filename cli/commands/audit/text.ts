@@ -8,6 +8,7 @@ import {
   describeUnforeseen,
   describeWebhooks,
   listSkipped,
+  summarizeUnforeseen,
   UNLISTED_LABELS,
 } from '#shared/tools/fleet/audit/blind-spots.ts'
 import { describeCovered, describeEnd } from '#shared/tools/fleet/audit/exceptions.ts'
@@ -61,7 +62,8 @@ export function renderText(report: AuditReport, io: Io, isVerbose: boolean): str
   out.gap()
   for (const { names, why } of listSkipped(report, isVerbose))
     out.line(['dim', `Policy ${names} is not audited: ${why}`])
-  for (const line of describeUnforeseen(report)) out.line(['dim', line])
+  for (const line of isVerbose ? describeUnforeseen(report) : summarizeUnforeseen(report))
+    out.line(['dim', line])
   printSummary(out, report)
   return out.toString()
 }

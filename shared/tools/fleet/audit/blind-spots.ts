@@ -73,7 +73,7 @@ export function describeNative({ nativePolicies }: ClusterAudit): string[] {
 
 /** Returns a sentence about the policies whose time may run out without a warning, if there are any. */
 export function describeUnforeseenTime({ policies }: Pick<AuditReport, 'policies'>): string[] {
-  const keys = policies.filter((each) => each.hasUnforeseenTime).map(({ key }) => key)
+  const keys = listUnforeseenTime(policies)
   if (keys.length === 0) return []
   return [
     `The audit cannot tell when time will make a workload fail policy ${joinPolicies(keys)}: for a warning, use time.now() only in validations, and only add to it, subtract from it and compare it`,
@@ -92,4 +92,21 @@ export function describeUnforeseen({ clusters, unforeseen, policies }: AuditRepo
     ...describeUnforeseenTime({ policies }),
     ...(unforeseen ? [`The audit cannot foresee: ${unforeseen.join('; ')}`] : []),
   ]
+}
+
+/** Says in one line what `describeUnforeseen` explains. There is none if that has nothing to say. */
+export function summarizeUnforeseen({ clusters, unforeseen, policies }: AuditReport): string[] {
+  const kinds = new Set(clusters.flatMap(({ notInDump = [] }) => notInDump)).size
+  const keys = listUnforeseenTime(policies)
+  const parts = [
+    unforeseen && 'every new Pod',
+    kinds > 0 && `the idle workloads of ${counted(kinds, 'kind')} that the dump lacks`,
+    keys.length > 0 && `when time will make a workload fail policy ${joinPolicies(keys)}`,
+  ].filter(Boolean)
+  if (parts.length === 0) return []
+  return [`The audit cannot foresee ${parts.join(', or ')} (--verbose explains)`]
+}
+
+function listUnforeseenTime(policies: AuditReport['policies']): string[] {
+  return policies.filter((each) => each.hasUnforeseenTime).map(({ key }) => key)
 }

@@ -177,7 +177,7 @@ test('a turn that needs a registry which is down gets a warning too', async () =
 const FORMATS = ['text', 'csv', 'html', 'inventory', 'openreports', 'policyreport']
 const IN_HOURS = requiring(`(${AGE}).getHours() < 168`)
 const IN_CONDITION = withSpec({ matchConditions: [{ name: 'trial', expression: until(900) }] })
-const CANNOT_TELL = 'cannot tell when time will make a workload fail policy scanned'
+const CANNOT_TELL = 'when time will make a workload fail policy scanned'
 
 test.each(FORMATS)('-o %s warns, or says that it cannot tell', async (format) => {
   for (const [policy, text] of [

@@ -185,6 +185,7 @@ describe('under --policies', () => {
         { policies: acting('Audit'), proposed },
         '-o',
         format,
+        '--verbose',
       )
       expect(out).toContain('a new Pod would fail')
       const said = ['csv', 'openreports'].includes(format) ? err : out
@@ -192,6 +193,15 @@ describe('under --policies', () => {
       expect(said).not.toContain('cronjobs.batch')
     },
   )
+
+  test.each(['text', 'csv'])('without --verbose, -o %s says that in one line', async (format) => {
+    const { out, err } = await run(idle('bad'), { proposed }, '-o', format)
+    expect((out + err).match(/The (audit cannot|dump has).*/g)).toEqual([
+      expect.stringMatching(
+        /^The audit cannot foresee every new Pod, or the idle workloads of \d kinds that the dump lacks \(--verbose explains\)$/,
+      ),
+    ])
+  })
 })
 
 test.each([
@@ -223,7 +233,10 @@ test.each([
     cluster: { name: 'prod-eu' },
   })
   // The guide audits a cluster and not a dump.
-  const shown = out.replaceAll(world.registry.host, 'ghcr.io').replace(/^.*[Tt]he dump .*\n/gm, '')
+  const shown = out
+    .replaceAll(world.registry.host, 'ghcr.io')
+    .replace(/, or the idle workloads .* the dump lacks/, '')
+    .replace(/^.*[Tt]he dump .*\n/gm, '')
   const { output = /no output/ } = blockUnder(readPage(`docs/guides/${page}`), heading)
   expect(shown).toMatch(output)
 })
