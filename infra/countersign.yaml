@@ -120,8 +120,8 @@ kms:
 
 clusters:
   - name: example
-    # SHA-256 of the token in the URL. This hash is a placeholder that matches no token: delete it,
-    # and run `countersign tokens new --cluster example`. A rotation adds a second hash.
+    # SHA-256 of the token in the URL. This hash is a placeholder that matches no token:
+    # `countersign tokens new --cluster example` replaces it. A rotation adds a second hash.
     tokens:
       - "0000000000000000000000000000000000000000000000000000000000000000"
     # SHA-256 of bearer tokens to require as well. Needs an AdmissionConfiguration.

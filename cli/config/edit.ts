@@ -7,7 +7,7 @@ import { rewriteYaml, WITH_MERGES } from '#cli/files/yaml-rewrite.ts'
 import type { Config } from '#shared/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { isRecord } from '#shared/json.ts'
-import { checkConfig } from './files.ts'
+import { checkDraft } from './files.ts'
 
 /** Sets the value at a path, or deletes it if it is undefined. An index past a list's end appends. */
 export interface ConfigChange {
@@ -25,9 +25,9 @@ export function editConfig(yaml: YamlFile, changes: readonly ConfigChange[]): st
 }
 
 /**
- * Writes the changes to the file, and returns the new config. It writes no invalid one, but throws
- * `CONFIG_INVALID`, and `ChangedFileError` if the file is no longer `yaml`. The files in `needed`
- * are written just before it, or not at all.
+ * Writes the changes to the file, and returns the new config. It throws `CONFIG_INVALID` for one
+ * that `checkDraft` refuses, and `ChangedFileError` if the file is no longer `yaml`. The files in
+ * `needed` are written just before it, or not at all.
  */
 export async function saveConfig(
   yaml: YamlFile,
@@ -35,7 +35,7 @@ export async function saveConfig(
   needed: readonly NewContent[] = [],
 ): Promise<Config> {
   const text = editConfig(yaml, changes)
-  const config = checkConfig(parseYaml({ file: yaml.file, text }))
+  const config = checkDraft(parseYaml({ file: yaml.file, text }))
   await writeWhole(text === yaml.text ? needed : [...needed, await planText(yaml, text)])
   return config
 }

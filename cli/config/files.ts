@@ -1,11 +1,13 @@
 import { X509Certificate } from 'node:crypto'
 import path from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
 import { readText } from '#cli/files/read.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
 import { locateDiagnostic, locateErrors, readYaml, type YamlFile } from '#cli/files/yaml.ts'
 import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
 import { LOGIN_NAMES } from '#shared/deployment/logins.ts'
 import { AdmissionError, type Diagnostic, toAdmissionError } from '#shared/errors.ts'
+import { isRecord } from '#shared/json.ts'
 import { MAX_CLUSTER_CA_CHARS } from '#shared/limits/cluster.ts'
 import { findBlocksOf } from '#shared/pem.ts'
 import type { ExceptionLimit } from '#shared/policy/compile/exception-limit.ts'
@@ -15,7 +17,13 @@ import { publicKeyFromPem } from '#shared/signature/keys/pem.ts'
 import { getCaKey } from './logins.ts'
 import { getConfigWarnings } from './notes.ts'
 import { type ParsedConfig, parseWholeConfig, type Written } from './parse.ts'
-import { getPolicyOptions, type PolicySettings, salvagePolicySettings } from './policy-settings.ts'
+import {
+  getPolicyOptions,
+  type PolicySettings,
+  STAND_IN,
+  salvagePolicySettings,
+} from './policy-settings.ts'
+import { PLACEHOLDER_HASH } from './schema/cluster.ts'
 import { loadTrust, type TrustStore } from './trust/store.ts'
 
 /** A config together with the contents of the files it refers to. */
@@ -118,9 +126,25 @@ export function checkConfig(yaml: YamlFile): Config {
   return checkWholeConfig(yaml).config
 }
 
-function checkWholeConfig(yaml: YamlFile): ParsedConfig {
+/**
+ * Like `checkConfig`, for the commands that complete a config one cluster at a time. The file may
+ * still lack clusters, and a cluster its tokens.
+ */
+export function checkDraft(yaml: YamlFile): Config {
+  const document: unknown = yaml.document.toJS()
+  if (!isRecord(document)) return checkConfig(yaml)
+  const isEmpty = (list: unknown) => isDeepStrictEqual(list ?? [], [])
+  const check = (clusters: unknown) => checkWholeConfig(yaml, { ...document, clusters }).config
+  const withTokens = (each: unknown) =>
+    isRecord(each) && isEmpty(each.tokens) ? { ...each, tokens: [PLACEHOLDER_HASH] } : each
+  const { clusters } = document
+  if (isEmpty(clusters)) return { ...check(STAND_IN.clusters), clusters: [] }
+  return check(Array.isArray(clusters) ? clusters.map(withTokens) : clusters)
+}
+
+function checkWholeConfig(yaml: YamlFile, completed?: object): ParsedConfig {
   try {
-    return parseWholeConfig(yaml.document.toJS())
+    return parseWholeConfig(completed ?? yaml.document.toJS())
   } catch (thrown) {
     throw locateErrors(yaml, thrown)
   }

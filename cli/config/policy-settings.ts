@@ -5,6 +5,7 @@ import { AdmissionError } from '#shared/errors.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { parseConfig } from './parse.ts'
 import { getKnownRegistries } from './registry-credentials.ts'
+import { PLACEHOLDER_HASH } from './schema/cluster.ts'
 import { loadTrust, type TrustStore } from './trust/store.ts'
 
 export interface PolicySettings {
@@ -60,7 +61,7 @@ const SECTIONS = [
 export const STAND_IN = {
   endpoint: 'https://endpoint.invalid',
   outcomes: { key: { secrets: [{ id: 'none', env: 'NONE' }] } },
-  clusters: [{ name: 'none', tokens: ['0'.repeat(64)] }],
+  clusters: [{ name: 'none', tokens: [PLACEHOLDER_HASH] }],
 }
 
 /**

@@ -88,7 +88,9 @@ function resolveUnion(issue: z.core.$ZodIssue): z.core.$ZodIssue[] {
 function expand(issue: z.core.$ZodIssue): ConfigError[] {
   const { path, message, input } = issue
   if (input === undefined && path.length > 0) {
-    return [{ path, message: 'is required', owner: path.slice(0, -1) }]
+    const isOfCommand = /^clusters(\[\d+\]\.tokens)?$/.test(formatPath(path))
+    const advice = isOfCommand ? '; `countersign clusters add` writes it' : ''
+    return [{ path, message: `is required${advice}`, owner: path.slice(0, -1) }]
   }
   switch (issue.code) {
     case 'unrecognized_keys': {

@@ -1,11 +1,9 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { parse, stringify } from 'yaml'
+import { PLACEHOLDER_HASH } from '#cli/config/schema/cluster.ts'
 import { countersign } from '#test/cli/harness.ts'
 import type { Block } from './pages.ts'
-
-/** Stands for the reader's own token hash in the examples. */
-const PLACEHOLDER_HASH = '0'.repeat(64)
 
 /** The project that the examples assume: what `init` writes for `prod-eu`, with the token in `prod-eu.token`. */
 export async function exampleProject(folder: string) {
@@ -34,6 +32,9 @@ export async function exampleProject(folder: string) {
       const file = path.join(folder, name)
       await mkdir(path.dirname(file), { recursive: true })
       await writeFile(file, file === config ? configWith(text) : text)
+      // `clusters add` would need a cluster, and `tokens new` gives a token in the same way.
+      for (const { name, tokens } of file === config ? (parse(text).clusters ?? []) : [])
+        if (!tokens) await countersign(['tokens', 'new', '--cluster', name, '--config', config])
     },
   }
 }

@@ -82,8 +82,8 @@ const ADD_EXAMPLES = `  $ countersign clusters add --all
 
 const ADD_HELP = `
 It shows what it will change, and asks. A new cluster gets an entry with its platform, version and
-address, and a token in tokens/NAME.token. The webhooks come with the next \`countersign sync\`,
-after you have deployed.
+address, and a token in tokens/NAME.token. An entry that has no token gets one too. The webhooks
+come with the next \`countersign sync\`, after you have deployed.
 
 It also creates or repairs the ValidatingAdmissionPolicies countersign-break-glass* and their
 bindings, which limit who may add the break-glass label to a namespace, and write its use into the

@@ -4,6 +4,7 @@ import { hashToken, newToken } from '#cli/common/logins/token.ts'
 import { getTokenFile, planToken } from '#cli/common/logins/token-files.ts'
 import { print } from '#cli/common/output/print.ts'
 import { type ConfigChange, saveConfig } from '#cli/config/edit.ts'
+import { lacksToken } from '#cli/config/schema/cluster.ts'
 import { redoIfChanged } from '#cli/files/edit.ts'
 import { readYaml, type YamlFile } from '#cli/files/yaml.ts'
 import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
@@ -25,7 +26,7 @@ export async function createFirst(io: Io, options: TokenOptions): Promise<void> 
   const issued = await issue(options, (yaml, hash) => {
     const name = options.cluster
     const entry = findEntry(yaml, name)
-    if (entry !== undefined && entry.hashes.length > 0)
+    if (!lacksToken(entry?.hashes))
       throw invalid(
         yaml,
         `cluster ${name} already has a token; to add a new one, run \`tokens rotate\``,

@@ -40,6 +40,14 @@ export const CLUSTER_NAME = text(
 
 export const PIN = z.enum(['workloads', 'pods'])
 
+/** The token hash that examples show. No token has it. */
+export const PLACEHOLDER_HASH = '0'.repeat(64)
+
+/** True if a cluster with these hashes in its entry could never call the functions. */
+export function lacksToken(hashes: readonly string[] = []): boolean {
+  return hashes.every((hash) => hash === PLACEHOLDER_HASH)
+}
+
 const SHA256 = /^[0-9a-f]{64}$/
 const TOKEN_HASH = text(
   SHA256,

@@ -403,7 +403,7 @@ describe('parseConfig', () => {
         message:
           'unknown key; known keys: name, context, tokens, bearer, mtls, cidrs, policies, exceptions, mode, pin, limits, platform, kubernetes, timeouts, webhooks, replacements, imageReview, server, caFile, eks, api, events, pullSecrets, controller, notAfter',
       },
-      { path: 'clusters[0].tokens', message: 'is required' },
+      { path: 'clusters[0].tokens', message: 'is required; `countersign clusters add` writes it' },
     ])
   })
 

@@ -1,5 +1,6 @@
 import { getCaFileName } from '#cli/common/kubeconfig/cluster-ca.ts'
 import { getTokenFile } from '#cli/common/logins/token-files.ts'
+import { lacksToken } from '#cli/config/schema/cluster.ts'
 import { API_SERVER, getRejection } from '#cli/config/schema/values.ts'
 import type { KubeClient } from '#shared/cluster/kube-client.ts'
 import { matchesLabels, NAMESPACE_NAME_LABEL } from '#shared/policy/selector.ts'
@@ -39,12 +40,11 @@ export function describeCluster(
     ...(hasAddress && { server, ...(ca && { caFile: getCaFileName(name) }) }),
     ...(eks && entry?.eks === undefined && { eks }),
   }
+  const saving = `save its token to ${getTokenFile(flags.config, name)}`
   if (entry === undefined)
-    plan.changes.push(
-      `add it to ${flags.config}, with server ${server}`,
-      `save its token to ${getTokenFile(flags.config, name)}`,
-    )
+    plan.changes.push(`add it to ${flags.config}, with server ${server}`, saving)
   else {
+    if (lacksToken(entry.tokens)) plan.changes.push('give it a token, since it has none', saving)
     for (const [key, value] of Object.entries(keys))
       plan.changes.push(
         `set ${key} to ${typeof value === 'string' ? value : JSON.stringify(value)}`,

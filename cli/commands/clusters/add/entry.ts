@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { LOGINS, type LoginWord } from '#cli/common/logins/login-rbac.ts'
 import type { ConfigChange } from '#cli/config/edit.ts'
-import { checkConfig } from '#cli/config/files.ts'
+import { checkDraft } from '#cli/config/files.ts'
 import { listVariables } from '#cli/config/schema/controller.ts'
 import type { YamlFile } from '#cli/files/yaml.ts'
 import { NAMESPACE_NAME_LABEL } from '#shared/policy/selector.ts'
@@ -44,7 +44,7 @@ export function listChanges(
     const tokenEnv = chooseVariable(name, word, taken)
     changes.push({ path: [...entry, LOGINS[word]], value: { tokenEnv, ...settings } })
     if (store === 'env-file') continue
-    const value = { secretsManager: chooseSecret(checkConfig(yaml), word), key: tokenEnv }
+    const value = { secretsManager: chooseSecret(checkDraft(yaml), word), key: tokenEnv }
     changes.push({ path: ['secrets', 'variables', tokenEnv], value })
   }
   const sinks = document.events?.sinks ?? []

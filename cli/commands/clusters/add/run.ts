@@ -1,6 +1,6 @@
 import path from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import { loadDeployment, onStderr } from '#cli/common/deployment.ts'
+import { onStderr } from '#cli/common/deployment.ts'
 import { badInput } from '#cli/common/errors.ts'
 import type { ExitCode, Io } from '#cli/common/io.ts'
 import {
@@ -12,11 +12,14 @@ import { hashToken, newToken } from '#cli/common/logins/token.ts'
 import { planToken, removeTokens } from '#cli/common/logins/token-files.ts'
 import { loadPolicyFolder } from '#cli/common/policy-folder/load.ts'
 import { saveConfig } from '#cli/config/edit.ts'
-import { checkConfig, readPolicySettings } from '#cli/config/files.ts'
+import { checkDraft, readPolicySettings } from '#cli/config/files.ts'
+import type { ReportNote } from '#cli/config/policy-files.ts'
+import { lacksToken } from '#cli/config/schema/cluster.ts'
 import { ChangedFileError, type NewContent, writeWhole } from '#cli/files/write.ts'
 import { readYaml, type YamlFile } from '#cli/files/yaml.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
+import { hashDeployment } from '#shared/deployment/create.ts'
 import { listLogins } from '#shared/deployment/logins.ts'
 import { hashSettings } from '#shared/deployment/settings-hash.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
@@ -69,14 +72,17 @@ export async function addClusters(
 ): Promise<ExitCode> {
   checkFlags(flags)
   const yaml = await readYaml(flags.config)
-  checkConfig(yaml)
+  checkDraft(yaml)
   const entries = readDocument(yaml).clusters
-  const policies = listWantedLogins(flags).length === 0 ? [] : await readPolicies(io, flags)
+  const { policies = [], background = [] } =
+    listWantedLogins(flags).length === 0
+      ? {}
+      : await readPolicies(flags, onStderr(io, 'clusters add'))
   const { clusters, failures, placeholder } = await selectClusters(io, entries, names, flags)
   const run: AddRun = {
     io,
     flags,
-    policies,
+    policies: [...policies, ...background],
     entries,
     placeholder,
     planned: yaml,
@@ -108,7 +114,7 @@ function describeNextSteps(
   selected: readonly Selected[],
   changed: readonly string[],
 ): string {
-  const clusters = checkConfig(planned).clusters.filter(
+  const clusters = checkDraft(planned).clusters.filter(
     ({ name }) => changed.includes(name) && toSync.has(name),
   )
   if (clusters.length === 0)
@@ -136,12 +142,11 @@ function checkFlags(flags: AddFlags): void {
     if (value !== undefined && !isMet) throw badInput(`${flag} needs --with${what}`)
 }
 
-async function readPolicies(io: Io, { config }: AddFlags): Promise<readonly CompiledPolicy[]> {
+/** Reads the policies without the clusters, which the config may still lack. */
+async function readPolicies({ config }: AddFlags, tell: ReportNote) {
   const settings = await readPolicySettings(config)
   if (settings === undefined) throw badInput('the policies cannot be read: see `countersign lint`')
-  const tell = onStderr(io, 'clusters add')
-  const { policies, background } = await loadPolicyFolder(settings.policies, settings.options, tell)
-  return [...policies, ...background]
+  return loadPolicyFolder(settings.policies, settings.options, tell)
 }
 
 /** Fills in the plan of one cluster. It changes nothing. */
@@ -149,13 +154,13 @@ async function planCluster(run: AddRun, plan: Plan, selected: Selected): Promise
   const { io, flags, placeholder } = run
   const { name, found } = selected
   const entry = run.entries.find((each) => each.name === name)
-  const token = entry === undefined ? newToken() : undefined
+  const token = lacksToken(entry?.tokens) ? newToken() : undefined
   const replaces = entry === undefined ? placeholder?.name : undefined
-  const inherited =
-    token === undefined
-      ? {}
-      : { tokens: [await hashToken(token)], ...inheritSettings(run.entries, placeholder) }
-  const keys = { ...describeCluster(plan, selected, entry, flags), ...inherited }
+  const keys = {
+    ...describeCluster(plan, selected, entry, flags),
+    ...(token !== undefined && { tokens: [await hashToken(token)] }),
+    ...(entry === undefined && inheritSettings(run.entries, placeholder)),
+  }
   if (readDocument(run.planned).clusters.some((each) => each.name === replaces))
     plan.changes.unshift(`replace the placeholder ${replaces}`)
   Object.assign(
@@ -167,7 +172,7 @@ async function planCluster(run: AddRun, plan: Plan, selected: Selected): Promise
       entry === undefined && flags.exclusions,
     ),
   )
-  const before = checkConfig(run.planned)
+  const before = checkDraft(run.planned)
   const { keys: ofList, addsTask } = await describeVerifiedList(
     plan,
     { ...entry, ...keys },
@@ -201,6 +206,7 @@ async function planCluster(run: AddRun, plan: Plan, selected: Selected): Promise
   // A deployed controller may not know `replacements.tags` yet, and would remove the twins.
   const isControllerBehind = list.createsMap && cluster.controller !== undefined
   if (
+    token !== undefined ||
     listWantedLogins(flags).length > 0 ||
     isControllerBehind ||
     (caFiles.length > 0 && listLogins(cluster).length > 0) ||
@@ -257,9 +263,9 @@ async function warnOfGitOpsPods({ found, flags, config, cluster }: ClusterJob): 
   const { client } = found
   const read = async () => {
     // Warnings about the policies are left to `lint`.
-    const { deployment } = await loadDeployment(flags.config, () => undefined)
+    const { policies, background } = await readPolicies(flags, () => undefined)
     return {
-      deployment: { ...deployment, config },
+      deployment: await hashDeployment(config, policies, background),
       hash: nodeHash,
       assumesSync: true,
       now: Date.now(),

@@ -188,5 +188,5 @@ async function findEntry(
 /** Any other key, or a second token, shows that somebody uses the entry. */
 function isPlaceholder({ name, tokens, ...rest }: Entry): boolean {
   const isGeneral = (key: string) => GENERAL_KEYS.some((each) => each === key)
-  return name === PLACEHOLDER_CLUSTER && tokens.length === 1 && Object.keys(rest).every(isGeneral)
+  return name === PLACEHOLDER_CLUSTER && tokens.length <= 1 && Object.keys(rest).every(isGeneral)
 }

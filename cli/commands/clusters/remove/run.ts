@@ -5,6 +5,7 @@ import { connectCluster } from '#cli/common/kubeconfig.ts'
 import { quoteForShell } from '#cli/common/output/shell.ts'
 import { PLACEHOLDER_CLUSTER } from '#cli/common/placeholder.ts'
 import { readFleetStatus } from '#cli/common/status/fleet.ts'
+import { PLACEHOLDER_HASH } from '#cli/config/schema/cluster.ts'
 import { readYaml } from '#cli/files/yaml.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
@@ -49,7 +50,7 @@ export async function removeClusters(
     const plan: Plan = { cluster: name, context, facts: [], changes: [], warnings: [] }
     await noteFailure(plan, async () => {
       // An entry that cannot be edited is found before anything is deleted.
-      preview(yaml, listRemovals(yaml, name, '0'.repeat(64)))
+      preview(yaml, listRemovals(yaml, name, PLACEHOLDER_HASH))
       const clean = flags.configOnly
         ? undefined
         : await planCleaning(plan, { io, flags, deployment, cluster })

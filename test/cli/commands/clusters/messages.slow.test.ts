@@ -1,8 +1,8 @@
-import { chmodSync } from 'node:fs'
+import { chmodSync, readFileSync } from 'node:fs'
 import { createServer } from 'node:https'
 import { json } from 'node:stream/consumers'
 import { expect, onTestFinished, test } from 'vitest'
-import { stringify } from 'yaml'
+import { parse, stringify } from 'yaml'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { closeServer, listenLocally } from '#cli/http/loopback.ts'
 import { getName } from '#shared/json/fields.ts'
@@ -16,6 +16,7 @@ import { storedNamespace } from '#test/fakes/running.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
 import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { CLUSTERS_SAYS } from '#test/sentences/clusters.ts'
+import { STATUS_SAYS } from '#test/sentences/status.ts'
 import { POD_RULE, policyDocument } from '#test/shared/tools/webhook/policies.ts'
 import { countersign } from '../../harness.ts'
 import { scratch } from '../simulate/scratch.ts'
@@ -43,7 +44,7 @@ interface Given {
 const namespace = (name: string) => storedNamespace(name, { [NAME]: name })
 
 /** The contexts `prod` and `alias` lead to one cluster, `lab` to another, and `gone` to none. */
-async function run(line: string, given: Given = {}) {
+async function runIn(line: string, given: Given = {}) {
   const { objects = [], entry, refusal, answer, config, version, servesMap = true } = given
   const api = createServer(tls, async (request, response) => {
     const path = request.url!.split('?')[0]!
@@ -83,20 +84,22 @@ esac
       policies: 'policies',
       endpoint: 'https://admission.test',
       pin: 'pods',
-      ...config,
       outcomes: { key: { secrets: [{ id: 'a', env: 'SEAL' }] } },
       clusters: [
         { name: 'prod', tokens: [hashOf(TOKEN)], ...entry },
         { name: 'other', tokens: [hashOf('other')] },
       ],
+      ...config,
     }),
   })
   chmodSync(folder.at('kubectl'), 0o700)
   const args = ['clusters', ...line.split(' '), '--config', folder.at('countersign.yaml')]
   const env = { PATH: folder.at('.'), HOME: folder.at('.') }
   const { out, err } = await countersign(args, { env, ...(answer && { ask: async () => answer }) })
-  return out + err
+  return { said: out + err, read: (name: string) => readFileSync(folder.at(name), 'utf8') }
 }
+
+const run = async (line: string, given?: Given) => (await runIn(line, given)).said
 
 const validating = (metadata: JsonObject, webhook: JsonObject) => ({
   apiVersion: 'admissionregistration.k8s.io/v1',
@@ -199,6 +202,55 @@ test(
     )
   },
 )
+
+const NO_TOKEN = '0'.repeat(64)
+
+test.each<[string, clusters: unknown, names: string[], line?: string]>([
+  ['no clusters', undefined, ['prod']],
+  ['clusters without a value', null, ['prod']],
+  ['an empty list of clusters', [], ['prod', 'lab'], 'add --all'],
+  ['a cluster without tokens', [{ name: 'prod' }], ['prod']],
+  ['the hash of an example', [{ name: 'prod', tokens: [NO_TOKEN] }], ['prod']],
+  ['a placeholder without tokens', [{ name: 'my-cluster' }], ['prod']],
+  [
+    'two clusters without tokens',
+    [{ name: 'prod', tokens: [] }, { name: 'lab' }],
+    ['prod', 'lab'],
+    'add --all',
+  ],
+])('clusters add completes a config with %s', async (...[, clusters, names, line = 'add prod']) => {
+  const { said, read } = await runIn(`${line} --yes`, { config: { clusters } })
+  expect(CLUSTERS_SAYS.next.exec(said)?.[1], said).toBe('deploy')
+  expect(parse(read('countersign.yaml')).clusters).toMatchObject(
+    names.map((name) => ({ name, tokens: [hashOf(read(`tokens/${name}.token`).trim())] })),
+  )
+})
+
+test('clusters add keeps the tokens of a cluster that has one beside the hash of an example', async () => {
+  const tokens = [NO_TOKEN, hashOf(TOKEN)]
+  const { read } = await runIn('add prod --yes', { entry: { tokens } })
+  expect(parse(read('countersign.yaml')).clusters[0]).toMatchObject({ tokens, kubernetes: '1.36' })
+})
+
+test('clusters add still refuses the other mistakes of a config without clusters', async () => {
+  const said = await run('add prod --yes', { config: { clusters: undefined, pin: 'all' } })
+  expect(said).toMatch(/1 error\n.*pin: expected/)
+})
+
+test("clusters add names Flux's workloads for a config without clusters too", async () => {
+  const labels = { 'app.kubernetes.io/part-of': 'flux' }
+  const template = {
+    metadata: { labels },
+    spec: { containers: [{ name: 'a', image: 'a.test/a:1' }] },
+  }
+  const flux = {
+    kind: 'Deployment',
+    metadata: { name: 'helm-controller', namespace: 'cd', uid: 'a', labels },
+    spec: { replicas: 1, selector: { matchLabels: labels }, template },
+  }
+  const given = { config: { clusters: undefined }, objects: [namespace('cd'), flux] }
+  expect(await run('add prod --dry-run', given)).toContain(STATUS_SAYS.gitOpsBlocked('Flux', 'cd'))
+})
 
 const MAPPED = { replacements: { tags: true } }
 const MAP = createMap({ name: 'prod' })

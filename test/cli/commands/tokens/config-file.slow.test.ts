@@ -118,6 +118,17 @@ describe('tokens', () => {
       after: (hash: string) =>
         `clusters:\n  - name: new\n    tokens: # none\n      - "${hash}"\n    mode: audit\n`,
     },
+    {
+      name: 'the cluster, with the hash of an example',
+      clusters: `clusters:\n  - name: new\n    tokens:\n      - "${'0'.repeat(64)}"\n`,
+      after: (hash: string) => `clusters:\n  - name: new\n    tokens:\n      - "${hash}"\n`,
+    },
+    {
+      name: 'two clusters without a token',
+      clusters: 'clusters:\n  - name: next\n  - name: new\n',
+      after: (hash: string) =>
+        `clusters:\n  - name: next\n  - name: new\n    tokens:\n      - "${hash}"\n`,
+    },
   ])('new changes nothing else in a file that has $name', async ({ clusters, after }) => {
     const head = CONFIG.slice(0, CONFIG.indexOf('clusters:'))
     await writeFile(file, head + clusters)
