@@ -3,9 +3,10 @@ import path from 'node:path'
 import type { ExitCode, Io } from '#cli/common/io.ts'
 import { print } from '#cli/common/output/print.ts'
 import { packageRoot } from '#cli/common/package.ts'
-import { README_FILE } from './files.ts'
+import { CONFIG_FILE, README_FILE } from './files.ts'
 import type { InitOptions } from './options.ts'
 import { listFiles } from './pack.ts'
+import { renderSchemaLine } from './schema-line.ts'
 import { writeNew } from './write.ts'
 
 export const EXAMPLES = ['key', 'keyless', 'attestation', 'github', 'pipeline', 'notary', 'cache']
@@ -20,10 +21,10 @@ export async function copyExample(
   const source = path.join(packageRoot(), 'examples', example)
   const names = await listFiles(source, '.')
   const files = await Promise.all(
-    names.map(async (name) => ({
-      name: path.normalize(name),
-      text: await readFile(path.join(source, name)),
-    })),
+    names.map(async (each) => {
+      const [name, text] = [path.normalize(each), await readFile(path.join(source, each))]
+      return { name, text: name === CONFIG_FILE ? renderSchemaLine(false) + text.toString() : text }
+    }),
   )
   await writeNew(folder, files)
   const data = { files: names.map((name) => path.join(folder, name)) }

@@ -34,6 +34,7 @@ import {
   resolveRegion,
 } from './options.ts'
 import { setUpRegistries } from './registries.ts'
+import { renderSchemaLine } from './schema-line.ts'
 import { readSigner } from './signer.ts'
 import { planDeployment } from './steps.ts'
 import { STACK_KEYS } from './targets/aws.ts'
@@ -71,7 +72,7 @@ export async function createProject(
   const plan = target && (await planDeployment(target, project, options))
   const guide = (await hasReadme(folder)) ? STEPS_FILE : README_FILE
   const files: NewFile[] = [
-    { name: CONFIG_FILE, text: renderConfig(project) },
+    { name: CONFIG_FILE, text: renderSchemaLine(target !== undefined) + renderConfig(project) },
     {
       name: POLICY_FILE,
       text: renderPolicy({

@@ -59,6 +59,9 @@ describe('init --target', () => {
     const token = (await read('tokens/my-cluster.token')).trim()
     expect(await read('countersign.yaml')).toContain(hashOf(token))
     expect(await read('countersign.yaml')).toContain('\npin: pods\n')
+    expect((await read('countersign.yaml')).split('\n')[0]).toBe(
+      '# yaml-language-server: $schema=node_modules/countersign/infra/countersign.schema.json',
+    )
     expect(out + (await read('COUNTERSIGN.md'))).not.toContain(token)
     for (const name of [
       'tokens/my-cluster.token',

@@ -51,6 +51,17 @@ describe('init', () => {
     }
   })
 
+  test.each([[[]], [['--example', 'key']]])(
+    'with %j starts the config with the line by which editors find its schema',
+    async (flags) => {
+      await init(...flags)
+      const [, url] = /^# yaml-language-server: \$schema=(\S+)\n/.exec(
+        await read('countersign.yaml'),
+      )!
+      expect(JSON.parse(await readFile(new URL(url!), 'utf8')).title).toBe('countersign.yaml')
+    },
+  )
+
   test('--local-key makes a pair, the private one for its owner alone and never to be committed', async () => {
     expect((await init('--local-key')).code).toBe(0)
     expect(await names()).toEqual(
