@@ -38,6 +38,7 @@ export function appliedPolicies(findings: readonly Finding[], resolver: Resolver
       exempted: finding.exempted,
       skippedImages: finding.skippedImages,
       endedExceptions: finding.endedExceptions,
+      sameCauseAs: finding.sameCauseAs,
     }
   })
 }

@@ -39,6 +39,10 @@ export interface Finding extends Pick<EvaluationError, 'stage' | 'fault'> {
   isUnpinned?: true
   /** A default-deny policy failed because no signer's policy has verified `images`, which lists no others. */
   lacksSigner?: true
+  /** A default-deny policy only repeats the failures or errors of these signers' policies. */
+  sameCauseAs?: readonly string[] | undefined
+  /** What a response says in place of `message`, because it has the sentences of those policies too. */
+  brief?: string
   /** The policy fails whatever a registry answers, so no error of a registry decides anything. */
   isByName?: true
   /** The seal does not list the policy as evaluated (`onMissing: deny`). */

@@ -197,6 +197,8 @@ export interface AppliedPolicy {
   exempted?: ReadonlyMap<string, string> | undefined
   /** The images that the policy matches, if an exception covers all of it. */
   skippedImages?: readonly string[] | undefined
+  /** A default-deny policy only repeats the failures or errors of these signers' policies. */
+  sameCauseAs?: readonly string[] | undefined
   /** The exceptions that would have applied to a failure, had they not ended. */
   endedExceptions?: readonly string[] | undefined
 }

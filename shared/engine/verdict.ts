@@ -19,7 +19,8 @@ import type { EngineCall, EngineDecision } from './types.ts'
 
 /**
  * The decision that follows from the findings. `seal` goes into the log line. The failures of a trial
- * are also warnings, except in an image review, whose warnings reach only the audit log.
+ * are also warnings, except in an image review, whose warnings reach only the audit log. One that
+ * only repeats another is no warning.
  */
 export function toDecision(
   findings: readonly Finding[],
@@ -28,7 +29,7 @@ export function toDecision(
   { contact, isImageReview }: Pick<EngineCall, 'contact'> & { isImageReview?: true } = {},
 ): EngineDecision {
   const told = findings.map((each) =>
-    !isImageReview && isOnTrial(each.prepared.policy) ? asWarning(each) : each,
+    !isImageReview && !each.brief && isOnTrial(each.prepared.policy) ? asWarning(each) : each,
   )
   const ruling = decide(toResults(told), formatContactSuffix(contact).length)
   return {
@@ -58,7 +59,7 @@ export function toResults(findings: readonly Finding[]): PolicyResult[] {
       ...(isDefaultDeny(prepared.policy) && { isDefaultDeny: true as const }),
       validationActions: prepared.policy.validationActions,
       status,
-      message,
+      message: finding.brief ?? message,
       auditAnnotations,
       ...(finding.summary && { summary: finding.summary }),
       ...(isOnlyOutage(finding) && { isOutage: true as const }),
@@ -66,6 +67,7 @@ export function toResults(findings: readonly Finding[]): PolicyResult[] {
       ...(failedOpen && { failedOpen }),
       ...(finding.excuse && { excuse: finding.excuse }),
       ...(finding.uses && { uses: finding.uses }),
+      ...(finding.sameCauseAs && { sameCauseAs: finding.sameCauseAs }),
       ...(finding.ended && { ended: finding.ended }),
       ...(finding.exceptions && { exempted: exemptedText(finding, finding.exceptions) }),
       ...(status === 'fail' || status === 'error' ? { images: failedImages(finding) } : {}),

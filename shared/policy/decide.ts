@@ -4,6 +4,7 @@ import { MAX_AUDIT_VALUE_CHARS, MAX_MESSAGE_CHARS } from '../limits/review.ts'
 import { truncate } from '../truncate.ts'
 import {
   denialStatus,
+  isRepeat,
   joinSentences,
   locateImages,
   type PolicyResult,
@@ -66,9 +67,9 @@ export function decide(results: readonly PolicyResult[], reservedChars = 0): Rul
   return {
     allowed: denials.length === 0,
     ...(denials.length === 0 ? {} : { status: denialStatus(denials, reservedChars) }),
-    warnings: warned.map(
-      (result) => joinSentences([result], MAX_MESSAGE_CHARS) + locateImages([result]),
-    ),
+    warnings: warned
+      .filter((result) => !isRepeat(result, warned))
+      .map((result) => joinSentences([result], MAX_MESSAGE_CHARS) + locateImages([result])),
     ...(warned.some(({ failedOpen }) => !failedOpen) && { warnsOfFailure: true }),
     auditAnnotations: {
       ...auditEntry(AUDIT_FINDINGS, joinSentences(findings, MAX_AUDIT_VALUE_CHARS)),

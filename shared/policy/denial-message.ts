@@ -55,6 +55,8 @@ export interface PolicyResult {
   /** The policy is not an image policy. */
   isValidating?: true
   isDefaultDeny?: true
+  /** The signers' policies whose failures or errors this result only repeats. */
+  sameCauseAs?: readonly string[]
   validationActions: readonly ValidationAction[]
   status: OutcomeStatus
   /** `success`, or why not. */
@@ -99,6 +101,13 @@ export function shortenImages(text: string): string {
     .replace(/(@sha256:[0-9a-f]{12})[0-9a-f]{52}/g, '$1…')
 }
 
+/** True if the sentences of `others` already say why this default-deny policy does not pass. */
+export function isRepeat({ sameCauseAs }: PolicyResult, others: readonly PolicyResult[]): boolean {
+  const isTold = (key: string) =>
+    others.some((each) => !each.isValidating && resultKey(each) === key)
+  return sameCauseAs?.every(isTold) ?? false
+}
+
 /**
  * Joins the sentences of several policies, and gives a summary that they share only once. Digests
  * are left out if the text would not fit into an event, and no policy crowds out the others.
@@ -115,6 +124,10 @@ export function joinSentences(
     const first = summary && results.slice(0, at).find((each) => each.summary === summary)
     // The advice to try again is given once, and only if an outage is why every policy failed.
     const { isOutage, ...rest } = result
+    if (result.status === 'fail' && isRepeat(result, results)) {
+      const message = `same cause as policy ${result.sameCauseAs?.join(' and ')}`
+      return { ...rest, message, summary: undefined }
+    }
     if (first) return { ...rest, summary: `same cause as policy ${first.policy}` }
     return results.every((each) => each.isOutage) ? result : rest
   })

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import type { Io } from '#cli/common/io.ts'
 import { mergeReasons } from '#shared/engine/messages/merge-reasons.ts'
 import { withoutDigests } from '#shared/engine/messages/reporting.ts'
@@ -88,21 +89,17 @@ function printCluster(out: Printer, cluster: ClusterAudit): void {
   for (const line of describeUnused(cluster, out.isVerbose)) out.line('  ', ['yellow', line])
   for (const line of describeNative(cluster)) out.line('  ', ['dim', line])
   printUnlisted(out, cluster)
-  const all = workloads.flatMap((workload) =>
-    workload.findings.map((finding) => ({ workload, finding })),
-  )
-  for (const { workload, finding } of all) {
-    if (out.isVerbose || (needsAction(finding) && finding.type !== 'not-covered'))
-      printFinding(out, workload, finding)
-  }
+  for (const workload of workloads) printFindings(out, workload)
   printWarnings(out, cluster)
   printUnchecked(out, cluster)
   if (out.isVerbose) return
   // A namespace that is left out gets one line, however many workloads it has.
-  const excluded = all.filter(({ finding }) => finding.type === 'not-covered')
-  for (const [message, same] of grouped(excluded, ({ finding }) => finding.message)) {
-    const ofPods = same.flatMap(({ finding }) => finding.pods).length
-    const ofOthers = same.filter(({ finding }) => finding.pods.length === 0).length
+  const excluded = workloads.flatMap(({ findings }) =>
+    findings.filter(({ type }) => type === 'not-covered'),
+  )
+  for (const [message, same] of grouped(excluded, (each) => each.message)) {
+    const ofPods = same.flatMap((each) => each.pods).length
+    const ofOthers = same.filter((each) => each.pods.length === 0).length
     const count = Object.entries({ Pod: ofPods, object: ofOthers })
       .flatMap(([noun, number]) => (number > 0 ? counted(number, noun) : []))
       .join(' and ')
@@ -186,9 +183,33 @@ function nameFirst(names: readonly string[], { isVerbose }: Printer): string {
   return `${joinFirst(names, MAX_NAMED, numberText)} (--verbose)`
 }
 
-function printFinding(out: Printer, workload: AuditedWorkload, finding: AuditFinding): void {
-  const { type, policy, message, images, reasons, pods, isNew } = finding
-  const note = `${policy === undefined ? '' : `  policy ${policy}`}${isNew ? '  (new)' : ''}`
+/** Without `--verbose`, default deny is only named beside the finding that it would repeat. */
+function printFindings(out: Printer, workload: AuditedWorkload): void {
+  const shown = workload.findings.filter(
+    (each) => out.isVerbose || (needsAction(each) && each.type !== 'not-covered'),
+  )
+  const isCause = (cause: AuditFinding, { sameCauseAs, type, isNew, pods }: AuditFinding) =>
+    sameCauseAs?.includes(cause.policy ?? '') &&
+    cause.policyKind === undefined &&
+    isDeepStrictEqual([cause.type, cause.isNew, cause.pods], [type, isNew, pods])
+  const isRepeat = (finding: AuditFinding) =>
+    finding.sameCauseAs?.every((key) =>
+      shown.some((each) => each.policy === key && isCause(each, finding)),
+    )
+  const repeats = out.isVerbose ? [] : shown.filter(isRepeat)
+  for (const finding of shown.filter((each) => !repeats.includes(each))) {
+    const same = [finding, ...repeats.filter((each) => isCause(finding, each))]
+    printFinding(out, workload, finding, [...new Set(same.flatMap(({ policy }) => policy ?? []))])
+  }
+}
+
+function printFinding(
+  out: Printer,
+  workload: AuditedWorkload,
+  { type, message, images, reasons, pods, isNew }: AuditFinding,
+  policies: readonly string[],
+): void {
+  const note = `${policies.length > 0 ? `  policy ${policies.join(', ')}` : ''}${isNew ? '  (new)' : ''}`
   out.line('  ', [TYPES[type].style, type], ['bold', `  ${formatName(workload)}`], note)
   const references = images.map(getRunningReference)
   // A policy's message often repeats the image, so a digest is printed in full only once.

@@ -1,4 +1,5 @@
 import { type AdmissionError, isOutage } from '../../errors.ts'
+import { denies } from '../../policy/decide.ts'
 import { countsFor, isDefaultDeny } from '../../policy/default-deny.ts'
 import { TAG_CALL } from '../../policy/host-functions.ts'
 import { mayMatchImage } from '../../policy/images.ts'
@@ -39,9 +40,11 @@ export async function classifyFailures(
   const count = context.findings.length
   const [findings, ofSigners] = [all.slice(0, count), all.slice(count)]
   const classified = await Promise.all(
-    findings.map((each) =>
-      each.lacksSigner ? classifyMissingSigner(each, { ...context, findings, ofSigners }) : each,
-    ),
+    findings.map(async (each) => {
+      if (!each.lacksSigner) return each
+      const missing = await classifyMissingSigner(each, { ...context, findings, ofSigners })
+      return withBrief(missing, findings)
+    }),
   )
   if (!classified.some(({ status }) => status === 'error')) return classified
   const advised = classified.map(async (each): Promise<Finding> => {
@@ -50,6 +53,21 @@ export async function classifyFailures(
     return { ...each, outageAdvice: await adviseOnOutage([...classified, ...ofSigners], context) }
   })
   return Promise.all(advised)
+}
+
+/** Shortens a failure of default deny if the same denial, or the same warnings, give its cause. */
+function withBrief(finding: Finding, findings: readonly Finding[]): Finding {
+  const isDenied = ({ prepared, excuse }: Finding) => denies(prepared.policy) && !excuse
+  const isTold = (name: string) =>
+    findings.some(
+      (each) =>
+        each.prepared.policy.kind === 'ImageValidatingPolicy' &&
+        each.prepared.policy.name === name &&
+        isDenied(each) === isDenied(finding),
+    )
+  const { status, sameCauseAs } = finding
+  if (status !== 'fail' || !sameCauseAs?.every(isTold)) return finding
+  return { ...finding, brief: `same cause as policy ${sameCauseAs.join(' and ')}` }
 }
 
 function failsByName({ prepared, status, learned = [], isUnpinned, isMissing }: Finding): boolean {
@@ -84,10 +102,9 @@ export async function classifyMissingSigner(
   )
   const reasons = [...new Set(failing.map(({ summary, message }) => summary ?? message))]
   const ended = [...new Set([finding, ...failing].flatMap((each) => each.ended ?? []))]
-  const message = await describeDefaultDeny(failed, context)
   return {
     ...failed,
-    message,
+    ...(await describeDefaultDeny(failed, context)),
     ...(ended.length > 0 && { ended }),
     ...(reasons.length > 0 && { summary: reasons.join('; ') }),
   }
@@ -125,6 +142,7 @@ function inheritError(
       failures,
       failureCauses,
       messageImages: listBlamedImages(own),
+      ...(!finding.ended && { sameCauseAs: [signer.policy.name] }),
     }
   }
   // An exception has kept the policy from having a finding about the image.

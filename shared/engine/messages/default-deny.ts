@@ -33,8 +33,11 @@ export interface DenialContext extends Pick<EngineRun, 'call' | 'instance'> {
   ofSigners: readonly Finding[]
 }
 
-/** Why a default-deny policy fails an image: the text before the image, and the text after it. */
-type Cause = readonly [before: string, after: string]
+/**
+ * Why a default-deny policy fails an image: the text before the image, the text after it, and the
+ * signer's policy if its failure says it all.
+ */
+type Cause = readonly [before: string, after: string, failed?: string | undefined]
 
 /** The policies that a cause is sought among. */
 interface Candidates {
@@ -50,7 +53,7 @@ const ASK = 'ask the platform team to'
 export async function describeDefaultDeny(
   finding: Finding,
   context: DenialContext,
-): Promise<string> {
+): Promise<Pick<Finding, 'message' | 'sameCauseAs'>> {
   const { view, call, instance } = context
   const signers = await selectSigners(view, context)
   const all = await instance.select(view.request, { ...call, policies: [] })
@@ -72,10 +75,14 @@ export async function describeDefaultDeny(
     const images = [...(byCause.get(cause.join())?.images ?? []), image]
     byCause.set(cause.join(), { cause, images })
   }
-  return [...byCause.values()]
+  const causes = [...byCause.values()]
+  const message = causes
     .slice(0, MAX_LISTED_ERRORS)
     .map(({ cause: [before, after], images }) => `${before} ${listImages(images)}${after}`)
     .join('; ')
+  const failed = causes.flatMap(({ cause: [, , policy] }) => policy ?? [])
+  const onlyRepeats = failed.length === causes.length && !finding.ended
+  return { message, ...(onlyRepeats && { sameCauseAs: [...new Set(failed)] }) }
 }
 
 /**
@@ -190,9 +197,10 @@ function describeSigners(
   if (failed !== undefined) {
     const { prepared } = failed
     const { name } = prepared.policy
+    const repeated = failed.status === 'fail' ? name : undefined
     return isSignedFor(prepared, image, context)
-      ? [`policy ${name} fails, so its verification of`, ' does not count']
-      : [`policy ${name} has not verified`, '']
+      ? [`policy ${name} fails, so its verification of`, ' does not count', repeated]
+      : [`policy ${name} has not verified`, '', repeated]
   }
   const evaluated = counted.find((each) =>
     callCache.evaluated.some((other) => policyKey(other.policy) === policyKey(each.policy)),

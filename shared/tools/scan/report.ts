@@ -59,6 +59,8 @@ export interface ScanFinding {
   message: string
   /** The message with an expression's error in plain words, if that makes a difference. */
   plainMessage?: string
+  /** A default-deny policy only repeats the findings of these signers' policies. */
+  sameCauseAs?: readonly string[] | undefined
   /** The failing kind, if a controller creates it from the object: `Pod` for a Deployment. */
   via?: string | undefined
   /** The location of the first field, or else of the object. */

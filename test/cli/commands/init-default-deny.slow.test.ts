@@ -27,14 +27,15 @@ async function initWithImages() {
   const config = parse(project.read('countersign.yaml'))
   config.registries.plainHttp = [registry.host]
   writeFileSync(project.at('countersign.yaml'), stringify(config))
-  async function push(repository: string): Promise<string> {
+  async function push(repository: string, isSigned = true): Promise<string> {
     await pushImage({ url: registry.url, repository }, { text: repository, tag: '1' })
     const image = `${registry.host}/${repository}:1`
+    if (!isSigned) return image
     const { code, err } = await project.run(`sign ${image} --key @/image-signing.key --plain-http`)
     expect(code, err).toBe(0)
     return image
   }
-  return { ...project, own: await push('shop/api'), stranger: await push('stranger/api') }
+  return { ...project, push, own: await push('shop/api'), stranger: await push('stranger/api') }
 }
 
 describe('init --default-deny', () => {
@@ -122,5 +123,20 @@ describe('init --default-deny', () => {
       code: 1,
       out: expect.stringContaining('Policy default-deny failed'),
     })
+  })
+
+  test('has scan print the failure of an unsigned image once, and keep both in its data', async () => {
+    const { run, at, deny, push } = await initWithImages()
+    for (const name of [SIGNER, DEFAULT_DENY]) deny(name)
+    writeFileSync(at('pod.json'), JSON.stringify(pod(await push('shop/new', false))))
+    const scan = (flags: string) => run(`scan @/pod.json ${CONFIG} --verify-images ${flags}`)
+    const { code, out } = await scan('-o text')
+    expect([code, out.match(/^ +fail /gm)?.length], out).toEqual([1, 1])
+    expect(out).toContain('Policy default-deny fails too, for the same cause: 1 finding left out')
+    expect((await scan('--verbose')).out).toContain('policy signed-images has not verified')
+    expect(JSON.parse((await scan('-o json')).out).objects[0].findings).toMatchObject([
+      { policy: 'signed-images' },
+      { policy: 'default-deny', sameCauseAs: ['signed-images'] },
+    ])
   })
 })

@@ -5,8 +5,7 @@ import { podWith } from '#test/fakes/world.ts'
 import { BOTH, createSigners, TIMEOUT } from './failing-signers-setup.ts'
 import { by, start } from './setup.ts'
 
-const { world, approved, built, unsigned, NOT_COUNTED, shopWith, defaultDeny } =
-  await createSigners()
+const { world, approved, built, unsigned, shopWith, defaultDeny } = await createSigners()
 
 test.each([
   ['shares its webhook', {}],
@@ -31,7 +30,10 @@ test('an ImageReview names default deny too', async () => {
   const spec = { namespace: 'shop', containers: [{ image: built.pinned }] }
   const review = { apiVersion: 'imagepolicy.k8s.io/v1alpha1', kind: 'ImageReview', spec }
   const { status } = JSON.parse(await (await post(`/v1/prod/${TOKEN}/image-review`, review)).text())
-  expect([status.allowed, status.reason]).toEqual([false, expect.stringContaining(NOT_COUNTED)])
+  expect([status.allowed, status.reason]).toEqual([
+    false,
+    expect.stringContaining('Policy default-deny failed: same cause as policy shop'),
+  ])
 })
 
 test('an update without a new image stays excused', async () => {

@@ -44,9 +44,18 @@ const getLastClause = (denial = '') => denial.split('; ').at(-1)
 test("the signer's sentence comes before that of default deny", async () => {
   const { denial, status } = await (await open(PROJECT))(podWith([unsigned.tagged]))
   expect(denial).toBe(
-    `Policy shop failed: not signed by the key of this project: ${unsigned.pinned} (no signature found; sign the image as the policy requires); Policy default-deny failed: policy shop has not verified image ${unsigned.tagged}; the image is in container c0`,
+    `Policy shop failed: not signed by the key of this project: ${unsigned.pinned} (no signature found; sign the image as the policy requires); Policy default-deny failed: same cause as policy shop; the image is in container c0`,
   )
   expect(status.code).toBe(403)
+})
+
+test.each([
+  ['once of an unsigned image', [unsigned], ['shop']],
+  ['of a stranger beside it too', [unsigned, stranger], ['shop', 'default-deny']],
+])('a trial of both policies warns %s', async (_, images, policies) => {
+  const admit = await open([signer('shop', 'release', AUDIT), defaultDeny(AUDIT)])
+  const { warnings } = await admit(podWith(images.map(({ tagged }) => tagged)))
+  expect(warnings.map((each) => each.split(' ')[1])).toEqual(policies)
 })
 
 test("in an outage, the signer's policy gives the cause, and asking for an exception comes last", async () => {
@@ -214,4 +223,14 @@ describe("a team's own key", () => {
     const admit = await open([...PROJECT, selecting(namespace)])
     expect((await admit(podWith([ofTeam.tagged]))).isAdmitted).toBe(isAdmitted)
   })
+})
+
+test('a denial for a missing log entry names the field that does without one', async () => {
+  const [{ name, cosign }] = shop.spec.attestors
+  const admit = await open([
+    signer('shop', 'release', {
+      attestors: [{ name, cosign: { ...cosign, ctlog: { rekorPubKey: world.keys.other } } }],
+    }),
+  ])
+  expect((await admit(podWith([signed.tagged]))).denial).toContain('ctlog.insecureIgnoreTlog: true')
 })

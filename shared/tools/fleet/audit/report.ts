@@ -230,6 +230,8 @@ export interface AuditFinding {
   exceptions?: readonly string[] | undefined
   /** The exceptions that would have applied, had they not ended. */
   endedExceptions?: readonly string[] | undefined
+  /** A default-deny policy only repeats the findings of these signers' policies. */
+  sameCauseAs?: readonly string[] | undefined
   /** For `skip`: the exception asks for a pass in policy reports. */
   reportResult?: 'pass' | undefined
 }

@@ -112,6 +112,7 @@ export async function explainRestart(
       result.reasons,
       about.map(({ image }) => ({ image })),
     ),
+    sameCauseAs: result.sameCauseAs,
   })
   if (gone.length > 0)
     return { ...report('cannot-restart', joinTexts(gone), gone.map(toContainer)), reasons: [] }

@@ -18,7 +18,7 @@ import type { RunningResult } from './same-content.ts'
 export function toFindings(running: RunningResult, pod: RunningPod): PodFinding[] {
   const { result, containers, isInDoubt } = running
   const notes = new Set(running.notes.map(({ note }) => note))
-  const { policy, status } = result
+  const { policy, status, sameCauseAs } = result
   const open = listUndetermined(running, pod)
   const findings = open.map(
     ({ image, why }): PodFinding => ({
@@ -40,7 +40,7 @@ export function toFindings(running: RunningResult, pod: RunningPod): PodFinding[
   // The failure names only images whose running digest is unknown, so the result is unknown too.
   if (open.length > 0 && reasons.length === 0) {
     const now = `; the result for the image that its tag points to now is: ${result.message}`
-    return findings.map((each) => ({ ...each, message: each.message + now }))
+    return findings.map((each) => ({ ...each, message: each.message + now, sameCauseAs }))
   }
   const images = listFailing({ ...result, reasons }).flatMap((reference) => {
     const own = selectContainers(containers, [reference])
@@ -53,6 +53,7 @@ export function toFindings(running: RunningResult, pod: RunningPod): PodFinding[
       message: [result.message, ...adviseOnRefusal(result.causes), ...notes].join('; '),
       images: toRunningImages(images),
       reasons: toReasons(reasons, containers),
+      sameCauseAs,
     },
     ...findings,
   ]

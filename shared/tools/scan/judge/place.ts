@@ -31,7 +31,7 @@ export function placeFindings(
 ): ScanFinding[] {
   const { object } = manifest
   return all.map(({ finding, via }) => {
-    const { verdict, policy, binding, param, check, checkPlace } = finding
+    const { verdict, policy, binding, param, check, checkPlace, sameCauseAs } = finding
     const message = mask(finding.message)
     const plainMessage = mask(withPlainWords(finding.message, finding.fault))
     const fields = finding.fields.map(({ path, fix }) => {
@@ -48,6 +48,7 @@ export function placeFindings(
       check,
       checkPlace,
       message,
+      sameCauseAs,
       via,
       place,
       fields,

@@ -51,6 +51,9 @@ export async function examineCall(
 }
 
 /** A check's fields are left out, since their paths are those of the Pod, not of the workload. */
-function placeCheck({ check, status, message, images }: PolicyCheck, path: string): PolicyCheck {
-  return { check, status, message: atTemplate(message, path), images }
+function placeCheck(
+  { check, status, message, images, sameCauseAs }: PolicyCheck,
+  path: string,
+): PolicyCheck {
+  return { check, status, message: atTemplate(message, path), images, sameCauseAs }
 }

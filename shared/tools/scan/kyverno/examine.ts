@@ -166,10 +166,10 @@ async function requiredChecks(
       const match = matchesImage(prepared, view, image)
       return match.status === 'ok' && match.matched && mayCount(prepared) ? unknownReasons : []
     })
-    const { message } =
+    const { message, sameCauseAs }: Pick<Finding, 'message' | 'sameCauseAs'> =
       unknownReason ?? (found.lacksSigner ? await classifyMissingSigner(found, context) : found)
     const status = unknownReason ? 'unknown' : 'failed'
-    checks.push({ check: REQUIRED, status, message, images: [image] })
+    checks.push({ check: REQUIRED, status, message, images: [image], sameCauseAs })
   }
   return checks
 }
@@ -196,6 +196,7 @@ async function excuse(
       return { ...check, status: 'unknown', message }
     }
     const message = withRemarks(check.message, listRemarks(marked))
-    return { ...check, status: isExcused ? 'tolerated' : check.status, message }
+    const sameCauseAs = marked.ended ? undefined : check.sameCauseAs
+    return { ...check, status: isExcused ? 'tolerated' : check.status, message, sameCauseAs }
   })
 }

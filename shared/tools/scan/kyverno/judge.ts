@@ -123,10 +123,7 @@ async function loadFamily(
   const reporters = [...written]
     .sort(([a], [b]) => Number(last.has(a)) - Number(last.has(b)))
     .map(([key, input]) =>
-      createReporter(
-        { key, name: getName(key), input, isDeployed: deployedKeys.has(key) },
-        settings,
-      ),
+      createReporter({ key, getName, input, isDeployed: deployedKeys.has(key) }, settings),
     )
   const described = [...[...written.values()].map(describe), ...leftOut.values()]
   return { policies: described, errors, notices, deployed, webhooks, reporters, getName }
@@ -177,17 +174,18 @@ function reportAll(
 
 interface ReportedPolicy {
   key: string
-  name: string
+  /** Gives the name under which the report has a policy. */
+  getName(key: string): string
   input: InputObject
   isDeployed: boolean
 }
 
 /** Turns one policy's outcomes into judgements. What thousands of objects share is made once. */
 function createReporter(
-  { key, name, input, isDeployed }: ReportedPolicy,
+  { key, getName, input, isDeployed }: ReportedPolicy,
   settings: KyvernoSettings,
 ) {
-  const policy = name
+  const policy = getName(key)
   const passed: PolicyJudgement[] = [{ verdict: 'pass', policy }]
   const unmatched: PolicyJudgement[] = [
     { verdict: 'skip', policy, reason: isDeployed ? UNMATCHED : JSON_MODE },
@@ -211,17 +209,18 @@ function createReporter(
       return [{ verdict: 'skip', policy, reason, condition, leftOutBy }]
     }
     if (outcome.checks.length === 0) return passed
-    return outcome.checks.map(({ status, check, message, fault, images, fields }) => ({
+    return outcome.checks.map(({ status, check, message, fault, images, fields, sameCauseAs }) => ({
       verdict: getVerdict(status, found.policy, settings),
       policy,
       check,
       checkPlace: locate(check),
       message: withoutStandIns(message),
       fault,
+      sameCauseAs: sameCauseAs?.map(getName),
       fields: fields ?? findImageFields(images, request),
     }))
   }
-  return { key, name, report }
+  return { key, name: policy, report }
 }
 
 function getVerdict(

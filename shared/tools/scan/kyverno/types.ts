@@ -70,6 +70,8 @@ export interface PolicyCheck extends Faulted {
   status: 'failed' | 'tolerated' | 'unknown'
   message: string
   images: readonly string[]
+  /** The keys of the signers' policies whose failures default deny only repeats. */
+  sameCauseAs?: readonly string[] | undefined
   /** The fields that a ValidatingPolicy fails on. An image policy fails on those of `images`. */
   fields?: readonly FailingField[]
 }

@@ -53,6 +53,7 @@ export async function toTemplateFindings(
       message: result.message,
       images: toRunningImages(images),
       reasons: toReasons(result.reasons, containers),
+      sameCauseAs: result.sameCauseAs,
     },
   ]
 }

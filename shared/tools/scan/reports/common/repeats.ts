@@ -45,3 +45,24 @@ function identify({ kind, name, namespace, place }: ScannedObject, finding: Scan
   // An unknown line could be that of any object in the file.
   return JSON.stringify([kind, place, place.isFileOnly && name, { ...finding, message }])
 }
+
+/**
+ * Leaves out the findings of default deny that only repeat those of signers' policies on the same
+ * object, and returns them too. The report's counts are left unchanged.
+ */
+export function dropSameCause(report: ScanReport): { rest: ScanReport; dropped: ScanFinding[] } {
+  const dropped: ScanFinding[] = []
+  const objects = report.objects.map((object) => {
+    const isRepeat = ({ sameCauseAs, verdict, waiver }: ScanFinding) =>
+      !waiver &&
+      sameCauseAs?.every((policy) =>
+        object.findings.some(
+          (each) => each.policy === policy && each.verdict === verdict && !each.waiver,
+        ),
+      )
+    if (!object.findings.some(isRepeat)) return object
+    dropped.push(...object.findings.filter(isRepeat))
+    return { ...object, findings: object.findings.filter((each) => !isRepeat(each)) }
+  })
+  return { rest: { ...report, objects }, dropped }
+}

@@ -1,15 +1,16 @@
 import { MAX_FOLDED_ITEMS } from '../../../../limits/scan.ts'
+import { counted } from '../../../../numbers.ts'
 import { printable } from '../../../../text.ts'
 import { toChunks } from '../../../reports/chunks.ts'
 import { Printer } from '../../../reports/terminal/printer.ts'
-import type { ScanReport } from '../../report.ts'
+import type { ScanFinding, ScanReport } from '../../report.ts'
 import { type Cause, listCauses } from '../common/causes.ts'
 import { formatContact } from '../common/contact.ts'
 import { formatGapsLine } from '../common/coverage.ts'
 import { Excerpts } from '../common/excerpt.ts'
 import { createPolicyTitles, formatFindingLine, formatInputError } from '../common/format.ts'
 import { listFindings } from '../common/groups.ts'
-import { mergeRepeats } from '../common/repeats.ts'
+import { dropSameCause, mergeRepeats } from '../common/repeats.ts'
 import type { ReportSettings } from '../common/settings.ts'
 import {
   type FindingStatus,
@@ -49,6 +50,8 @@ interface Content {
   shown: ScanReport
   causes: readonly Cause[]
   summary: ScanSummary
+  /** The number of failures and warnings, without those that only repeat another. */
+  told: number
   figures: readonly string[]
   excerpts: Excerpts
 }
@@ -57,11 +60,17 @@ function renderFull(report: ScanReport, settings: ReportSettings): Iterable<stri
   const columns = Math.max(settings.columns || Number.POSITIVE_INFINITY, MIN_COLUMNS)
   const isVerbose = settings.detail === 'verbose'
   const summary = summarize(report)
+  const { rest, dropped } = isVerbose ? { rest: report, dropped: [] } : dropSameCause(report)
   const content: Content = {
-    shown: isVerbose ? report : mergeRepeats(report),
-    causes: listCauses(report),
+    shown: isVerbose ? report : mergeRepeats(rest),
+    causes: listCauses(rest),
     summary,
-    figures: [...formatFigures(report, summary), ...formatContact(report, settings)],
+    told: summary.findings.fail + summary.findings.warn - dropped.length,
+    figures: [
+      ...describeDropped(dropped),
+      ...formatFigures(report, summary),
+      ...formatContact(report, settings),
+    ],
     excerpts: new Excerpts(settings.files),
   }
   const render = (layout: Layout, hasColor = false) =>
@@ -77,12 +86,20 @@ function renderFull(report: ScanReport, settings: ReportSettings): Iterable<stri
   )
 }
 
+/** An exception has to name default deny too, so the reader is told that it fails. */
+function describeDropped(dropped: readonly ScanFinding[]): string[] {
+  if (dropped.length === 0) return []
+  const names = [...new Set(dropped.map(({ policy }) => printable(policy)))].join(', ')
+  const count = counted(dropped.length, 'finding')
+  return [`Policy ${names} fails too, for the same cause: ${count} left out (--verbose).`]
+}
+
 function countPlaces(causes: readonly Cause[], wanted: FindingStatus): number {
   return causes.reduce((sum, { status, found }) => sum + (status === wanted ? found.length : 0), 0)
 }
 
 function* renderSections(content: Content, printer: Printer, layout: Layout): Generator<string> {
-  const { shown, causes, summary, figures, excerpts } = content
+  const { shown, causes, summary, told, figures, excerpts } = content
   const titleOf = createPolicyTitles(shown)
   const writer = new FindingWriter(printer, titleOf)
   yield* renderFileSections(shown, { printer, titleOf, writer, excerpts, layout })
@@ -92,7 +109,7 @@ function* renderSections(content: Content, printer: Printer, layout: Layout): Ge
   yield* renderControls(summary.controls, printer, layout)
   const failed = causes.filter(({ status }) => status === 'fail' || status === 'warn')
   // A single finding with an excerpt needs no summary of causes, unless the report lists controls.
-  const isSingle = layout.hasWarningExcerpts && summary.findings.fail + summary.findings.warn === 1
+  const isSingle = layout.hasWarningExcerpts && told === 1
   if (!isSingle || summary.controls.length > 0) yield* renderCauses(failed, printer, layout)
   yield* figures
   yield printer.paint(
