@@ -1,11 +1,10 @@
-import { withoutCommands } from '../../../ci-commands.ts'
 import { MAX_FOLDED_ITEMS } from '../../../limits/scan.ts'
 import { describeRest, joinShown } from '../../../listing.ts'
 import { counted, numberText } from '../../../numbers.ts'
-import { printable } from '../../../text.ts'
 import type { InputError } from '../../apiserver/source.ts'
 import { groupsOf, type NonEmpty } from '../../grouped.ts'
 import { toChunks } from '../../reports/chunks.ts'
+import { toCodeSpan } from '../../reports/markdown.ts'
 import type { ScanReport } from '../report.ts'
 import { type Cause, type CauseItem, formatExtent, getNote, listCauses } from './common/causes.ts'
 import { formatContact } from './common/contact.ts'
@@ -161,9 +160,6 @@ function formatErrorPlaces(same: NonEmpty<InputError>): string {
   return `<br>at ${joinShown(takeFirstFew(places).map(code), places.length, numberText)}`
 }
 
-/** Formats text as a code span, the only place where it cannot create mentions, links or images. */
 function code(raw: string): string {
-  // Spelling out control characters makes the text longer again.
-  const text = printable(withoutCommands(printable(raw)), MAX_MARKDOWN_SPAN_CHARS)
-  return `\`${text.replaceAll('`', "'") || ' '}\``
+  return toCodeSpan(raw, MAX_MARKDOWN_SPAN_CHARS)
 }
