@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto'
 import path from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
+import { isWithin, resolveRealPath } from '#cli/files/paths.ts'
 import { readText } from '#cli/files/read.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
 import { locateDiagnostic, locateErrors, readYaml, type YamlFile } from '#cli/files/yaml.ts'
@@ -41,13 +42,26 @@ export interface ConfigFiles {
   written: Written
 }
 
-/** A config file, checked, with its trusted roots. Throws `CONFIG_INVALID` with `file:line:column` of every error. */
-export async function readConfig(file: string, now: number = Date.now()): Promise<ConfigFiles> {
+/**
+ * A config file, checked, with its trusted roots. Throws `CONFIG_INVALID` with `file:line:column` of every error.
+ * `staysInFolder` is for a config that nobody has reviewed: it may name no file outside its own folder.
+ */
+export async function readConfig(
+  file: string,
+  now: number = Date.now(),
+  { staysInFolder = false } = {},
+): Promise<ConfigFiles> {
   const yaml = await readYaml(file)
   const { config: checked, exceptionLimit, written } = checkWholeConfig(yaml)
   const folder = path.dirname(file)
   try {
-    const read = async (name: string) => (await readText(name, 'CONFIG_INVALID')).text
+    const confine = (name: string) => {
+      if (!staysInFolder || isWithin(resolveRealPath(name), resolveRealPath(folder))) return name
+      throw invalid(`${name} is outside the folder of the config: move it into that folder`)
+    }
+    for (const { trustedRoot, root = trustedRoot } of checked.trust ?? [])
+      for (const name of [trustedRoot, root]) confine(resolveFrom(folder, name))
+    const read = async (name: string) => (await readText(confine(name), 'CONFIG_INVALID')).text
     const [{ clusters, registries }, { policyBundle }, trust] = await awaitAll([
       withAuthorities(checked, folder, read),
       withBundleKey(checked, folder, read),

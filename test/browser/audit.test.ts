@@ -167,7 +167,7 @@ test(
   async () => {
     const clusters = [cluster('lab', workload('shop', 'web', { isNew: false }))]
     const page = await open({ ...FLEET, exitCode: 0, clusters })
-    expect(await page.title()).toMatch(/^Nothing new/)
+    expect(await page.title()).toMatch(/^Nothing newly fails/)
     expect(await groupsOf(page)).toEqual(['lab 1 fail'])
   },
 )

@@ -5,9 +5,10 @@ import { badInput, refuseInterrupted } from '#cli/common/errors.ts'
 import { repeatable } from '#cli/common/flags.ts'
 import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
 import { KUBECONFIG_OPTION } from '#cli/common/kubeconfig.ts'
+import { renderLetsIn } from '#cli/common/lets-in/render.ts'
 import { outputFileOption, writeOutput } from '#cli/common/output/file.ts'
 import { formatOption } from '#cli/common/output/print.ts'
-import { escapePlain } from '#cli/common/output/terminal.ts'
+import { escapePlain, withoutColors } from '#cli/common/output/terminal.ts'
 import { readFleetStatus } from '#cli/common/status/fleet.ts'
 import { refuseOverwrite } from '#cli/files/overwrite.ts'
 import { auditClusters } from '#functions/fleet/audit.ts'
@@ -37,7 +38,9 @@ import { renderPage } from './html/page.ts'
 import { auditImage, imageOption, printBlockOption } from './image/run.ts'
 import { type InputOptions, loadInputs } from './inputs.ts'
 import { collectInventories, type Inventories, renderInventory } from './inventory.ts'
+import { compareWithProject } from './lets-in.ts'
 import { createLossFinder } from './lost-protection.ts'
+import { renderMarkdown } from './markdown.ts'
 import { renderReports, saveReports, writeReportsOption } from './reports.ts'
 import {
   auditSigners,
@@ -58,11 +61,15 @@ type Writer = (
 ) => Iterable<string>
 
 const WRITERS = {
-  text: (report, io, { verbose = false }) => [renderText(report, io, verbose)],
+  text: (report, io, { verbose = false }) => [
+    report.letsIn ? `${renderLetsIn(report.letsIn, io)}\n` : '',
+    renderText(report, io, verbose),
+  ],
   json: (report) => [`${JSON.stringify(report, null, 2)}\n`],
   yaml: renderYaml,
   csv: writeAuditCsv,
   html: (report, _, { status }) => renderPage(report, status),
+  markdown: (report, io, { verbose = false }) => [renderMarkdown(report, io, verbose)],
   openreports: (report) => renderReports('openreports', report),
   policyreport: (report) => renderReports('policyreport', report),
   inventory: (report, _, { inventories, filename = [] }) =>
@@ -70,7 +77,8 @@ const WRITERS = {
 } satisfies Record<string, Writer>
 
 interface AuditFlags extends InputOptions {
-  output: 'text' | 'json' | 'yaml' | 'csv' | 'html' | 'inventory' | ReportApi
+  output: 'text' | 'json' | 'yaml' | 'csv' | 'html' | 'markdown' | 'inventory' | ReportApi
+  proposedConfig?: string
   outputFile?: string
   html?: string
   verbose?: boolean
@@ -94,7 +102,11 @@ export function auditCommand(cli: Cli): Command {
         'audit a dump from kubectl get, or rendered manifests, instead of a cluster; - is standard input',
       ).conflicts('kubeconfig'),
     )
-    .option('-p, --policies <path>', 'list what would newly fail under these policies')
+    .option('-p, --policies <path>', 'list what these policies let in, and what would newly fail')
+    .option(
+      '--proposed-config <file>',
+      'with --policies, also compare this config and its trusted roots; no login or host is taken from it',
+    )
     .addOption(imageOption())
     .addOption(printBlockOption())
     .addOption(signersOption())
@@ -113,16 +125,19 @@ export function auditCommand(cli: Cli): Command {
 
 async function audit(io: Io, options: AuditFlags): Promise<ExitCode> {
   const { output, outputFile = '-', html, config, filename = [] } = options
+  const { policies, proposedConfig } = options
   if (html === '-') throw badInput('--html needs a file: use -o html for standard output')
   if (options.defaultDeny && !options.printPolicies)
     throw badInput('--default-deny adds a policy to those that are printed: add --print-policies')
   if (options.expires !== undefined && !options.printExceptions)
     throw badInput('--expires dates the exceptions that are printed: add --print-exceptions')
-  if (output === 'inventory' && options.policies !== undefined)
+  if (output === 'inventory' && policies !== undefined)
     throw badInput("-o inventory records the project's own policies: leave out --policies")
+  if (proposedConfig !== undefined && policies === undefined)
+    throw badInput('--proposed-config is compared together with its policies: add --policies')
   const outputs = [outputFile, html ?? '-'].filter((file) => file !== '-')
   const inputs = [config, ...filename.map((file) => (file === '-' ? '/dev/stdin' : file))]
-  await refuseOverwrite(outputs, inputs)
+  await refuseOverwrite(outputs, proposedConfig ? [...inputs, proposedConfig] : inputs)
   await tuneForAudit()
   if (options.image || options.printBlock) return auditImage(io, options)
   if (options.signers) return auditSigners(io, options)
@@ -136,6 +151,10 @@ async function audit(io: Io, options: AuditFlags): Promise<ExitCode> {
     ...ports
   } = await loadInputs(io, options)
   for (const note of notes) io.err(escapePlain(`countersign audit: ${note}\n`))
+  const letsIn =
+    policies !== undefined &&
+    ports.proposedDeployment &&
+    (await compareWithProject(io, { ...options, policies }, deployment, ports.proposedDeployment))
   const onProgress = createProgress(io, targets.length)
   // The verified lists belong to the project's own policies, so a what-if names only the losses.
   const count: AuditOptions['forecastOutage'] = ports.proposed
@@ -143,13 +162,14 @@ async function audit(io: Io, options: AuditFlags): Promise<ExitCode> {
     : (cluster, ...rest) =>
         forecastOutage({ deployment, cluster, hash: ports.platform.hash }, ...rest)
   const inventories: Inventories = new Map()
-  const report = await auditClusters(deployment, targets, {
+  const audited = await auditClusters(deployment, targets, {
     ...ports,
     onProgress,
     ...(output === 'inventory' && collectInventories(inventories)),
     forecastOutage: count,
     warnOfLost: createLossFinder(deployment, ports),
   }).finally(() => io.status?.(''))
+  const report: AuditReport = letsIn ? { letsIn, ...audited } : audited
   const hasStatus = (html !== undefined || output === 'html') && filename.length === 0
   const asked = targets.map(({ cluster }) => cluster)
   const status = hasStatus
@@ -179,6 +199,8 @@ async function audit(io: Io, options: AuditFlags): Promise<ExitCode> {
     for (const line of describeUnlisted(report)) io.err(escapePlain(`countersign audit: ${line}\n`))
     // Policy reports are about workloads, so they have no place for the count.
     const isReports = output === 'openreports' || output === 'policyreport'
+    if (letsIn && (isReports || output === 'csv'))
+      io.err(escapePlain(withoutColors(renderLetsIn(letsIn, io))))
     for (const cluster of report.clusters)
       for (const line of [
         ...(isReports ? describeCoverage(cluster) : []),
@@ -227,6 +249,9 @@ within 14 days, and of a workload whose scan will soon be too old. With --polici
 an operator whose tags would be pinned to digests, and of a workload that would no longer come back
 in an outage. A warning does not change the exit code.
 
+With --policies, the output starts with what the change lets in, compared with the project's own
+files. It says "Lets in nothing new" only with --proposed-config. That changes no exit code.
+
 Exit codes: 0 clean, 1 findings, 2 bad input, or a cluster or result is unknown. A not-covered
 finding gives 1 only in a namespace under break-glass. With --policies, only new findings give 1.
 With --write-reports, a report that could not be written gives 2. --signers gives 0, or 2 if an
@@ -246,6 +271,7 @@ Examples:
   $ countersign audit --print-exceptions --expires 2027-03-31 --output-file policies/exceptions.yaml
   $ countersign audit --policies policies        # all that the edited policies would deny
   $ countersign audit --policies policies-next   # only what today's policies do not deny
+  $ countersign audit --policies next/policies --proposed-config next/countersign.yaml -o markdown
   $ ${DUMP_COMMAND} | countersign audit -f - --cluster prod-eu
 `
 

@@ -1,3 +1,4 @@
+import { getHeading, listLines } from '#cli/common/lets-in/render.ts'
 import { packageVersion } from '#cli/common/package.ts'
 import { describeRest } from '#shared/listing.ts'
 import { counted, numberText } from '#shared/numbers.ts'
@@ -8,6 +9,7 @@ import {
   describeUnlisted,
 } from '#shared/tools/fleet/audit/blind-spots.ts'
 import { describeCovered, describeEnd } from '#shared/tools/fleet/audit/exceptions.ts'
+import type { LetsIn } from '#shared/tools/fleet/audit/lets-in.ts'
 import { describeUnused } from '#shared/tools/fleet/audit/policy-coverage.ts'
 import type { AuditedPolicy, AuditReport, ClusterAudit } from '#shared/tools/fleet/audit/report.ts'
 import { describeWarnings } from '#shared/tools/fleet/audit/warnings.ts'
@@ -53,6 +55,7 @@ export function renderPage(report: AuditReport, status?: StatusReport): Iterable
   const renderBody = (drillDown: Markup | undefined) =>
     html`${renderMasthead('audit', renderTime(report.time))}
     <main class="report">
+      ${report.letsIn && renderLetsIn(report.letsIn)}
       ${status && renderStatus(status)}
       ${renderOutcome(report, findings, status)}
       ${renderTiles(tiles)}
@@ -85,7 +88,9 @@ function getOutcome(
     clusters.some(({ uncheckedImages }) => uncheckedImages) ||
     status?.clusters.some((each) => getStatusLabel(each) !== 'protected')
   if (exitCode === 0 && !isWhatIf && isOpen) return { title: 'No findings', tone: 'passed' }
-  return isWhatIf && exitCode === 0 ? { title: 'Nothing new', tone: 'passed' } : OUTCOMES[exitCode]
+  return isWhatIf && exitCode === 0
+    ? { title: 'Nothing newly fails', tone: 'passed' }
+    : OUTCOMES[exitCode]
 }
 
 function countOf(findings: Findings, status: WorkloadFinding['status']): number {
@@ -139,6 +144,19 @@ function listByCluster({ clusters }: AuditReport, describe: (cluster: ClusterAud
     const others = same.length > 1 ? ` ${describeRest(same.length - 1, numberText)}` : ''
     return `In cluster ${cluster.name}${others}, ${line}`
   })
+}
+
+function renderLetsIn(letsIn: LetsIn): Markup {
+  const items = listLines(letsIn).map(
+    ({ label, text }) => html`<li><b>${label}</b> ${printable(text)}</li>`,
+  )
+  const note = "The proposed files are compared with the project's own."
+  return renderCard(
+    'lets-in',
+    getHeading(letsIn),
+    note,
+    items.length > 0 && html`<ul>${items}</ul>`,
+  )
 }
 
 function renderNew({ exitCode }: AuditReport, findings: Findings): Markup {

@@ -1,5 +1,6 @@
 import { isMutatingKind, isValidatingKind } from '../../../policy/types.ts'
 import type { AppliedWebhooks } from '../inspect/cluster/other-cluster.ts'
+import type { LetsIn } from './lets-in.ts'
 import type { OutageForecast } from './outage-report.ts'
 
 /** What `countersign audit -o json` prints. Every other format is written from it. */
@@ -10,6 +11,8 @@ export interface AuditReport {
   time: string
   /** Set with `--policies`: the report is about other policies than the project's own. */
   isWhatIf?: true
+  /** Set with `--policies`. */
+  letsIn?: LetsIn
   /** What the audit cannot know of Pods that do not exist yet. Set if its result depends on that. */
   unforeseen?: readonly string[]
   clusters: readonly ClusterAudit[]
