@@ -10,6 +10,7 @@ import { toHex, utf8 } from '#shared/bytes.ts'
 import type { Config } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { type Description, describeDeployment } from '#shared/deployment/description.ts'
+import { createSnapshot, type Snapshot } from '#shared/deployment/snapshot/create.ts'
 import { listTrusted, type Trusted } from '#shared/deployment/trusted.ts'
 import { withTimeout } from '#shared/timeout.ts'
 
@@ -25,6 +26,9 @@ const FINGERPRINT_LABEL = 'countersign.dev/variable/fingerprint'
  */
 const FIXED_TIME = 0
 
+/** Lambda refuses an answer of more than 6 MB. A larger one has no snapshot, which no check needs. */
+const MAX_ANSWER_BYTES = 4_000_000
+
 /**
  * Tells `deploy` what this version trusts, and which policies and clusters it has. Only for callers
  * that the platform has authenticated.
@@ -32,14 +36,16 @@ const FIXED_TIME = 0
 export async function describeVersion(
   deployment: Deployment,
   platform: Platform,
-): Promise<{ trusted: Trusted[]; description: Description }> {
+): Promise<{ trusted: Trusted[]; description: Description; snapshot?: Snapshot }> {
   const { hash } = platform
   const code = { version: VERSION, build: BUILD }
   const variables = await fingerprintVariables(deployment.config, platform).catch(() => undefined)
-  return {
+  const answer = {
     trusted: listTrusted(deployment, hash),
     description: { ...describeDeployment(deployment, code, hash), variables },
   }
+  const whole = { ...answer, snapshot: createSnapshot(deployment, hash) }
+  return utf8(JSON.stringify(whole)).length > MAX_ANSWER_BYTES ? answer : whole
 }
 
 /**

@@ -3,6 +3,7 @@ import { AdmissionError } from '#shared/errors.ts'
 import { type Baseline, checkFiles, listRevoked, readBaseline } from './check/baseline.ts'
 import { compareReplies } from './check/compare.ts'
 import { adviseOnForce, createFaultPrinter, type Fault, selectStopping } from './check/faults.ts'
+import { printLetsIn } from './check/lets-in.ts'
 import { checkNewVersion, checkSample } from './check/new-version.ts'
 import { askVersion } from './check/sample.ts'
 import { isDryRun, type Job, TURN_CHECK_OFF } from './job.ts'
@@ -45,6 +46,7 @@ export async function deployChecked(job: Job, rollout: Rollout): Promise<void> {
     )
   })
   announceUpgrade(job, baseline)
+  printLetsIn(job, baseline)
   const run = { job, rollout, baseline, print: createFaultPrinter(job) }
   const state: State = { hasBegun: false }
   try {
@@ -131,6 +133,7 @@ async function deployAndWarn(job: Job, rollout: Rollout): Promise<void> {
     io.err(`warning: the new version is not checked: ${explain(job, thrown)}\n`)
   const baseline = await readBaseline(job, rollout).catch(warn)
   announceUpgrade(job, baseline || undefined)
+  printLetsIn(job, baseline || undefined)
   const early = (baseline && (await checkFiles(job, baseline).catch(warn))) || []
   print(early)
   await rollout.deploy(false)

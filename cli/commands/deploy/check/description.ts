@@ -1,6 +1,8 @@
 import * as z from 'zod'
 import type { Description } from '#shared/deployment/description.ts'
+import type { Snapshot } from '#shared/deployment/snapshot/create.ts'
 import type { Trusted } from '#shared/deployment/trusted.ts'
+import { isRecord } from '#shared/json.ts'
 import { distinct } from '#shared/tools/grouped.ts'
 
 /** What a version has said about itself. A Worker that `deploy` cannot call directly says nothing. */
@@ -10,6 +12,8 @@ export interface Described {
   descriptions?: Description[]
   /** Absent if the functions describe different versions. */
   description?: Description
+  /** Absent unless all functions have the same. Only the code that has made it knows its form. */
+  snapshot?: Snapshot
 }
 
 const STRINGS = z.array(z.string())
@@ -54,6 +58,7 @@ const ANSWERS = z
     z.object({
       trusted: z.array(z.object({ id: z.string(), name: z.string() })),
       description: DESCRIPTION,
+      snapshot: z.custom<Snapshot>(isRecord).optional().catch(undefined),
     }),
   )
   .min(1)
@@ -71,9 +76,11 @@ export function readAnswers(answers: unknown): Described {
   const all = descriptions.map((each) => each.variables).filter((each) => each !== undefined)
   const names = all.length === descriptions.length ? Object.keys(all[0] ?? {}) : []
   const variables = names.map((name) => [name, all.map((each) => each[name]).join()])
+  const [snapshot, ...others] = distinct(parsed.map((each) => each.snapshot))
   return {
     trusted,
     descriptions,
+    ...(snapshot && others.length === 0 && { snapshot }),
     description: { ...first, variables: Object.fromEntries(variables) },
   }
 }

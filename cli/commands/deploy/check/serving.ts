@@ -68,7 +68,7 @@ export async function askServing(
     const again = await askVersion(version, clusters.filter(canAsk))
     if (countFailures(again) < countFailures(reply)) reply = again
   }
-  const { trusted, descriptions, description } = reply.state === 'answered' ? reply : {}
+  const { trusted, descriptions, description, snapshot } = reply.state === 'answered' ? reply : {}
   const hasOldCode = descriptions?.some(isTooOld) ?? false
   if (hasOldCode)
     io.err(
@@ -83,6 +83,7 @@ export async function askServing(
     ...(trusted && { trusted }),
     ...(descriptions && { descriptions }),
     ...(description && { description }),
+    ...(snapshot && { snapshot }),
   }
   return {
     serving: {

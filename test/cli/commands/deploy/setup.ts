@@ -97,9 +97,9 @@ export async function createProject(
       send: ({ name: cluster }: { name: string }, pod: JsonObject) =>
         checkDirectly(app, { cluster, pod }),
       async describe() {
-        const { trusted, description } = await describeVersion(deployment, platform)
+        const { description, ...rest } = await describeVersion(deployment, platform)
         const claimed = { ...description, version: claims ?? description.version }
-        return [JSON.parse(JSON.stringify({ trusted, description: claimed }))]
+        return [JSON.parse(JSON.stringify({ ...rest, description: claimed }))]
       },
     } satisfies Version
     return { version }

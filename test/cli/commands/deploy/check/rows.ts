@@ -44,6 +44,8 @@ interface Scenario {
   /** Further labels of its configuration. */
   labels?: Record<string, string>
   obstacle?: string
+  /** Without it, the lines about what the change lets in are left out of what was printed. */
+  showsLetsIn?: true
   /** What the platform says once the traffic has moved. */
   servingInTheEnd?: string
   /** `stages` can check first. `reverts` can only go back, and `replaces` not even that. */
@@ -66,6 +68,9 @@ function toWebhooks({ route, labels }: Scenario): object[] | null {
   const clientConfig = { url: `https://admission.shop.dev/v1/prod/token/${route}` }
   return route === undefined ? [] : [{ metadata, webhooks: [{ name: 'a', clientConfig }] }]
 }
+
+/** The lines with which standard output starts. */
+const LETS_IN = /^(Lets in nothing new|.* this change lets in)\n( {2}.*\n)*/
 
 /** Returns how the command would end, what was done to the platform, and all that was printed. */
 export async function deploy(scenario: Scenario) {
@@ -128,7 +133,8 @@ export async function deploy(scenario: Scenario) {
       return 2
     },
   )
-  return { result: [code, ...steps].join(' '), said: ran.err + ran.out }
+  const out = scenario.showsLetsIn ? ran.out : ran.out.replace(LETS_IN, '')
+  return { result: [code, ...steps].join(' '), said: ran.err + out }
 }
 
 type Row = [name: string, scenario: () => Scenario, result: string, said: RegExp | string]

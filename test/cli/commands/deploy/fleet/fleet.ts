@@ -115,9 +115,9 @@ export async function openFleet(first: Files, workloads: Record<string, Workload
       validate: createApp(deployment, platform, { validate: createValidateApp }),
     }
     const describe = async () => {
-      const { trusted, description } = await describeVersion(deployment, platform)
+      const { description, ...rest } = await describeVersion(deployment, platform)
       return {
-        trusted,
+        ...rest,
         description: { ...description, version: files.version ?? description.version },
       }
     }
