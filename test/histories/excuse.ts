@@ -10,8 +10,8 @@ export function excuse(broken: Broken): string[] | undefined {
     (attempt.request.isReview ? [UNORDERED] : Object.keys(LIMITS)).find((name) =>
       holds(LIMITS[name]!),
     )
-  if (([PROMISES.foretold, PROMISES.pinning, PROMISES.current] as string[]).includes(promise))
-    return undefined
+  const { foretold, pinning, current, nothingNew } = PROMISES
+  if (([foretold, pinning, current, nothingNew] as string[]).includes(promise)) return undefined
   if (objections) {
     const excuses = objections.map((all) =>
       all.map((each) => find((limit) => limit.admits?.(each, attempt))),

@@ -50,6 +50,7 @@ function summarize(all: readonly Played[], seconds: number, unmet: readonly stri
   const possible = listPossiblePairs().length
   return [
     `${all.length} histories in ${Math.round(seconds)} s, with ${sum((each) => each.requests)} requests, of which ${sum((each) => each.refused)} were refused.`,
+    `The what-if has said of ${sum((each) => each.nothingNew)} changes that they let in nothing new.`,
     `${possible - unmet.length} of ${possible} pairs of features have met. Requests that a limit has excused:`,
     ...uses,
   ].join('\n')
@@ -63,5 +64,7 @@ test('random histories keep every promise', { timeout: scale(900_000) }, async (
   console.log(summarize(all, (performance.now() - began) / 1000, unmet))
   const failure = all.find((each) => each.failure)?.failure
   if (failure) expect.fail(failure)
+  // A what-if that is never certain would keep its promise too.
+  if (all.length >= HISTORIES) expect(all.some(({ nothingNew }) => nothingNew > 0)).toBe(true)
   if (all.length >= LONG_RUN) expect(unmet, 'the pairs of features that have never met').toEqual([])
 })

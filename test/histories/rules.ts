@@ -484,6 +484,7 @@ export const PROMISES = {
   reviewed: 'An ImageReview admits nothing that the files forbid',
   trial: 'A trial changes no verdict',
   strictness: 'A further check, or one exception fewer, admits nothing more',
+  nothingNew: 'Files of which the what-if says "Lets in nothing new" allow nothing more',
   list: 'The verified list refuses nothing more',
   sameWithList: 'The verified list changes no verdict while its entries are current',
 } as const
@@ -706,6 +707,17 @@ function check(attempt: Attempt): Broken | undefined {
 
 export const checkPlay = (attempts: readonly Attempt[]) =>
   attempts.flatMap((each) => check(each) ?? [])
+
+/** Finds the requests that only the later files allow, although the what-if is certain that there are none. */
+export function checkNothingNew(before: Files, after: Files, all: readonly Attempt[]): Broken[] {
+  return all
+    .filter((attempt) => isAllowed(after, attempt) && !isAllowed(before, attempt))
+    .map((attempt) => ({
+      promise: PROMISES.nothingNew,
+      attempt,
+      objections: [listObjections(ask(before, attempt))],
+    }))
+}
 
 const countPinned = (attempt: Attempt) =>
   attempt.mutate ? ask(attempt.mutate, attempt).images.filter((each) => each.isPinned).length : 0

@@ -11,6 +11,7 @@ export interface Played {
   refused: number
   pairs: string[]
   excuses: string[]
+  nothingNew: number
   failure: string | undefined
 }
 
@@ -18,13 +19,14 @@ const stage = new Stage(new ModelApiServer())
 
 async function play(seed: number): Promise<Played> {
   const history = drawHistory(seed)
-  const { plays, failures, excuses } = await checkHistory(stage, history)
+  const { plays, failures, excuses, nothingNew } = await checkHistory(stage, history)
   const repeat = `To repeat it, run: TEST_SEED=${seed} npm run test:histories -- random`
   return {
     requests: plays.flat().length,
     refused: plays.flat().filter(({ admitted }) => !admitted).length,
     pairs: plays.flatMap(listMetPairs),
     excuses,
+    nothingNew,
     failure:
       failures[0] && `${await reportFailure(stage, history, failures[0].promise)}\n\n${repeat}`,
   }

@@ -1,6 +1,9 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { DeploymentFiles } from '#cli/common/deployment.ts'
+import { findLetIn } from '#cli/common/lets-in/compare.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
+import { createSnapshot } from '#shared/deployment/snapshot/create.ts'
 import type { Attempt, Situation } from '../attempt.ts'
 import type { Change, Document, Files, History, RegistryStep, Step, Workload } from '../history.ts'
 import { bringUnder } from '../in-force.ts'
@@ -89,6 +92,28 @@ export class Stage {
         if (REVIEWED_AFTER.includes(step.do)) await play.review()
       }
       return play.attempts
+    } finally {
+      clock.release()
+    }
+  }
+
+  /** Lists the steps from one of these versions to another of which the what-if says "Lets in nothing new". */
+  async listNothingNew(versions: readonly Files[]): Promise<[before: Files, after: Files][]> {
+    if (versions.length < 2) return []
+    const clock = takeClock(START)
+    try {
+      const loaded: { files: Files; deployment: Deployment }[] = []
+      for (const files of versions) {
+        const found = await this.project.load(files, START)
+        if (!(found instanceof Error)) loaded.push({ files, deployment: found.deployment })
+      }
+      return loaded.flatMap((before) => {
+        const snapshot = createSnapshot(before.deployment, nodeHash)
+        return loaded
+          .filter((after) => after !== before)
+          .filter((after) => findLetIn(snapshot, after.deployment, START).isNothingNew)
+          .map((after): [Files, Files] => [before.files, after.files])
+      })
     } finally {
       clock.release()
     }
