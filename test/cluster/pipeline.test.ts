@@ -141,13 +141,19 @@ describeCluster("the workflows of the pipeline's guide", () => {
   })
 
   test("the what-if judges the pull request's policies with main's config and packages", async () => {
-    await propose(
-      `${TO_DENY}\nfor file in countersign.yaml package.json pinned/run; do echo broken > $file; done`,
-    )
-    const { code, log } = await run('what-if')
-    expect(log).toMatch(shownUnder('Show what a pull request would deny'))
-    expect(log).toContain('::warning::The changes to countersign.yaml')
-    expect(code).toBe(1)
+    await propose(`${TO_DENY}\nfor file in package.json pinned/run; do echo broken > $file; done`)
+    expect(await run('what-if')).toMatchObject({
+      code: 1,
+      summary: expect.stringMatching(shownUnder('Show what a pull request would deny')),
+    })
+  })
+
+  test("the what-if's summary has what the pull request's config lets in", async () => {
+    await propose(`echo 'revocation: { mode: skip }' >> countersign.yaml`)
+    expect(await run('what-if')).toMatchObject({
+      code: 0,
+      summary: expect.stringMatching(/^## What this change lets in\n\n.*revocation\.mode/),
+    })
   })
 
   test.each([
@@ -189,9 +195,9 @@ describeCluster("the workflows of the pipeline's guide", () => {
     await shell(`${TO_DENY}\ngit commit -am deny`)
     await propose('touch notes', 'main~')
     expect((await run('what-if')).code).toBe(0)
-    expect(await run('what-if', { isDeployed: false })).toEqual({
+    expect(await run('what-if', { isDeployed: false })).toMatchObject({
       code: 1,
-      log: expect.stringContaining('1 newly failing'),
+      summary: expect.stringMatching(/^## Cannot tell .*1 newly failing/s),
     })
   })
 

@@ -25,13 +25,18 @@ export async function runJob(workspace: Workspace, { steps }: Job, trigger: Trig
   const temp = mkdtempSync(path.join(workspace.folder, 'runner-'))
   const folder = path.join(temp, 'checkout')
   const exported = workspace.write(`${path.basename(temp)}/exported`, '')
+  const summary = workspace.write(`${path.basename(temp)}/summary`, '')
+  let log = ''
+  const end = (code: number | null) => {
+    const text = readFileSync(summary, 'utf8')
+    return { code, log, ...(text !== '' && { summary: text }) }
+  }
   const evaluate = (text: string) =>
     text.replace(/\$\{\{ (.+?) \}\}/g, (_, name: string) => {
       const value = trigger.context[name]
       if (value === undefined) throw new Error(`the job has no ${name}`)
       return value
     })
-  let log = ''
   for (const step of steps) {
     if (step.uses?.startsWith('actions/checkout@')) {
       const ref = evaluate(step.with?.ref ?? trigger.ref)
@@ -45,6 +50,7 @@ export async function runJob(workspace: Workspace, { steps }: Job, trigger: Trig
       HOME: temp,
       RUNNER_TEMP: temp,
       GITHUB_ENV: exported,
+      GITHUB_STEP_SUMMARY: summary,
       ...parseEnv(readFileSync(exported, 'utf8')),
       ...Object.fromEntries(own),
     }
@@ -55,7 +61,7 @@ export async function runJob(workspace: Workspace, { steps }: Job, trigger: Trig
       { env },
     )
     log += stdout
-    if (code !== 0) return { code, log }
+    if (code !== 0) return end(code)
   }
-  return { code: 0, log }
+  return end(0)
 }
