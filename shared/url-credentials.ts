@@ -2,7 +2,7 @@ export const HIDDEN = '(hidden)'
 
 /** A token in the path of one of our webhooks, also where the text was cut off in it. */
 const TOKEN_IN_PATH =
-  /(\/v1\/[^/\s]+\/)(?:[^/\s]+(?=\/n?(?:i?v|m)pol\/|\/image-review)|[a-z0-9]+(?=…))/g
+  /(\/v1\/[^/\s]+\/)(?:[^/\s]+(?=\/n?(?:i?v|m)pol\/|\/image-review)|[a-z0-9]+(?=\u2026))/g
 
 /** Replaces the cluster token in each URL of our webhooks that a text has. */
 export function hideTokens(text: string, placeholder = HIDDEN): string {

@@ -29,7 +29,7 @@ const RARE_PARTS = {
   attestations: 'must have only one layer',
   'policy bundles': 'vnd.countersign.policies.v1+json',
   'questions to clusters': 'requests to the cluster',
-  'the parser of YAML': 'YAMLParseError',
+  'the parser of YAML': 'only one anchor and one tag',
 }
 
 /** The texts of the modules of a bundle, by name. */
