@@ -11,7 +11,7 @@ import { grouped } from '#shared/tools/grouped.ts'
 import type { ImageReport } from './report.ts'
 import { followRepositories, type Repositories } from './rewrites.ts'
 import type { Found } from './search.ts'
-import { describeDigest, summarize } from './text.ts'
+import { describeDerived, describeDigest, summarize } from './text.ts'
 
 export interface DraftBlock extends Pick<Block, 'name' | 'digests' | 'repositories'> {
   text: string
@@ -91,6 +91,7 @@ export function describeBlock(
     `policy ${name} denies ${counted(digests.length, 'digest')} under any name${needs}`,
     `it stops no running Pod. ${summarize(report)}`,
     `it cannot stop a tag ${needs && 'of another repository '}that is admitted without a digest, such as an exempt one, a copy or an index with a digest that this search has not seen, or a Pod that the webhooks leave out`,
+    ...report.derived.map(describeDerived),
     ...missed.map(
       (image) =>
         `it may not stop ${image}, because it lacks that digest: add --image REPOSITORY@DIGEST`,

@@ -1,4 +1,5 @@
 import { replaceDigest } from '#shared/image/pin.ts'
+import type { Descriptor } from '#shared/registry/types.ts'
 import type { Answer, Lookup } from './lookup.ts'
 
 /** How many nested indexes are read for one image. Builders nest one or two at most. */
@@ -17,9 +18,18 @@ export interface Held {
   manifests: readonly string[]
 }
 
+/** An image that is no index. */
+export interface Platform {
+  /** A name under which the registry has it. */
+  image: string
+  /** The digest of its manifest. */
+  digest: string
+  config: Descriptor
+  layerCount: number
+}
+
 export interface Configs {
-  /** The digest of each image's config, by the digest of its manifest. */
-  byManifest: ReadonlyMap<string, string>
+  platforms: readonly Platform[]
   /** Why the config of a platform is not known. */
   error: string | undefined
 }
@@ -65,26 +75,27 @@ export async function readConfigs(
   { seen, copies }: Record<'seen' | 'copies', readonly string[]>,
   lookup: Lookup,
 ): Promise<Configs> {
-  const byManifest = new Map<string, string>()
   if (manifests.length > MAX_PLATFORMS)
-    return { byManifest, error: `it has more than ${MAX_PLATFORMS} platforms` }
+    return { platforms: [], error: `it has more than ${MAX_PLATFORMS} platforms` }
   const own = new Set([image, ...seen])
   const read = async (digest: string) => {
     let error: string | undefined
     for (const name of new Set([...own, ...copies])) {
       const answer = await lookup.read(replaceDigest(name, digest))
-      if (answer.found) return { digest, config: answer.found.config, isFound: true }
+      if (answer.found) {
+        const { config, layerCount } = answer.found
+        return { platform: config && { image: name, digest, config, layerCount }, isFound: true }
+      }
       if (own.has(name) && !answer.isAbsent) error ??= answer.error
     }
-    return { digest, error }
+    return { error }
   }
   const answers = await Promise.all(manifests.map(read))
-  for (const { digest, config } of answers) if (config) byManifest.set(digest, config)
   const error = answers.find((each) => each.error)?.error
   // Without any platform nothing was compared, as if the index had been deleted too.
   const isEmpty = answers.every((each) => !each.isFound)
   return {
-    byManifest,
+    platforms: answers.flatMap(({ platform }) => platform ?? []),
     error: error ?? (isEmpty ? 'the registry has none of its platforms' : undefined),
   }
 }

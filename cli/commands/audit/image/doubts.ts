@@ -15,6 +15,8 @@ interface Known {
   repositories: readonly string[]
   manifests: Manifests
   tags: Tags
+  /** Why the layers of an image are not known, by the digest of its manifest. */
+  unreadConfigs: ReadonlyMap<string, string>
 }
 
 /** Says why these uses may have the image, although none of their own digests is that image's. */
@@ -34,6 +36,7 @@ export function listDoubts(uses: readonly Use[], known: Known): Gap[] {
       doubts.push(`a node reports no digest for ${use.image}, so only its tag was looked up`)
     const isRollbackOnly = use.state === 'rollback' && { isRollbackOnly: true as const }
     const gaps = doubts.map((message): Gap => ({ message, ...isRollbackOnly }))
+    if (hasUnknownConfig(use, known)) gaps.push(describeBareConfig(use))
     return isImported ? [...gaps, doubtImported(use, known)] : gaps
   })
 }
@@ -45,6 +48,18 @@ export function isOnlyOnNode({ isImported, digest = '' }: Use, { held }: Manifes
 
 export function describeImported({ image, digest }: Use): Gap {
   const message = `a node has imported ${image} as ${digest}, which the registry does not have, so only its tag was looked up`
+  return { message, isImported: true }
+}
+
+/** True if the node reports only a config, and the tag has moved on to images with other ones. */
+function hasUnknownConfig({ image, configDigest }: Use, { manifests, tags }: Known): boolean {
+  if (configDigest === undefined) return false
+  const tagged = manifests.listPlatforms(tags.get(image)?.found ?? [])
+  return tagged.length > 0 && tagged.every(({ config }) => config.digest !== configDigest)
+}
+
+function describeBareConfig({ image, configDigest }: Use): Gap {
+  const message = `a node reports only the config ${configDigest} for ${image}, which is not that of its tag, so its layers are not known`
   return { message, isImported: true }
 }
 
@@ -63,7 +78,7 @@ export function describeTag(image: string, tags: Tags): string[] {
 
 /** Names the digests, of the use and of its tag, whose content is not known. */
 function describeDigests(own: string | undefined, { image }: Use, known: Known): string[] {
-  const { digests, manifests, tags } = known
+  const { digests, manifests, tags, unreadConfigs } = known
   return [...(own ? [own] : []), ...(tags.get(image)?.found ?? [])].flatMap((digest) => {
     if (digests.has(digest)) return []
     const name = replaceDigest(image, digest)
@@ -71,8 +86,15 @@ function describeDigests(own: string | undefined, { image }: Use, known: Known):
     if (unread !== undefined)
       return `${name} could not be read, and may be a copy of the image, or an index that holds it: ${unread}`
     const partly = manifests.configs.get(digest)?.error
-    return partly === undefined
-      ? []
-      : `a platform of ${name} could not be read, and may be a copy of the image: ${partly}`
+    if (partly !== undefined)
+      return `a platform of ${name} could not be read, and may be a copy of the image: ${partly}`
+    return manifests
+      .listPlatforms([digest])
+      .flatMap((each) => unreadConfigs.get(each.digest) ?? [])
+      .slice(0, 1)
+      .map(
+        (why) =>
+          `the config of ${name} could not be read, so it may have the image's layers: ${why}`,
+      )
   })
 }

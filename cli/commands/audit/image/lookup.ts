@@ -4,11 +4,14 @@ import { isDigest } from '#shared/bytes.ts'
 import type { Live } from '#shared/engine/host-calls/types.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import { isReference, parseReference } from '#shared/image/reference.ts'
-import { stringAt } from '#shared/json/fields.ts'
+import { fieldAt, listAt, objectAt, stringAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
+import { MAX_BLOB_BYTES } from '#shared/limits/registry.ts'
 import { toRepositoryName } from '#shared/policy/analysis/other-names.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
+import { parseJsonObject } from '#shared/registry/json-object.ts'
 import { toRepository } from '#shared/registry/resolve.ts'
+import type { Descriptor } from '#shared/registry/types.ts'
 import { type Login, listRunnable, TagLookup } from '#shared/tools/fleet/audit/tags.ts'
 
 /** How many questions are asked at once, to hide latency without flooding a registry. */
@@ -37,7 +40,16 @@ export type Answer<T> =
 /** An index has entries, and an image has a config. An artifact has neither. */
 export interface Content {
   entries: readonly { digest: string; isIndex: boolean }[]
-  config: string | undefined
+  config: Descriptor | undefined
+  layerCount: number
+}
+
+/** What the search compares of an image's config. */
+export interface ImageConfig {
+  /** The digests of the unpacked layers, in their order. */
+  layers: readonly string[]
+  /** The entrypoint, the command and the environment, as one text. */
+  process: string
 }
 
 export type Lookup = Awaited<ReturnType<typeof createLookup>>
@@ -67,11 +79,13 @@ export async function createLookup(
     return { error: errors[0]?.message ?? '', isAbsent }
   }
 
-  function askOnce<T>(ask: (image: string, login: Login) => Promise<T>) {
+  function askOnce<T, More extends unknown[] = []>(
+    ask: (image: string, login: Login, ...more: More) => Promise<T>,
+  ) {
     const answers = new Map<string, Promise<Answer<T>>>()
-    return (image: string): Promise<Answer<T>> =>
+    return (image: string, ...more: More): Promise<Answer<T>> =>
       answers.getOrInsertComputed(image, () =>
-        limit(() => tryLogins(image, (as) => ask(image, as))),
+        limit(() => tryLogins(image, (as) => ask(image, as, ...more))),
       )
   }
 
@@ -92,7 +106,17 @@ export async function createLookup(
       const entries = listRunnable(manifest)
       if (!entries.every((each) => isDigest(each.digest)))
         throw new AdmissionError('REGISTRY_INCOMPLETE', 'it has an entry without a SHA-256 digest')
-      return { entries, config: getImageConfig(manifest.json) }
+      const layerCount = listAt(manifest.json, 'layers').length
+      return { entries, config: getImageConfig(manifest.json), layerCount }
+    }),
+    /** Takes an image with the digest of its manifest, and the config that `read` has found there. */
+    readConfig: askOnce<ImageConfig, [Descriptor]>(async (image, login, config) => {
+      const repository = toRepository(parseReference(image))
+      const bytes = await tags.open(login).blob(repository, config, MAX_BLOB_BYTES)
+      const json = parseJsonObject(bytes, `config ${config.digest}`)
+      const process = ['Entrypoint', 'Cmd', 'Env'].map((name) => listAt(json, 'config', name))
+      const layers = listAt(json, 'rootfs', 'diff_ids').map(String)
+      return { layers, process: JSON.stringify(process) }
     }),
   }
 }
@@ -107,8 +131,10 @@ function provesAbsence({ code }: AdmissionError, image: string): boolean {
 }
 
 /** Unrelated artifacts share their configs, so only the config of an image says what it holds. */
-function getImageConfig(manifest: JsonObject): string | undefined {
-  const digest = stringAt(manifest, 'config', 'digest')
-  const isImage = IMAGE_CONFIG_TYPES.includes(stringAt(manifest, 'config', 'mediaType'))
-  return isImage && isDigest(digest) && !EMPTY_CONFIGS.includes(digest) ? digest : undefined
+function getImageConfig(manifest: JsonObject): Descriptor | undefined {
+  const config = objectAt(manifest, 'config')
+  const [digest, mediaType] = [stringAt(config, 'digest'), stringAt(config, 'mediaType')]
+  const isImage = IMAGE_CONFIG_TYPES.includes(mediaType) && !EMPTY_CONFIGS.includes(digest)
+  const size = Number(fieldAt(config, 'size'))
+  return isImage && isDigest(digest) ? { mediaType, digest, size } : undefined
 }

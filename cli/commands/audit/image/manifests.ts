@@ -3,7 +3,7 @@ import { isReference } from '#shared/image/reference.ts'
 import { listNames, toRepositoryName } from '#shared/policy/analysis/other-names.ts'
 import type { RegistryCopy } from '#shared/registry/copies.ts'
 import { groupsOf } from '#shared/tools/grouped.ts'
-import { type Configs, type Held, readConfigs, readHeld } from './contents.ts'
+import { type Configs, type Held, type Platform, readConfigs, readHeld } from './contents.ts'
 import type { Answer, Lookup } from './lookup.ts'
 
 /** The digests that a search has met, with their names and what the registries have for them. */
@@ -47,6 +47,12 @@ export class Manifests {
       this.configs.set(digest, await readConfigs(found, this.#listNames(digest), this.#lookup))
     }
     await Promise.all([...digests].map(read))
+  }
+
+  /** The images of these digests that `readConfigs` has found, each once. */
+  listPlatforms(digests: Iterable<string>): Platform[] {
+    const all = [...digests].flatMap((digest) => this.configs.get(digest)?.platforms ?? [])
+    return groupsOf(all, ({ digest }) => digest).map(([first]) => first)
   }
 
   #listNames(digest: string) {

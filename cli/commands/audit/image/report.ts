@@ -11,7 +11,9 @@ export interface ImageReport {
   time: string
   /** The values of `--image`. */
   images: readonly string[]
+  /** The image and its copies, which a block takes. */
   digests: readonly FoundDigest[]
+  derived: readonly DerivedImage[]
   /** Where the digests were named or seen. */
   repositories: readonly string[]
   clusters: readonly SearchedCluster[]
@@ -20,9 +22,18 @@ export interface ImageReport {
 
 export interface FoundDigest {
   digest: string
-  relation: 'named' | 'platform' | 'config' | 'index'
-  /** The value that names it, the index of a platform, the digest with the same config, or the digest that an index holds. */
+  relation: 'named' | 'platform' | 'config' | 'layers' | 'index'
+  /** The value that names it, the index of a platform, the digest with the same config or layers, or the digest that an index holds. */
   of: string
+}
+
+/** An image in the clusters that has all layers of the sought one, and is no copy of it. */
+export interface DerivedImage {
+  digest: string
+  /** The digest of the sought image. */
+  of: string
+  /** The value of `--image` that adds it to a block. */
+  image: string
 }
 
 export interface SearchedCluster {
@@ -45,6 +56,8 @@ export interface Match {
   image: string
   /** Absent if only the name or the config's digest is known. */
   digest?: string | undefined
+  /** The image is one of `derived`. */
+  isDerived?: true
   /** The names of containers and image volumes. */
   containers: readonly string[]
   /** `Kind/name` of each Pod, workload or revision that has the image. */
@@ -56,6 +69,6 @@ export interface Gap {
   message: string
   /** It can hide only a rollback, and so does not change the exit code. */
   isRollbackOnly?: true
-  /** A node has imported an image that no registry has. This does not change the exit code either. */
+  /** A node has an image that no registry is known to have. This does not change the exit code either. */
   isImported?: true
 }

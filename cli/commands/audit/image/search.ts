@@ -5,9 +5,10 @@ import { listNames, toRepositoryName } from '#shared/policy/analysis/other-names
 import type { RegistryCopy } from '#shared/registry/copies.ts'
 import { grouped, groupsOf } from '#shared/tools/grouped.ts'
 import { describeImported, describeTag, isOnlyOnNode, listDoubts } from './doubts.ts'
+import { type ComparedLayers, compareLayers } from './layers.ts'
 import type { Answer, Lookup } from './lookup.ts'
 import { Manifests } from './manifests.ts'
-import type { FoundDigest, Gap, UseState } from './report.ts'
+import type { DerivedImage, FoundDigest, Gap, UseState } from './report.ts'
 import type { Use } from './uses.ts'
 
 /** How a use has the image that is searched for. */
@@ -20,6 +21,9 @@ export interface Found {
   digests: FoundDigest[]
   repositories: string[]
   hits: Map<Use, Hit>
+  derived: DerivedImage[]
+  /** The uses of `derived`, which a block does not stop. */
+  derivedHits: Map<Use, Hit>
   gaps: Gap[]
   /** The tags and globs that stand for no known digest. */
   withoutDigests: string[]
@@ -37,10 +41,11 @@ export async function searchUses(
   )
   const distinct = groups.map(([first]) => first)
   const found = await new Search(distinct, copies, lookup).run(filters)
-  for (const same of groups) {
-    const hit = found.hits.get(same[0])
-    if (hit) for (const use of same) found.hits.set(use, hit)
-  }
+  for (const hits of [found.hits, found.derivedHits])
+    for (const same of groups) {
+      const hit = hits.get(same[0])
+      if (hit) for (const use of same) hits.set(use, hit)
+    }
   return found
 }
 
@@ -58,6 +63,7 @@ class Search {
   readonly #tags = new Map<string, Answer<string[]>>()
   /** The digest of each sought image, by the digest of its config. */
   readonly #byConfig = new Map<string, string>()
+  #layers: ComparedLayers = { matches: new Map(), errors: new Map() }
   readonly #gaps: Gap[] = []
   readonly #withoutDigests: string[] = []
 
@@ -84,9 +90,11 @@ class Search {
       await this.#manifests.readAll(this.#digests.keys(), images)
       await this.#addPlatforms(filters)
       await this.#addSameConfigs()
+      await this.#addSameLayers()
       this.#addIndexes()
     }
-    const { hits, others } = this.#match(named)
+    const { hits, others } = this.#match(this.#digests, this.#byConfig, named)
+    const { derived, derivedHits } = this.#findDerived(hits)
     const names = [
       ...given,
       ...[...hits.keys()].map(({ image }) => image),
@@ -95,9 +103,12 @@ class Search {
     const repositories = [...new Set(names.filter(isReference).map(toRepositoryName))].sort()
     const digests = [...this.#digests.values()]
     const known = { digests: this.#digests, manifests: this.#manifests, tags: this.#tags }
-    const doubts = digests.length > 0 ? listDoubts(others, { ...known, repositories }) : []
+    const { errors: unreadConfigs } = this.#layers
+    const doubts =
+      digests.length > 0 ? listDoubts(others, { ...known, repositories, unreadConfigs }) : []
     const gaps = [...this.#gaps, ...doubts]
-    return { digests, repositories, hits, gaps, withoutDigests: this.#withoutDigests }
+    const withoutDigests = this.#withoutDigests
+    return { digests, repositories, hits, derived, derivedHits, gaps, withoutDigests }
   }
 
   #add(digest: string, relation: FoundDigest['relation'], of: string): void {
@@ -165,8 +176,8 @@ class Search {
       }
       for (const each of found.digests) this.#add(each, 'platform', digest)
       const configs = this.#manifests.configs.get(digest)
-      for (const [manifest, config] of configs?.byManifest ?? [])
-        if (!this.#byConfig.has(config)) this.#byConfig.set(config, manifest)
+      for (const each of configs?.platforms ?? [])
+        this.#byConfig.getOrInsert(each.config.digest, each.digest)
       if (configs?.error)
         this.#gaps.push({
           message: `a platform of ${digest} could not be read, so its copies are not known: ${configs.error}`,
@@ -179,12 +190,51 @@ class Search {
     if (this.#byConfig.size === 0) return
     const all = [...this.#manifests.held.keys()].sort()
     await this.#manifests.readConfigs(all)
-    for (const digest of all) {
-      for (const [manifest, config] of this.#manifests.configs.get(digest)?.byManifest ?? []) {
-        const original = this.#byConfig.get(config)
-        if (original !== undefined) this.#add(manifest, 'config', original)
+    for (const { digest, config } of this.#manifests.listPlatforms(all)) {
+      const original = this.#byConfig.get(config.digest)
+      if (original !== undefined) this.#add(digest, 'config', original)
+    }
+  }
+
+  /** An import that adds a label writes another config, and runs the same files in the same way. */
+  async #addSameLayers(): Promise<void> {
+    const all = this.#manifests.listPlatforms([...this.#manifests.held.keys()].sort())
+    const sought = all.filter(({ digest, config }) => this.#byConfig.get(config.digest) === digest)
+    const others = all.filter(({ digest }) => !this.#digests.has(digest))
+    this.#layers = await compareLayers(sought, others, this.#lookup)
+    for (const { digest } of sought) {
+      const error = this.#layers.errors.get(digest)
+      if (error === undefined) continue
+      const message = `the config of ${digest} could not be read, so the images with its layers are not known: ${error}`
+      this.#gaps.push({ message })
+    }
+    for (const { digest, config, of, isCopy } of this.#layers.matches.values()) {
+      if (!isCopy) continue
+      this.#add(digest, 'layers', of)
+      this.#byConfig.getOrInsert(config.digest, digest)
+    }
+  }
+
+  /** Lists each derived image by the digest that the clusters have, which may be that of an index. */
+  #findDerived(hits: Found['hits']): Pick<Found, 'derived' | 'derivedHits'> {
+    const derived = new Map<string, DerivedImage>()
+    const byConfig = new Map<string, string>()
+    for (const digest of [...this.#manifests.held.keys()].sort()) {
+      const { found } = this.#manifests.held.get(digest) ?? {}
+      if (found === undefined || this.#digests.has(digest)) continue
+      for (const platform of this.#manifests.listPlatforms([digest])) {
+        const match = this.#layers.matches.get(platform.digest)
+        if (match === undefined) continue
+        const image = `${toRepositoryName(found.image)}@${digest}`
+        derived.getOrInsert(digest, { digest, of: match.of, image })
+        byConfig.getOrInsert(platform.config.digest, digest)
       }
     }
+    // A Pod may run a derived image, and start the sought one with its next restart.
+    const own = [...this.#match(derived, byConfig).hits].filter(
+      ([use, { state }]) => hits.get(use)?.state !== state,
+    )
+    return { derived: [...derived.values()], derivedHits: new Map(own) }
   }
 
   /** The other platforms of such an index are different images, and are not added. */
@@ -197,14 +247,18 @@ class Search {
   }
 
   /** `others` are the uses of which no own digest is the image's. */
-  #match(named: ReadonlySet<Use>): { hits: Map<Use, Hit>; others: Use[] } {
-    const find = (digests: readonly string[]) => digests.find((each) => this.#digests.has(each))
+  #match(
+    sought: ReadonlyMap<string, unknown>,
+    byConfig: ReadonlyMap<string, string>,
+    named: ReadonlySet<Use> = new Set(),
+  ): { hits: Map<Use, Hit>; others: Use[] } {
+    const find = (digests: readonly string[]) => digests.find((each) => sought.has(each))
     const byTag = grouped(this.#uses, ({ image }) => withoutDigest(image))
     const hits = new Map<Use, Hit>()
     const others: Use[] = []
     for (const use of this.#uses) {
       const { state, image, configDigest = '' } = use
-      const own = find([...listOwnDigests(use), configDigest]) ?? this.#byConfig.get(configDigest)
+      const own = find([...listOwnDigests(use), configDigest]) ?? byConfig.get(configDigest)
       // If the registry does not resolve a tag, the Pods show what the nodes still have for it.
       const tagged = this.#tags.get(image)?.error
         ? find(byTag.get(image)?.flatMap(listOwnDigests) ?? [])

@@ -8,11 +8,11 @@ import type { ClusterUses, Use } from './uses.ts'
 export function toReport(
   asked: Pick<ImageReport, 'time' | 'images'>,
   listed: readonly ClusterUses[],
-  { digests, repositories, hits, gaps }: Found,
+  { digests, derived, repositories, gaps, ...found }: Found,
 ): ImageReport {
   const clusters = listed.map(({ uses, gaps: _, ...cluster }) => ({
     ...cluster,
-    matches: toMatches(uses, hits),
+    matches: toMatches(uses, found),
   }))
   const all = [...listed.flatMap((each) => each.gaps), ...gaps]
   const unknown = groupsOf(all, ({ message }) => message)
@@ -21,18 +21,23 @@ export function toReport(
   const isIncomplete =
     clusters.some(({ error }) => error !== undefined) || unknown.some(leavesIncomplete)
   // Old revisions stay long after a fix, so they would keep the search from ever confirming one.
-  const isFound = [...hits.values()].some(({ state }) => state !== 'rollback')
+  const isFound = clusters.some(({ matches }) => matches.some(({ state }) => state !== 'rollback'))
   const exitCode = isIncomplete ? 2 : isFound ? 1 : 0
-  return { exitCode, ...asked, digests, repositories, clusters, unknown }
+  return { exitCode, ...asked, digests, derived, repositories, clusters, unknown }
 }
 
 const leavesIncomplete = ({ isRollbackOnly, isImported }: Gap) => !isRollbackOnly && !isImported
 
-function toMatches(uses: readonly Use[], hits: Found['hits']): Match[] {
-  const found = uses.flatMap((use) => {
-    const hit = hits.get(use)
-    return hit ? { ...use, ...hit } : []
-  })
+function toMatches(
+  uses: readonly Use[],
+  { hits, derivedHits }: Pick<Found, 'hits' | 'derivedHits'>,
+): Match[] {
+  const select = (some: Found['hits'], isDerived: boolean) =>
+    uses.flatMap((use) => {
+      const hit = some.get(use)
+      return hit ? { ...use, ...hit, isDerived } : []
+    })
+  const found = [...select(hits, false), ...select(derivedHits, true)]
   const getOwner = ({ namespace, owner }: Use) => `${namespace} ${owner.kind} ${owner.name}`
   const getImage = (use: Use) => `${getOwner(use)} ${use.image}`
   const getKey = (use: Use) =>
@@ -42,10 +47,11 @@ function toMatches(uses: readonly Use[], hits: Found['hits']): Match[] {
   return groupsOf(shown, getKey)
     .sort(([a], [b]) => compareTexts(getKey(a), getKey(b)))
     .map((same) => {
-      const [{ namespace, owner, state, image, digest }] = same
+      const [{ namespace, owner, state, image, digest, isDerived }] = same
       const list = (field: 'container' | 'object') =>
         [...new Set(same.map((each) => each[field]))].sort()
       const places = { containers: list('container'), objects: list('object') }
-      return { namespace, kind: owner.kind, name: owner.name, state, image, digest, ...places }
+      const how = { state, image, digest, ...(isDerived && { isDerived }) }
+      return { namespace, kind: owner.kind, name: owner.name, ...how, ...places }
     })
 }

@@ -3,7 +3,14 @@ import { joinFirst, MAX_NAMES } from '#shared/listing.ts'
 import { counted, numberText } from '#shared/numbers.ts'
 import { printable } from '#shared/text.ts'
 import { grouped } from '#shared/tools/grouped.ts'
-import type { FoundDigest, ImageReport, Match, SearchedCluster, UseState } from './report.ts'
+import type {
+  DerivedImage,
+  FoundDigest,
+  ImageReport,
+  Match,
+  SearchedCluster,
+  UseState,
+} from './report.ts'
 
 /** A registry that is down leaves a gap for each of its images, which would bury the matches. */
 const MAX_GAPS = 10
@@ -14,6 +21,7 @@ export const nameWorkload = (each: Pick<Match, 'kind' | 'namespace' | 'name'>) =
 export function renderSearch(report: ImageReport, isVerbose: boolean): string {
   const sections = [
     report.digests.map(describeDigest),
+    report.derived.map(describeDerived),
     ...report.clusters
       .filter(({ error }) => error === undefined)
       .map((cluster) => renderCluster(cluster, isVerbose)),
@@ -29,15 +37,21 @@ export function renderSearch(report: ImageReport, isVerbose: boolean): string {
 export function describeDigest({ digest, relation, of }: FoundDigest): string {
   if (relation === 'platform') return `${digest} is a platform of ${of}`
   if (relation === 'config') return `${digest} has the same config as ${of}`
+  if (relation === 'layers')
+    return `${digest} has the same layers, entrypoint, command and environment as ${of}`
   if (relation === 'index') return `${digest} is an index that holds ${of}`
   return `${digest} is named by ${of.endsWith(digest) ? '--image' : of}`
+}
+
+export function describeDerived({ digest, of, image }: DerivedImage): string {
+  return `${digest} has all layers of ${of}, but is no copy, so a block leaves it out: to block it too, add --image ${image}`
 }
 
 function renderCluster({ name, pods, matches }: SearchedCluster, isVerbose: boolean): string[] {
   const workloads = grouped(matches, nameWorkload)
   const found = workloads.size > 0 ? `found in ${counted(workloads.size, 'workload')}` : 'not found'
-  const renderMatch = ({ state, image, digest, containers, objects }: Match) => [
-    `    ${state.padEnd(11)}  ${image}${digest && digest !== pinnedDigest(image) ? ` (${digest})` : ''}`,
+  const renderMatch = ({ state, image, digest, isDerived, containers, objects }: Match) => [
+    `    ${state.padEnd(11)}  ${image}${digest && digest !== pinnedDigest(image) ? ` (${digest})` : ''}${isDerived ? ', which has all layers of the image' : ''}`,
     `${' '.repeat(17)}as ${containers.join(', ')} in ${joinFirst(objects, isVerbose ? objects.length : MAX_NAMES)}`,
   ]
   return [
@@ -66,7 +80,7 @@ export function describeGaps({ clusters, unknown }: ImageReport, isVerbose: bool
   ]
 }
 
-export function summarize({ clusters, exitCode }: ImageReport): string {
+export function summarize({ clusters, derived, exitCode }: ImageReport): string {
   const count = (state: UseState, list: (match: Match) => readonly string[]) =>
     clusters
       .map(({ matches }) => new Set(matches.filter((each) => each.state === state).flatMap(list)))
@@ -76,5 +90,11 @@ export function summarize({ clusters, exitCode }: ImageReport): string {
   )
   const countWorkloads = (state: UseState) => count(state, (match) => [nameWorkload(match)])
   const found = `The image runs in ${counted(pods, 'Pod')}. ${counted(countWorkloads('would-start'), 'workload')} would start it, and ${numberText(countWorkloads('rollback'))} could roll back to it.`
-  return exitCode === 2 ? `${found} The search is incomplete, so there may be more.` : found
+  return [
+    found,
+    ...(derived.length > 0
+      ? [`That includes ${counted(derived.length, 'other image')} with all of its layers.`]
+      : []),
+    ...(exitCode === 2 ? ['The search is incomplete, so there may be more.'] : []),
+  ].join(' ')
 }

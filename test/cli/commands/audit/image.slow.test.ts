@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -13,6 +14,7 @@ import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
 import { repushManifest } from '#test/fakes/repushed.ts'
 import { runningPod, storedMetadata, writeAuditProject } from '#test/fakes/running.ts'
 import { ownedPod, storedRun, storedWorkload, toSpec } from '#test/fakes/workloads.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { runs, type Setup } from './setup.ts'
 import { deployed, exception, startForecasts, web } from './verified-list-setup.ts'
@@ -22,8 +24,9 @@ afterEach(() => world.registry.failures.clear())
 
 const good = await world.push('agent', [])
 const other = await world.push('renamed', [])
-const { index, platforms } = await pushMultiArchImage(good.target, { text: 'bad', tag: 'bad' })
-await pushMultiArchImage(other.target, { text: 'bad', tag: 'harmless' })
+const FILES = { text: 'bad', armText: 'bad for arm64' }
+const { index, platforms } = await pushMultiArchImage(good.target, { ...FILES, tag: 'bad' })
+await pushMultiArchImage(other.target, { ...FILES, tag: 'harmless' })
 const outer = await pushManifest(
   other.target,
   { schemaVersion: 2, mediaType: OCI_INDEX, manifests: [index] },
@@ -43,7 +46,7 @@ const CONFIG: string = JSON.parse(await manifest.text()).config.digest
 
 /** Pushes what `docker push` makes of a platform: the same config in another manifest. */
 const copied = await world.push('copied', [])
-await pushMultiArchImage(copied.target, { text: 'bad' })
+await pushMultiArchImage(copied.target, FILES)
 const copy = await repushManifest(copied.target, amd64.digest, 'pushed')
 const COPY = `${copied.reference}:pushed`
 const inCopy = ({ digest }: { digest: string }) => `${copied.reference}@${digest}`
@@ -368,6 +371,98 @@ describe('the search', () => {
   )('%s is refused', async (_, flags, message) => {
     const result = await run([BARE], {}, ...flags.split(' '))
     expect(result).toMatchObject({ code: 2, out: '', err: expect.stringContaining(message) })
+  })
+})
+
+describe('an image with the same layers', async () => {
+  const { target, reference } = await world.push('built', [])
+  const EMPTY = '\0'.repeat(1024)
+  const PROCESS = { Entrypoint: ['/agent'], Cmd: ['run'], Env: ['A=1'] }
+  /** Each layer is one of these texts. `pack` stands for its compression. */
+  async function build(files: string[], more: object = {}, pack = (text: string) => text) {
+    const push = (text: string, type: string) => pushBlob(target, Buffer.from(text), type)
+    const diff_ids = files.map((text) => `sha256:${hash('sha256', text)}`)
+    const json = JSON.stringify({ config: { ...PROCESS, ...more }, rootfs: { diff_ids } })
+    const config = await push(json, 'application/vnd.oci.image.config.v1+json')
+    const layers = []
+    for (const text of files) layers.push(await push(pack(text), 'text/plain'))
+    const manifest = { schemaVersion: 2, mediaType: OCI_MANIFEST, config, layers }
+    const descriptor = await pushManifest(target, manifest)
+    return {
+      descriptor,
+      config,
+      digest: descriptor.digest,
+      name: `${reference}@${descriptor.digest}`,
+    }
+  }
+  const AGENT = ['base', 'agent']
+  const LABELS = { Labels: { importedBy: 'platform' } }
+  const sought = await build(AGENT)
+  const extended = await build([...AGENT, 'plugin'])
+  const block = (objects: object[], ...more: string[]) =>
+    run([BARE, ...objects], {}, '--print-block', '--image', sought.name, ...more)
+
+  testVariants<[string, Parameters<typeof build>, number, boolean]>(
+    [
+      ['a new label is found and blocked', [AGENT, LABELS], 1, true],
+      ['one more layer is found, and not blocked', [[...AGENT, 'plugin']], 1, false],
+      ['only the same base is not found', [['base', 'next agent']], 0, false],
+      ['only the base is not found', [['base']], 0, false],
+      [
+        'another compression is found and blocked',
+        [AGENT, LABELS, (text) => `${text}.zst`],
+        1,
+        true,
+      ],
+      ['another order is found, and not blocked', [AGENT.toReversed()], 1, false],
+      ['another entrypoint is found, and not blocked', [AGENT, { Entrypoint: ['/sh'] }], 1, false],
+      ['another command is found, and not blocked', [AGENT, { Cmd: ['stop'] }], 1, false],
+      ['another environment is found, and not blocked', [AGENT, { Env: ['A=2'] }], 1, false],
+    ],
+    oneIn(4),
+  )('%s', async (_, how, code, isBlocked) => {
+    const { name, digest } = await build(...how)
+    const objects = [pod(name, name)]
+    expect(await find(sought.name, objects)).toEqual(code === 1 ? ['a runs', 1] : [0])
+    const printed = await block(objects)
+    expect([printed.code, printed.out.includes(digest)], printed.err).toEqual([0, isBlocked])
+    expect(printed.err.includes(`add --image ${name}`)).toBe(code === 1 && !isBlocked)
+  })
+
+  test('is listed by its index, with the --image that blocks it', FULL_ONLY, async () => {
+    const manifests = [extended.descriptor]
+    const body = { schemaVersion: 2, mediaType: OCI_INDEX, manifests }
+    const { digest } = await pushManifest(target, body, { tag: 'extended' })
+    const objects = [web(`${reference}:extended`)]
+    const { out } = await run([BARE, ...objects], {}, '--image', sought.name)
+    expect(out).toContain(`${digest} has all layers of ${sought.digest}`)
+    expect(out).toMatch(/would-start .*, which has all layers of the image/)
+    expect((await block(objects)).err).not.toContain('gets no new Pod')
+    const added = await block(objects, '--image', /add --image (\S+)/.exec(out)![1]!)
+    expect(added.out).toContain(`*@${digest}`)
+    expect(added.err).toContain('shop/web gets no new Pod')
+  })
+
+  test('an image without files is in no other', FULL_ONLY, async () => {
+    const [empty, { name }] = [await build([EMPTY]), await build([EMPTY, 'app'])]
+    expect(await find(empty.name, [pod(name, name)])).toEqual([0])
+  })
+
+  testVariants(
+    [
+      ['the other image', extended],
+      ['the sought image', sought],
+    ] as [string, typeof sought][],
+    oneIn(2),
+  )('is not ruled out if the config of %s cannot be read', async (_, { config }) => {
+    world.registry.failures.add(BROKEN, { on: new RegExp(config.digest) })
+    expect(await find(sought.name, [pod(extended.name, extended.name)])).toEqual([2])
+  })
+
+  test('a config that only a node has is named as not compared', FULL_ONLY, async () => {
+    const objects = [BARE, pod(good.tagged, extended.config.digest)]
+    const { code, out } = await run(objects, {}, '--image', sought.name)
+    expect([code, out]).toEqual([0, expect.stringContaining('not compared: a node reports only')])
   })
 })
 
