@@ -19,6 +19,8 @@ export type PolicyJudgement = (
   | ({ verdict: 'skip' } & SkippedPolicy)
 ) & {
   coverage?: ImageCoverage | undefined
+  /** An exception covers the whole policy, and has it reported as a pass. */
+  isExempt?: true | undefined
   /** What to tell about the object beside the verdict. */
   notes?: readonly string[] | undefined
 }

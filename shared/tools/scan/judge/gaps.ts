@@ -27,12 +27,18 @@ export function findGap(
   controls: ReadonlySet<string>,
   { hasControllers }: ScanInput,
 ): Gap | undefined {
-  const { asked, customPods, deadEnd, isUnchanged } = judged
+  const { asked, customPods, deadEnd, isUnchanged, verdicts } = judged
   const { findings, skipped, namespace } = object
   // That a custom resource itself passes says nothing about its Pods.
-  const passed = customPods?.passed.filter((each) => object.passed.includes(each)) ?? object.passed
+  const all = customPods?.passed.filter((each) => object.passed.includes(each)) ?? object.passed
+  const isUndecided = findings.some(({ verdict }) => verdict === 'unknown')
+  const isExempt = verdicts.hasException
+  // A policy that had nothing to look at must not hide that the others gave no verdict. Nor does a
+  // rule about other fields speak for exempt images, any more than for those that no policy covers.
+  const counts = (policy: string) => !verdicts.areImagesExempt && !verdicts.isIdle(policy)
+  const passed = isUndecided || isExempt ? all.filter(counts) : all
   const decided = findings.filter(isDecided)
-  const isStopped = asked === undefined || (deadEnd !== undefined && passed.length === 0)
+  const isStopped = asked === undefined || (deadEnd !== undefined && all.length === 0)
   if (isStopped && decided.length > 0 && decided.every(isAcceptedRefusal))
     return { reason: 'refused', isSettled: true }
   if (decided.length > 0) return undefined
@@ -41,9 +47,8 @@ export function findGap(
   const excluded = skipped.filter(({ leftOutBy }) => leftOutBy === 'namespace')
   // A pass of another policy must not hide that the score leaves the workload out.
   if (passed.length > 0 && !excluded.some(({ policy }) => isControl(policy))) return undefined
-  if (findings.some(({ verdict }) => verdict === 'unknown'))
-    return { reason: 'undecided', isSettled: true }
-  if (skipped.some(({ leftOutBy }) => leftOutBy === 'exception'))
+  if (isUndecided) return { reason: 'undecided', isSettled: true }
+  if (isExempt)
     return {
       reason: 'exempt',
       message: 'a PolicyException exempts the workload',

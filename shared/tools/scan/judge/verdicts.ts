@@ -16,6 +16,12 @@ export class ObjectVerdicts {
   /** Whether any image policy covers the images of each repository. */
   readonly images = new Map<string, boolean>()
   readonly notes = new Set<string>()
+  /** The policies that an exception has kept from looking, and those that match none of the images. */
+  readonly #idle = new Set<string>()
+  readonly #busy = new Set<string>()
+  /** What the image policies have done with the images that they match. */
+  readonly #ofImages = new Set<'exempt' | 'evaluated'>()
+  #hasException = false
   readonly #isForBaseline: boolean
 
   constructor(isForBaseline: boolean) {
@@ -26,6 +32,7 @@ export class ObjectVerdicts {
     const { policy } = judgement
     this.addImages(judgement.coverage ?? [])
     for (const note of judgement.notes ?? []) this.notes.add(note)
+    this.#noteWork(judgement)
     const known = this.#policies.get(policy)
     if (judgement.verdict === 'skip') {
       // That a Pod is left out says more than that no rule covers its workload.
@@ -38,6 +45,32 @@ export class ObjectVerdicts {
       this.findings.push({ finding: judgement, via })
       if (judgement.verdict === 'fail' && via === undefined) this.refusing.add(policy)
     }
+  }
+
+  #noteWork(judgement: PolicyJudgement): void {
+    const { policy, coverage = [] } = judgement
+    const isSkip = judgement.verdict === 'skip'
+    const isExempt = isSkip ? judgement.leftOutBy === 'exception' : judgement.isExempt === true
+    const hasImage = coverage.some(([, isCovered]) => isCovered)
+    this.#hasException ||= isExempt
+    if (hasImage) this.#ofImages.add(isExempt ? 'exempt' : 'evaluated')
+    if (isExempt || (coverage.length > 0 && !hasImage)) this.#idle.add(policy)
+    else if (!isSkip) this.#busy.add(policy)
+  }
+
+  /** True if an exception exempts the object from a policy. */
+  get hasException(): boolean {
+    return this.#hasException
+  }
+
+  /** True if exceptions have left the image policies no image to evaluate. */
+  get areImagesExempt(): boolean {
+    return this.#ofImages.has('exempt') && !this.#ofImages.has('evaluated')
+  }
+
+  /** True if a pass of this policy says nothing about the object. */
+  isIdle(policy: string): boolean {
+    return this.#idle.has(policy) && !this.#busy.has(policy)
   }
 
   addImages(coverage: Iterable<ImageCoverage[number]>): void {

@@ -208,6 +208,7 @@ function createReporter(
       const { skipped: reason, condition, leftOutBy } = outcome
       return [{ verdict: 'skip', policy, reason, condition, leftOutBy }]
     }
+    if (outcome.isExempt) return [{ verdict: 'pass', policy, isExempt: true }]
     if (outcome.checks.length === 0) return passed
     return outcome.checks.map(({ status, check, message, fault, images, fields, sameCauseAs }) => ({
       verdict: getVerdict(status, found.policy, settings),

@@ -45,7 +45,7 @@ export async function matchPolicy(
     return { skipped: 'its namespaceSelector does not match', leftOutBy: 'namespace' }
   if (found.exempt)
     return found.status === 'pass'
-      ? { checks: [], finding: found }
+      ? { checks: [], isExempt: true, finding: found }
       : { skipped: found.message, leftOutBy: 'exception', finding: found }
   return { checks: [toCheck('matchConditions', found)], finding: found }
 }

@@ -79,7 +79,7 @@ export interface PolicyCheck extends Faulted {
 /** A policy's outcome for a request. It passed if `checks` is empty. */
 export type PolicyOutcome = (
   | ({ skipped: string } & Pick<SkippedPolicy, 'condition' | 'leftOutBy'>)
-  | { checks: readonly PolicyCheck[] }
+  | { checks: readonly PolicyCheck[]; isExempt?: true }
 ) & { coverage?: ImageCoverage; notes?: readonly string[] }
 
 export type Outcomes = Map<CompiledPolicy, PolicyOutcome>

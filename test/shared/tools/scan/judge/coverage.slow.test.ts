@@ -32,6 +32,22 @@ const EXCEPTION = resource('policies.kyverno.io/v1 PolicyException', {
   policyRefs: [{ kind: 'ImageValidatingPolicy', name: 'p' }],
   images: ['good.test/web:1'],
 })
+const withSpec = (name: string, spec: object) => ({
+  ...OWN_IMAGES,
+  metadata: { name },
+  spec: { ...Object(OWN_IMAGES.spec), ...spec },
+})
+const VENDOR = withSpec('vendor', { matchImageReferences: [{ glob: 'vendor.test/*' }] })
+const NEEDS_REGISTRY = withSpec('p', {
+  validations: [
+    { expression: 'images.containers.all(i, verifyImageSignatures(i, [attestors.release]) > 0)' },
+  ],
+})
+const wholly = (name: string, spec: object = {}) =>
+  resource('policies.kyverno.io/v1 PolicyException', {
+    policyRefs: [{ kind: 'ImageValidatingPolicy', name }],
+    ...spec,
+  })
 
 function leftOut(release: object, ...sources: SkippedRelease[]): Partial<ScanInput> {
   const read = [...readManifests({ name: 'app.yaml', text: yamlOf(release) })]
@@ -132,6 +148,27 @@ test.each<[string, object, string[], Partial<ScanInput>?, object[]?]>([
     notJudged: reasons.length,
     reasons,
   })
+})
+
+test.each<[string, object[], string?]>([
+  ["is exempt beside a vendor's policy", [OWN_IMAGES, EXCEPTION, VENDOR], 'exempt'],
+  ['is exempt as a whole beside it', [OWN_IMAGES, wholly('p'), VENDOR], 'exempt'],
+  [
+    'is exempt beside a rule about other fields',
+    [OWN_IMAGES, EXCEPTION, policy('q', 'true')],
+    'exempt',
+  ],
+  [
+    'is exempt with reportResult: pass',
+    [OWN_IMAGES, wholly('p', { reportResult: 'pass' })],
+    'exempt',
+  ],
+  ["is undecided beside a vendor's policy", [NEEDS_REGISTRY, VENDOR], 'undecided'],
+  ['is judged if another policy checks its image', [OWN_IMAGES, EXCEPTION, withSpec('q', {})]],
+  ["is judged if only the vendor's policy exempts it", [OWN_IMAGES, VENDOR, wholly('vendor')]],
+])('a workload %s', async (_, policies, reason) => {
+  const { coverage, faults } = await scanned(yamlOf(deployment()), policies)
+  expect([faults, coverage.reasons]).toEqual([[], reason ? [{ reason, count: 1 }] : []])
 })
 
 test('an exempt image is no pass, and does not fail --strict', async () => {
