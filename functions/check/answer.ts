@@ -14,7 +14,7 @@ import { hashCaller } from '#shared/admission/dry-run/report.ts'
 import { admitted, denied, toReview } from '#shared/admission/response.ts'
 import type { Config } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
-import { createInstanceState } from '#shared/engine/instance.ts'
+import { createInstanceState, type InstanceState } from '#shared/engine/instance.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { once } from '#shared/lazy.ts'
 import { type CompiledPolicy, isImageScope, policyId } from '#shared/policy/types.ts'
@@ -29,6 +29,7 @@ import {
   watchSignatures,
 } from './policies.ts'
 import { type CheckDebts, tryCountCheck } from './rate-limit.ts'
+import { withEnds } from './time.ts'
 
 export interface CheckServices {
   deployment: Deployment
@@ -160,18 +161,23 @@ async function evaluatePod(
   // Validate gets no seal here, so it verifies the images itself, which tests its own permissions.
   const unsealed =
     phase === 'validate' && ({ pin: 'nothing', forCommand: { standsInForMutate: true } } as const)
-  const evaluating = create(instance)(request, { ...call, stale: undefined, ...unsealed })
+  const evaluate = (on: InstanceState) =>
+    create(on)(request, { ...call, stale: undefined, ...unsealed })
   const toResults = (some: readonly CompiledPolicy[], result: Pick<Result, 'state' | 'code'>) =>
     some.map((policy): Result => ({ type: 'policy', name: policyId(policy), ...result }))
-  const evaluated = await deadline.race(evaluating).then(
+  const evaluated = await deadline.race(evaluate(instance)).then(
     (decision) => listPolicyResults(decision, policies, signed),
     () => toResults(policies, { state: 'error', code: 'DEADLINE_EXCEEDED' }),
   )
+  // The verdicts stand if no time is left to look ahead.
+  const foreseen = await deadline
+    .race(withEnds(evaluated, policies, instance, evaluate))
+    .catch(() => evaluated)
   const mark = (result: Result) =>
     c.var.cluster.mode !== 'audit' && deniesPod(result, policies)
       ? { ...result, effect: 'deny' }
       : result
-  return [...evaluated.map(mark), ...toResults(withheld, { state: 'withheld' })]
+  return [...foreseen.map(mark), ...toResults(withheld, { state: 'withheld' })]
 }
 
 /**

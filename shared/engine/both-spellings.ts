@@ -1,11 +1,45 @@
+import type { AdmissionRequest } from '../admission/types.ts'
 import { getPodTemplate } from '../image/extract.ts'
-import type { RequestView } from '../policy/request-view.ts'
+import { createView, type RequestView } from '../policy/request-view.ts'
 import { policyKey } from '../policy/types.ts'
+import type { IncomingSeal } from '../seal/incoming.ts'
 import { toPassingError } from './failures/out-of-step.ts'
 import type { Finding } from './finding.ts'
+import type { EngineRun } from './instance.ts'
+
+/** What the policies of a call have found. */
+export interface Validated {
+  findings: readonly Finding[]
+  use: IncomingSeal['use']
+  warnings?: readonly string[]
+  /** The denial of an object that lacks the annotations which `onMissing: deny` requires. */
+  refusal?: string
+}
+
+/** Evaluates a request as its sender wrote it, and as pinned. `unsealed` are the added digests that no seal names. */
+export async function validateBoth(
+  view: RequestView,
+  unsealed: readonly string[],
+  run: EngineRun,
+  validate: (view: RequestView, run: EngineRun) => Promise<Validated>,
+): Promise<Validated> {
+  const { request } = view
+  const { addedDigests: sealed = [] } = request
+  const isTemplate = getPodTemplate(request) !== undefined
+  const images = isTemplate ? [...sealed, ...unsealed] : unsealed
+  const spell = (addedDigests: AdmissionRequest['addedDigests']) =>
+    createView({ ...request, addedDigests }, view)
+  const written = await validate(spell([...sealed, ...unsealed]), run)
+  if (written.refusal) return written
+  const withoutWarnings = { ...run, selected: undefined, timeWarnings: undefined }
+  const pinned = await validate(spell(isTemplate ? [] : sealed), withoutWarnings)
+  if (pinned.refusal) return pinned
+  const both = { written: written.findings, pinned: pinned.findings, images }
+  return { ...written, findings: joinSpellings(both, view) }
+}
 
 /** The findings about one request, whose policies saw its images in two ways. */
-export interface Spellings {
+interface Spellings {
   /** They saw the names that the sender wrote. */
   written: readonly Finding[]
   /** They saw these images with their digests. */
@@ -18,7 +52,7 @@ export interface Spellings {
  * get the second. For any other object, no seal says which spelling is the sender's, so a policy
  * that tells them apart cannot decide.
  */
-export function joinSpellings(
+function joinSpellings(
   { written, pinned, images }: Spellings,
   { request }: RequestView,
 ): Finding[] {

@@ -71,6 +71,8 @@ export interface EngineRun {
   resolver: Resolver
   /** Collects what the call selects. It is present only if an exception may have to be warned of. */
   selected?: SelectedPolicies[] | undefined
+  /** Collects the warnings of scans that run out. It is present only if somebody applies a workload. */
+  timeWarnings?: string[] | undefined
 }
 
 const NO_CONTEXT = async (): Promise<ContextPorts> => ({})

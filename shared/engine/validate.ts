@@ -1,10 +1,8 @@
 import { isControllerOwned } from '../admission/owner.ts'
 import { denied } from '../admission/response.ts'
-import type { AdmissionRequest } from '../admission/types.ts'
 import { toAdmissionError } from '../errors.ts'
 import { getPodTemplate } from '../image/extract.ts'
 import { lazy } from '../lazy.ts'
-import { getImages } from '../policy/images.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import { createView, type RequestView } from '../policy/request-view.ts'
 import { isOnTrial } from '../policy/trial.ts'
@@ -12,7 +10,13 @@ import { isImageScope, isValidatingKind, type PolicyScope } from '../policy/type
 import { listSealedAdded, listUnsealedAdded } from '../seal/added-digests.ts'
 import { emptySeal, type IncomingSeal, openIncomingSeal } from '../seal/incoming.ts'
 import { type Applied, applyPolicies, type CachedRun } from './apply-policies.ts'
-import { mayWarnOfEnding, withEndingWarnings } from './ending-warnings.ts'
+import type { Validated } from './both-spellings.ts'
+import {
+  loadEndingExceptions,
+  mayWarnOfEnding,
+  mayWarnOfTime,
+  readsTime,
+} from './ending-warnings.ts'
 import { type Evaluation, evaluateWithEvidence } from './evaluate-with-evidence.ts'
 import { isPass } from './excuses.ts'
 import { blameStaleSelector } from './failures/out-of-step.ts'
@@ -27,7 +31,6 @@ import {
 } from './on-missing.ts'
 import { type Selection, selectImagePolicies } from './policies-to-evaluate.ts'
 import { isLeftOut, listReported } from './reported.ts'
-import { isSignedFor } from './required.ts'
 import { readResolvedTags } from './resolved-tags.ts'
 import type { Engine, EngineDecision } from './types.ts'
 import { needsNoSeal } from './unsealed-workloads.ts'
@@ -38,6 +41,9 @@ const loadValidating = lazy(() => import('./validating.ts'))
 const loadKeptTags = lazy(() => import('./kept-tags.ts'))
 const loadFailures = lazy(() => import('./failures/conclude.ts'))
 const loadBothSpellings = lazy(() => import('./both-spellings.ts'))
+const loadNoReplicas = lazy(() => import('./messages/no-replicas.ts'))
+const loadSigned = lazy(() => import('./signed-images.ts'))
+const loadTime = lazy(() => import('./time/workloads.ts'))
 const loadMissedMutate = lazy(() => import('./failures/missed-mutate.ts'))
 
 /**
@@ -49,7 +55,9 @@ export function createValidate(instance: InstanceState): Engine['validate'] {
   return async (request, call) => {
     try {
       const selected = !call.forCommand && mayWarnOfEnding(request, instance) ? [] : undefined
-      const run = { call, instance, resolver: instance.createResolver(call, request), selected }
+      const ofTime = !call.forCommand && mayWarnOfTime(request) ? [] : undefined
+      const resolver = instance.createResolver(call, request)
+      const run = { call, instance, resolver, selected, timeWarnings: ofTime }
       const seal = await openIncomingSeal(request, call, instance.options)
       run.resolver.noteResolvedTags(() => readResolvedTags(request, seal, run))
       // A command that has pinned the request itself says so in the request.
@@ -64,8 +72,9 @@ export function createValidate(instance: InstanceState): Engine['validate'] {
         ? denied(refusal)
         : toDecision(all, run.resolver, use, call)
       if (warnings?.length) decision.warnings = [...decision.warnings, ...warnings]
+      if (ofTime && decision.allowed) decision.warnings = [...decision.warnings, ...ofTime]
       if (selected && decision.allowed)
-        return await withEndingWarnings(decision, selected, request, run)
+        return (await loadEndingExceptions()).withEndingWarnings(decision, selected, request, run)
       if (decision.status?.code !== 403 || !call.followsMutate) return decision
       const { blameMissedMutate } = await loadMissedMutate()
       return await blameMissedMutate(decision, { view, seal, findings: refusal ? [] : all }, run)
@@ -73,15 +82,6 @@ export function createValidate(instance: InstanceState): Engine['validate'] {
       return unvalidated(toAdmissionError(thrown, 'validating'))
     }
   }
-}
-
-/** What the policies of a call have found. */
-interface Validated {
-  findings: readonly Finding[]
-  use: IncomingSeal['use']
-  warnings?: readonly string[]
-  /** The denial of an object that lacks the annotations which `onMissing: deny` requires. */
-  refusal?: string
 }
 
 /**
@@ -94,23 +94,11 @@ async function validateSpellings(
   run: EngineRun,
 ): Promise<Validated> {
   const { request } = view
-  const { addedDigests: sealed = [] } = request
   const unsealed = run.call.forCommand ? [] : listUnsealedAdded(request, seal)
-  const isTemplate = getPodTemplate(request) !== undefined
-  const images = isTemplate ? [...sealed, ...unsealed] : unsealed
-  if (images.length === 0) return validate(view, seal, run)
-  const spell = (addedDigests: AdmissionRequest['addedDigests']) =>
-    createView({ ...request, addedDigests }, view)
-  const written = await validate(spell([...sealed, ...unsealed]), seal, run)
-  if (written.refusal) return written
-  const pinned = await validate(spell(isTemplate ? [] : sealed), seal, {
-    ...run,
-    selected: undefined,
-  })
-  if (pinned.refusal) return pinned
-  const { joinSpellings } = await loadBothSpellings()
-  const both = { written: written.findings, pinned: pinned.findings, images }
-  return { ...written, findings: joinSpellings(both, view) }
+  const isPinnedTemplate = request.addedDigests?.length && getPodTemplate(request)
+  if (unsealed.length === 0 && !isPinnedTemplate) return validate(view, seal, run)
+  const { validateBoth } = await loadBothSpellings()
+  return validateBoth(view, unsealed, run, (spelled, own) => validate(spelled, seal, own))
 }
 
 /** Chooses the flow. A stale webhook may be the only one that sends the request, so it gets the policies of every kind. */
@@ -139,7 +127,10 @@ async function validateImages(
   if (refusal) return { findings: [], use: incoming.use, refusal }
   const seal = useSeal(incoming, matched, view, run)
   const findings = await evaluateMatched(matched, view, seal, run)
-  return { findings, use: seal.use, warnings: warnOfSkipped(matched, view) }
+  const { skipped, isNew } = matched
+  const mayWarn = isNew && skipped.length > 0 && !isControllerOwned(view.request)
+  const warnings = mayWarn ? (await loadNoReplicas()).warnOfSkipped(skipped, view) : []
+  return { findings, use: seal.use, warnings }
 }
 
 /** Evaluates the Pod of a custom workload's template. Mutate leaves such workloads alone, so there is no seal. */
@@ -162,12 +153,16 @@ async function evaluateMatched(
     isSealed: (image) => matched.needsSeal && canBeSealed(image, view, listPinning()),
   })
   const cached = { callCache, ...run }
-  const evaluation = withSigned(await evaluatePolicies(matched, view, seal, cached), cached)
+  let evaluation = await evaluatePolicies(matched, view, seal, cached)
+  if (run.call.forCommand?.listsSigned)
+    evaluation = (await loadSigned()).withSigned(evaluation, cached)
   run.selected?.push({
     policies: [...matched.concerned, ...matched.skipped],
     view,
     pinned: evaluation.view,
   })
+  if (run.timeWarnings && evaluation.findings.some(readsTime))
+    run.timeWarnings.push(...(await (await loadTime()).warnOfWorkload(evaluation, view, cached)))
   const findings = evaluation.findings.every(isPass)
     ? evaluation.findings
     : await (await loadFailures()).concludeFailures(evaluation, { ...matched, view, seal }, cached)
@@ -222,33 +217,4 @@ function evaluatePolicies(
   const evaluate = async (some: Applied, on: CachedRun) =>
     (await loadKeptTags()).evaluateAsPinned(some, sent, on, seal)
   return evaluateWithEvidence(applied, sent, run, keepsTags ? { skipped, evaluate } : { skipped })
-}
-
-/** Adds to each finding the images whose signer its policy has verified, if a command asks for that. */
-function withSigned(evaluation: Evaluation, { callCache, call }: CachedRun): Evaluation {
-  if (!call.forCommand?.listsSigned) return evaluation
-  const scope = { view: evaluation.view, callCache }
-  const findings = evaluation.findings.map((finding) => {
-    const { prepared, images, learned = [] } = finding
-    // A finding that is an error lists no images, so they are taken from its verifications too.
-    const asked = new Set([...images, ...learned.map(({ query }) => query.image)])
-    return {
-      ...finding,
-      signed: [...asked].filter((each) => isSignedFor(prepared, each, scope)),
-    }
-  })
-  return { ...evaluation, findings }
-}
-
-/** Warns that the images of a ReplicaSet without replicas were not checked. A policy that only audits never warns. */
-function warnOfSkipped({ skipped, isNew }: Matched, view: RequestView): string[] {
-  if (!isNew || isControllerOwned(view.request)) return []
-  return skipped.flatMap((prepared) => {
-    const { name, validationActions } = prepared.policy
-    const images = getImages(prepared, view)
-    const hasImages = images.status === 'error' || images.all.length > 0
-    return hasImages && validationActions.some((action) => action !== 'Audit')
-      ? `Policy ${name} skipped: the ReplicaSet has no replicas; its Pods are checked when it is scaled up`
-      : []
-  })
 }

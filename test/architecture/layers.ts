@@ -8,7 +8,7 @@ export const LAYERS: Readonly<Record<string, string>> = {
     '* json limits yaml < http admission < cel < image schema < registry cluster < signature < seal < policy < engine < events < deployment < tools',
   'shared/cel': '* < regex < run < library < release < compile',
   'shared/policy': '* update < mutation < analysis < document < compile',
-  'shared/engine': 'host-calls < * existing failures messages mutating',
+  'shared/engine': 'host-calls < * existing failures messages mutating time',
   'shared/tools': '* < apiserver < webhook reports < controls < migrate scan fleet',
   'shared/tools/apiserver':
     '* < kinds < merge < expressions < policies webhooks < configuration < server < answers < input < display',

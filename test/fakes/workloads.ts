@@ -28,6 +28,18 @@ export function storedWorkload(
   }
 }
 
+/** The manifest of Deployment `shop/web`, which an API server accepts. */
+export function deploymentWith(images: Images): JsonObject {
+  const labels = { app: 'web' }
+  const template = { metadata: { labels }, spec: toSpec(images) }
+  return {
+    apiVersion: 'apps/v1',
+    kind: 'Deployment',
+    metadata: { name: 'web', namespace: 'shop' },
+    spec: { selector: { matchLabels: labels }, template },
+  }
+}
+
 /** A Pod of an operator's Database of the same name, unless it is given another owner. */
 export function ownedPod(
   name: string,

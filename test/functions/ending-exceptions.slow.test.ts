@@ -1,6 +1,6 @@
 import { afterAll, beforeEach, describe, expect, test } from 'vitest'
-import type { JsonObject } from '#shared/json.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
+import { deploymentWith } from '#test/fakes/workloads.ts'
 import { podWith, START } from '#test/fakes/world.ts'
 import { ADMISSION_SAYS } from '#test/sentences/admission.ts'
 import { label, mutating } from '#test/shared/engine/mutating/setup.ts'
@@ -31,17 +31,7 @@ function ending(name: string, days: number | undefined, spec: object = {}, polic
   return exception(policies, { ...when("request.namespace == 'shop'"), ...end, ...spec }, name)
 }
 
-function deployment(...images: string[]): JsonObject {
-  const labels = { app: 'web' }
-  const template = { metadata: { labels }, spec: podWith(images).spec! }
-  const spec = { selector: { matchLabels: labels }, template }
-  return {
-    apiVersion: 'apps/v1',
-    kind: 'Deployment',
-    metadata: { name: 'web', namespace: 'shop' },
-    spec,
-  }
-}
+const deployment = (...images: string[]) => deploymentWith(images)
 
 async function open(documents: object[], settings?: Settings) {
   const { admit } = await start(world, documents, settings)

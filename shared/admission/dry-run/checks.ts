@@ -33,7 +33,7 @@ export function parseCheckQuestion(text: string): CheckQuestion {
 
 const TYPES = ['call', 'policy', 'key', 'seal', 'secret', 'bundle'] as const
 const STATES = ['ok', 'rejected', 'error', 'exempt', 'withheld', 'limited'] as const
-const DETAILS = ['attestor', 'code', 'host', 'cause', 'effect', 'fingerprint'] as const
+const DETAILS = ['attestor', 'code', 'host', 'cause', 'effect', 'fingerprint', 'until'] as const
 
 /**
  * The maximum length of a message. The API server passes on only 4,096 characters for all warnings
@@ -66,7 +66,9 @@ export interface CheckResult {
   effect?: string | undefined
   /** The sealing key's ID, a dot, and digits that distinguish different keys with the same ID. */
   fingerprint?: string | undefined
-  /** What a denial would say. It is for people only. */
+  /** The time from which a policy that passes will fail the Pod, if that is soon. */
+  until?: string | undefined
+  /** What a denial would say, or the warning about `until`. It is for people only. */
   message?: string | undefined
 }
 

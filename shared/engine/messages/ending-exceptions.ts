@@ -10,6 +10,7 @@ import type { PreparedPolicy } from '../../policy/prepare.ts'
 import { createView, type RequestView } from '../../policy/request-view.ts'
 import { compareTexts, isImagePolicy } from '../../policy/types.ts'
 import type { EngineRun, SelectedPolicies } from '../instance.ts'
+import type { EngineDecision } from '../types.ts'
 import type { EndedException } from './ended-exceptions.ts'
 
 type Setting = Pick<EngineRun, 'call' | 'instance'>
@@ -22,19 +23,21 @@ const NO_CALLS: Host = () => ({ kind: 'pending' })
  * Warns of each exception that exempts the request's object and ends soon. The text names no policy:
  * every webhook then gives the same one, and the API server passes equal warnings on once.
  */
-export function warnOfEndingExceptions(
+export function withEndingWarnings(
+  decision: EngineDecision,
   selected: readonly SelectedPolicies[],
   request: AdmissionRequest,
   run: Setting,
-): string[] {
+): EngineDecision {
   const ending = selected.flatMap(({ policies, ...views }) =>
     policies.flatMap((each) => listEndingExceptions(each, views, run)),
   )
-  return [...new Set(ending.map((each) => describeEnding(each, nameObject(request))))]
+  const warnings = new Set(ending.map((each) => describeEnding(each, nameObject(request))))
+  return { ...decision, warnings: [...decision.warnings, ...warnings] }
 }
 
 /** Mutating webhooks get no generated name yet, and have to give the same text. */
-function nameObject({ kind, object }: AdmissionRequest): string {
+export function nameObject({ kind, object }: AdmissionRequest): string {
   const prefix = stringAt(object, 'metadata', 'generateName')
   return `${kind.kind} ${prefix ? `${prefix}*` : stringAt(object, 'metadata', 'name')}`
 }

@@ -17,7 +17,7 @@ import {
   OUTCOMES_ANNOTATION,
   SEAL_ANNOTATION,
 } from '../../seal/annotation.ts'
-import { mayWarnOfEnding, withEndingWarnings } from '../ending-warnings.ts'
+import { loadEndingExceptions, mayWarnOfEnding } from '../ending-warnings.ts'
 import { blameStaleSelector } from '../failures/out-of-step.ts'
 import { type Finding, finding, isExcepted } from '../finding.ts'
 import type { EngineRun, InstanceState } from '../instance.ts'
@@ -43,7 +43,8 @@ export async function applyMutatingPolicies(
     const decision = toMutationDecision({ ...mutation, findings }, request, run)
     if (!decision.allowed || !mayWarnOfEnding(request, instance)) return decision
     const policies = listExcepted(findings)
-    return await withEndingWarnings(decision, [{ policies, view }], request, run)
+    const { withEndingWarnings } = await loadEndingExceptions()
+    return withEndingWarnings(decision, [{ policies, view }], request, run)
   } catch (thrown) {
     return decideUnfinished(
       toAdmissionError(thrown, 'mutating'),

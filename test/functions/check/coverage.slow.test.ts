@@ -2,6 +2,8 @@ import { expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { printedBlock } from '#test/fakes/block.ts'
 import { runningPod } from '#test/fakes/running.ts'
+import { START } from '#test/fakes/world.ts'
+import { oneIn, testVariants } from '#test/runner/variants.ts'
 import { STATUS_SAYS } from '#test/sentences/status.ts'
 import { images, pods, signed, useImages, validating } from './fixtures.ts'
 import { running } from './setup.ts'
@@ -478,4 +480,25 @@ test.each([
   const policies = [policy(), exception({ ...when('true'), expiresAt: ENDED })]
   const { problems } = await examineScene({ policies, objects: pods('signed'), ...scene })
   expect(problems.find(({ type }) => type === 'exception-ended')?.message).toMatch(says)
+})
+
+const inHours = (hours: number) => new Date(START + hours * 3_600_000).toISOString()
+const until = (hours: number) =>
+  unrequired(`${signatures('> 0')} && time.now() < timestamp('${inHours(hours)}')`)
+const KEY = { secrets: [{ id: 'a', env: 'SEAL' }] }
+const SEAL_ONLY = { outcomes: { key: KEY, onMissing: 'deny' } }
+
+testVariants<[string, number, boolean, object]>(
+  [
+    ['a date that runs out soon', 5, true, {}],
+    ['no date that is far', 100, false, {}],
+    ['that date if only mutate verifies', 5, true, SEAL_ONLY],
+  ],
+  oneIn(3),
+)('status notes %s', async (_, hours, isNoted, config) => {
+  const scene = { policies: [until(hours)], config, objects: pods('signed') }
+  const { said, text } = await examineScene(scene)
+  const note = `Pod shop/signed will fail policy signed from ${inHours(5).replace('.000', '')}`
+  expect(said, text).toEqual(isNoted ? ['note time-runs-out'] : [])
+  expect(text.includes(note), text).toBe(isNoted)
 })

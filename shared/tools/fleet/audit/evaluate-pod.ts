@@ -42,7 +42,6 @@ import { toFindings } from './running.ts'
 import { type PodRun, retryWithTags } from './same-content.ts'
 import { TagLookup } from './tags.ts'
 import { toTemplateFindings, withResolvedDigests } from './templates/findings.ts'
-import type { Watch } from './time/turns.ts'
 import { markUserDependent } from './user-dependent.ts'
 
 /**
@@ -114,6 +113,9 @@ export function createAuditInstance(
     now,
   })
 }
+
+/** Gives the instance that is evaluated in the place of another. */
+export type Watch = (instance: InstanceState) => InstanceState
 
 interface EvaluatorOptions {
   countsImages?: boolean

@@ -30,7 +30,7 @@ import { createWorkloadReader } from './pinning/workloads.ts'
 import type { SharedPlan } from './plans.ts'
 import type { PodGroup } from './pod-groups.ts'
 import type { AuditedCluster, AuditPlan } from './policies.ts'
-import { warnOfTime } from './time/warn.ts'
+import { warnOfTime } from './running-out.ts'
 import type { OwnedWarning } from './warnings.ts'
 import { markNew } from './what-if.ts'
 

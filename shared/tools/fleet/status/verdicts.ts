@@ -1,16 +1,26 @@
 import type { KubeClient } from '../../../cluster/kube-client.ts'
+import { RENEW_DATE } from '../../../engine/time/foresee.ts'
 import { stringAt } from '../../../json/fields.ts'
-import { type CompiledPolicy, isImagePolicy, policyId, policyKeys } from '../../../policy/types.ts'
+import {
+  type CompiledPolicy,
+  compareTexts,
+  isImagePolicy,
+  policyId,
+  policyKey,
+  policyKeys,
+} from '../../../policy/types.ts'
 import { explainForbiddenNamespace } from '../../webhook/platforms.ts'
 import {
   type AskOptions,
   askForChecks,
   isLimited,
+  listResults,
   type PodAnswer,
   type SendPod,
 } from '../inspect/check/ask.ts'
 import { type CheckFinding, listFindings } from '../inspect/check/findings.ts'
 import { describeFindings } from '../inspect/check/problems.ts'
+import { isRunning } from '../inspect/check/question.ts'
 import type { Sample } from '../inspect/check/sample.ts'
 import { listPodPolicies } from '../inspect/check/sampled-pod.ts'
 import { createAsDryRun, type DryRunOutcome } from '../inspect/dry-run/send.ts'
@@ -32,7 +42,11 @@ export async function askForVerdicts(
   const context = { subject, sample, answers, findings }
   return {
     checks: findings.map(({ id: _id, evidence: _evidence, isLimited: _limited, ...rest }) => rest),
-    problems: [...describeFindings(findings, subject), ...noteUntried(context)],
+    problems: [
+      ...describeFindings(findings, subject),
+      ...noteUntried(context),
+      ...noteRunningOut(context),
+    ],
   }
 }
 
@@ -63,6 +77,23 @@ interface Asked {
   sample: Sample
   answers: readonly PodAnswer[]
   findings: readonly CheckFinding[]
+}
+
+/** Names for each policy the sampled Pod whose scan runs out first, if that is soon. */
+function noteRunningOut({ subject, answers }: Asked): Problem[] {
+  const running = answers.filter(({ pod }) => isRunning(pod))
+  return listPodPolicies(subject).flatMap((policy) => {
+    const [first] = running
+      .flatMap((answer) =>
+        listResults(answer, policyId(policy)).flatMap(({ until, message }) =>
+          until ? { until, message: `the replacement of Pod ${answer.pod.name} ${message}` } : [],
+        ),
+      )
+      .sort((a, b) => compareTexts(a.until, b.until))
+    if (first === undefined) return []
+    const fix = `${RENEW_DATE}. Status tries only some Pods, so run \`countersign audit --cluster ${subject.cluster.name}\` to list all such workloads`
+    return { ...note('time-runs-out', first.message, fix), policies: [policyKey(policy)] }
+  })
 }
 
 /** Names the policies that were not tried, and why. */

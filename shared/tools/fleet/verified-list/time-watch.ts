@@ -1,15 +1,16 @@
 import { add } from '../../../cel/run/arithmetic.ts'
 import { CelError, type CelResult, type CelValue, Duration } from '../../../cel/values.ts'
-import type { Engine } from '../../../engine/types.ts'
-import { createValidate } from '../../../engine/validate.ts'
-import type { CompiledPolicy } from '../../../policy/types.ts'
-import { createAuditInstance, type EvaluationPorts } from '../audit/evaluate-pod.ts'
 import {
   comparesTime,
   type Operate,
   replaceTimeOperators,
+  replanSelected,
   type TimeOperator,
-} from '../audit/time/operators.ts'
+} from '../../../engine/time/operators.ts'
+import type { Engine } from '../../../engine/types.ts'
+import { createValidate } from '../../../engine/validate.ts'
+import type { CompiledPolicy } from '../../../policy/types.ts'
+import { createAuditInstance, type EvaluationPorts } from '../audit/evaluate-pod.ts'
 import { HOUR_MS } from './role.ts'
 
 // An entry admits Pods until it expires, so each comparison with the time must keep its result until
@@ -48,8 +49,10 @@ export function createWatchedValidate(
   )
   const plain = createValidate(instance)
   if (!isTimed) return () => plain
-  return (onChange) =>
-    createValidate(replaceTimeOperators(instance, (each) => watchOperator(each, span, onChange)))
+  return (onChange) => {
+    const replan = replaceTimeOperators((each) => watchOperator(each, span, onChange))
+    return createValidate(replanSelected(instance, replan))
+  }
 }
 
 function watchOperator(

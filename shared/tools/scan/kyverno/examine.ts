@@ -17,8 +17,8 @@ import { matchesImage } from '../../../policy/images.ts'
 import { hasDigestExceptions } from '../../../policy/may-pin.ts'
 import type { PreparedPolicy } from '../../../policy/prepare.ts'
 import { type Evaluated, type Examination, evaluateChecks, isUnknown } from './checks.ts'
-import { noteEndingExceptions } from './ending-exceptions.ts'
 import { matchPolicy } from './match.ts'
+import { noteEndingExceptions, noteRunningOut } from './notes.ts'
 import { pinKeptTags } from './pinning.ts'
 import type { Outcomes, PolicyCheck, PolicyOutcome } from './types.ts'
 import type { UnknownReason } from './unknown.ts'
@@ -79,6 +79,7 @@ export async function examine(
   for (const { policy } of skipped) outcomes.set(policy, { skipped: whySkipped })
   const selected = { policies: [...concerned, ...skipped], view: sent.view, pinned: view }
   await noteEndingExceptions(outcomes, selected, exam)
+  await noteRunningOut(outcomes, own)
   return outcomes
 }
 

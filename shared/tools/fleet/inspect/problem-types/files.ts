@@ -60,6 +60,11 @@ export const FILE_PROBLEMS = {
     ...about('expiry', ['note'], 'plain'),
     meaning: 'An exception has expired, and a running Pod may need it',
   },
+  'time-runs-out': {
+    ...about('expiry', ['note'], 'plain'),
+    meaning:
+      'The replacement of a Pod that was tried will soon fail a policy, as when [its scan runs out](docs/guides/built-and-scanned.md#get-a-warning-before-a-scan-runs-out)',
+  },
   'trusted-root': {
     ...about('expiry', ['note'], 'plain'),
     meaning:

@@ -34,7 +34,7 @@ const OTHERS = `webhooks-missing webhooks-flavour failing-open break-glass clust
   replacements-outdated replacements-blocked digest-map-unsupported digest-map-missing
   digest-map-blocked digest-map-full login-ca
   digest-map-changed digest-map-left-over webhooks-shared gitops-blocked gitops-unread
-  break-glass-unguarded replacements-unpinned`
+  break-glass-unguarded replacements-unpinned time-runs-out`
 
 const listTypes = (names: string) => names.split(/\s+/) as ProblemType[]
 const ALL = [DIFFERENCES, GAPS, OTHERS].flatMap(listTypes)

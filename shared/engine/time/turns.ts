@@ -1,8 +1,7 @@
-import { overload } from '../../../../cel/run/implementation.ts'
-import { CelError, type CelValue, Duration, Timestamp } from '../../../../cel/values.ts'
-import type { InstanceState } from '../../../../engine/instance.ts'
-import { COMPARISONS } from '../../../../policy/analysis/time.ts'
-import { type Operate, replaceTimeOperators, type TimeOperator } from './operators.ts'
+import { overload } from '../../cel/run/implementation.ts'
+import { CelError, type CelValue, Duration, Timestamp } from '../../cel/values.ts'
+import { COMPARISONS } from '../../policy/analysis/time.ts'
+import { type Operate, type Replan, replaceTimeOperators, type TimeOperator } from './operators.ts'
 
 const NS_PER_MS = 1_000_000n
 
@@ -16,13 +15,11 @@ export interface Turn {
   limitMs: number | undefined
 }
 
-export type Watch = (instance: InstanceState) => InstanceState
-
 /**
- * Lets policies run at the time `now`, and calls `onTurn` for each comparison that they make with
- * it. If that returns true, the comparison gets the result from the other side of its turn.
+ * Lets policies run at the time `now`, and adds to `turns` each comparison that they make with it.
+ * One for which `isTurned` holds gets the result from the other side of its turn.
  */
-export function watchTurns(now: number, onTurn: (turn: Turn) => boolean): Watch {
+export function watchTurns(now: number, turns: Turn[], isTurned: (turn: Turn) => boolean): Replan {
   const nowNs = BigInt(Math.floor(now)) * NS_PER_MS
   // A limit is often no literal, so it is measured: from the date that a sum has, to the turn.
   const dates = new WeakMap<Timestamp | Duration, Timestamp>()
@@ -45,12 +42,12 @@ export function watchTurns(now: number, onTurn: (turn: Turn) => boolean): Watch 
       const limitMs = date && atNs > date.ns ? Number((atNs - date.ns) / NS_PER_MS) : undefined
       const resultInTheEnd = name.includes('>') === left > right
       const at = Number(atNs / NS_PER_MS)
-      return onTurn({ policy, at, hasPassed: result === resultInTheEnd, limitMs })
-        ? !result
-        : result
+      const turn = { policy, at, hasPassed: result === resultInTheEnd, limitMs }
+      turns.push(turn)
+      return isTurned(turn) ? !result : result
     }
   const functions = { time_now: overload('time.now', [], () => new Timestamp(nowNs)) }
-  return (instance) => replaceTimeOperators(instance, replace, functions)
+  return replaceTimeOperators(replace, functions)
 }
 
 function isTime(value: unknown): value is Timestamp | Duration {

@@ -1,22 +1,17 @@
-import type { CallNode } from '../../../../cel/ast.ts'
-import { BINARY } from '../../../../cel/run/call.ts'
-import {
-  any,
-  type Implementation,
-  type Library,
-  overload,
-} from '../../../../cel/run/implementation.ts'
-import { walk } from '../../../../cel/tree.ts'
-import type { CelResult, CelValue } from '../../../../cel/values.ts'
-import type { InstanceState } from '../../../../engine/instance.ts'
-import { findTimeUses, type Sign } from '../../../../policy/analysis/time.ts'
+import type { CallNode } from '../../cel/ast.ts'
+import { BINARY } from '../../cel/run/call.ts'
+import { any, type Implementation, type Library, overload } from '../../cel/run/implementation.ts'
+import { walk } from '../../cel/tree.ts'
+import type { CelResult, CelValue } from '../../cel/values.ts'
+import { findTimeUses, type Sign } from '../../policy/analysis/time.ts'
 import {
   everyExpression,
   loadRuntime,
   type PreparedPolicy,
   preparePolicy,
-} from '../../../../policy/prepare.ts'
-import { type CompiledPolicy, policyKey } from '../../../../policy/types.ts'
+} from '../../policy/prepare.ts'
+import { type CompiledPolicy, policyKey } from '../../policy/types.ts'
+import type { InstanceState } from '../instance.ts'
 
 export type Operate = (a: CelValue, b: CelValue) => CelResult
 
@@ -43,16 +38,18 @@ export function comparesTime(policy: CompiledPolicy): boolean {
   return getRewritten(policy) !== undefined
 }
 
+/** Gives the policy that is evaluated in the place of another. */
+export type Replan = (prepared: PreparedPolicy) => Promise<PreparedPolicy>
+
 /**
- * Returns an instance whose policies call what `replace` gives in the place of each operator that
- * gets the time or adds to a date. `functions` replace those of the library in these policies.
+ * Makes policies call what `replace` gives in the place of each operator that gets the time or adds
+ * to a date. `functions` replace those of the library in these policies.
  */
 export function replaceTimeOperators(
-  instance: InstanceState,
   replace: (operator: TimeOperator) => Operate,
   functions: Library = {},
-): InstanceState {
-  const plan = async (prepared: PreparedPolicy): Promise<PreparedPolicy> => {
+): Replan {
+  return async (prepared) => {
     const { policy } = prepared
     const rewritten = getRewritten(policy)
     if (rewritten === undefined) return prepared
@@ -62,9 +59,13 @@ export function replaceTimeOperators(
       library[fn] = overload(fn, [any, any], replace(operator))
     return { ...prepared, ...preparePolicy(rewritten.copy, { ...runtime, library }), policy }
   }
+}
+
+/** Returns an instance that evaluates what `replan` makes of each policy. */
+export function replanSelected(instance: InstanceState, replan: Replan): InstanceState {
   return {
     ...instance,
-    select: async (...question) => Promise.all((await instance.select(...question)).map(plan)),
+    select: async (...question) => Promise.all((await instance.select(...question)).map(replan)),
   }
 }
 
