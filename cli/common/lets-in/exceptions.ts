@@ -1,6 +1,6 @@
 import type { ExceptionSnapshot, PolicySnapshot } from '#shared/deployment/snapshot/policy.ts'
 import { toPlainGlob } from '#shared/image/spelling.ts'
-import { listWiderGlobs } from '#shared/policy/analysis/glob-coverage.ts'
+import { listWiderAsWritten } from '#shared/policy/analysis/glob-coverage.ts'
 import { isImagePolicy } from '#shared/policy/types.ts'
 import type { ListedChange } from '#shared/tools/fleet/audit/lets-in.ts'
 import { groupsOf } from '#shared/tools/grouped.ts'
@@ -86,7 +86,7 @@ function covers(wide: Exception, narrow: Exception): boolean {
 function listFurtherImages({ images }: Exception, other: Exception): string[] {
   const known = other.images.filter((glob) => !glob.includes('@')).map(toPlainGlob)
   return without(images, other.images).filter(
-    (glob) => glob.includes('@') || listWiderGlobs([toPlainGlob(glob)], known).length > 0,
+    (glob) => glob.includes('@') || listWiderAsWritten([toPlainGlob(glob)], known).length > 0,
   )
 }
 

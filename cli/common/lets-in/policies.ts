@@ -1,6 +1,6 @@
 import type { Named } from '#shared/deployment/snapshot/attestor.ts'
 import type { PolicySnapshot } from '#shared/deployment/snapshot/policy.ts'
-import { listWiderGlobs } from '#shared/policy/analysis/glob-coverage.ts'
+import { listWiderAsWritten } from '#shared/policy/analysis/glob-coverage.ts'
 import { ANY_NAME } from '#shared/policy/block.ts'
 import {
   type CompiledPolicy,
@@ -8,6 +8,7 @@ import {
   isMutatingKind,
   isValidatingKind,
 } from '#shared/policy/types.ts'
+import { findDecidingFields } from '#shared/policy/update/validating.ts'
 import type { ListedChange } from '#shared/tools/fleet/audit/lets-in.ts'
 import { compareAttestors, nameSigners } from './attestors.ts'
 import {
@@ -103,7 +104,7 @@ export function comparePolicy(
       ...(isWider ? [widen('other', `in ${text}`)] : []),
     ]),
     ...compareRequests(subject, before, after),
-    ...compareValidations(subject, before, after),
+    ...compareValidations(subject, before, after, compiled),
     ...compareAttestors(subject, before, after, compiled),
     ...compareSettings(subject, before.settings, after.settings, RULES),
     ...findNarrowerExceptions(before, after),
@@ -111,7 +112,7 @@ export function comparePolicy(
 }
 
 function listFurtherGlobs({ globs }: PolicySnapshot, other: PolicySnapshot): string[] {
-  return listWiderGlobs(without(globs, other.globs), other.globs)
+  return listWiderAsWritten(without(globs, other.globs), other.globs)
 }
 
 function describeLostGlobs(
@@ -163,6 +164,7 @@ function compareValidations(
   subject: string,
   { validations: old }: PolicySnapshot,
   after: PolicySnapshot,
+  compiled: CompiledPolicy,
 ): Difference[] {
   const getHash = ({ hash }: Named) => hash
   const gained = without(after.validations, old, getHash)
@@ -170,7 +172,11 @@ function compareValidations(
   const name = ({ text }: Named) => `the validation "${toOneLine(text)}"`
   if (gained.length === 0) return lost.map((each) => loosening(`${subject} drops ${name(each)}`))
   // In an image policy, a further validation may verify an image for `required` or default deny.
-  if (lost.length === 0 && !isImagePolicy(after)) return [tightening('other')]
+  if (lost.length === 0 && !isImagePolicy(after)) {
+    if (!beginsToSkipUpdates(compiled, after, gained)) return [tightening('other')]
+    const effect = 'so an update that changes none of the fields which it reads is not checked'
+    return gained.map((each) => unclassified(`${subject}: ${name(each)} is new, ${effect}`))
+  }
   const added = without(gained, lost, ({ text }) => text)
   return [
     ...gained.map(
@@ -178,4 +184,19 @@ function compareValidations(
     ),
     ...without(lost, gained, ({ text }) => text).map((each) => `${subject}: ${name(each)} is gone`),
   ].map(unclassified)
+}
+
+/** A ValidatingPolicy that reads no field checks every update. One that reads some checks only their changes. */
+function beginsToSkipUpdates(
+  policy: CompiledPolicy,
+  { rules, validations: named }: PolicySnapshot,
+  gained: readonly Named[],
+): boolean {
+  const isOld = named.map((each) => !gained.includes(each))
+  const validations = policy.validations.filter((_, at) => isOld[at])
+  return (
+    rules.some((rule) => /^(UPDATE|\*) /.test(rule)) &&
+    findDecidingFields(policy) !== undefined &&
+    findDecidingFields({ ...policy, validations }) === undefined
+  )
 }

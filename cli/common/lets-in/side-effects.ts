@@ -1,4 +1,5 @@
 import { mayShareImages, mayTakeEvidence } from '#shared/policy/analysis/own-evidence.ts'
+import { namesSigner, selectsAlike } from '#shared/policy/analysis/signers.ts'
 import { denies } from '#shared/policy/decide.ts'
 import { isDefaultDeny } from '#shared/policy/default-deny.ts'
 import { findDigestUse } from '#shared/policy/digest-use.ts'
@@ -9,6 +10,7 @@ import {
   policyKey,
 } from '#shared/policy/types.ts'
 import { checksEachImage } from '#shared/policy/update/per-image.ts'
+import { selectsByLabels } from '#shared/policy/url-hashes.ts'
 import type { Tightening } from './difference.ts'
 
 // A stricter policy can get a request admitted that was denied before. This file has the ways in
@@ -33,6 +35,13 @@ export function createSideEffectFinder(policies: readonly CompiledPolicy[]) {
     if (!isImagePolicy(policy)) return undefined
     if ((by === 'exception' || by === 'images') && !policy.isBlock && !checksEachImage(policy))
       return 'a further image may satisfy a validation about all images together'
+    // Without a login to the cluster, a signer that selects by labels counts only with the same selector.
+    const alike =
+      by === 'other' &&
+      isDefaultDeny(policy) &&
+      selectsByLabels(policy) &&
+      verifying.find((each) => namesSigner(each) && selectsAlike(each, [policy]))
+    if (alike) return `it may begin to count the signers of policy ${policyKey(alike)}`
     // Of the new policies, only a signer's can take over a rewritten image.
     if (rewrite && (by === 'new' ? verifying.includes(policy) : by !== 'exception'))
       return `it may cover an image that policy ${policyKey(rewrite)} could not rewrite before`

@@ -41,7 +41,11 @@ export function snapshotAttestor(
     mirror,
     ...(revocation && { revocation: 'as in the config' }),
     ...(attestor.kind === 'unresolved' && {
-      expressions: attestor.expressions.map(({ at, expression }) => [at, expression.source]),
+      // An expression finds its identity by position, so here their order matters.
+      expressions: [
+        attestor.expressions.map(({ at, expression }) => [at, expression.source]),
+        draft.kind === 'cosign-keyless' ? draft.identities : [],
+      ],
     }),
   }
   // The root of a mirror is compared once, and not for each of its attestors.

@@ -1,5 +1,5 @@
 import { spellings } from '../../image/spelling.ts'
-import { compileGlob } from '../glob.ts'
+import { compileGlob, isAboutDigests } from '../glob.ts'
 import type { CompiledPolicy, LabelSelector } from '../types.ts'
 import { listAlternatives, MAX_ALTERNATIVES } from './image-globs.ts'
 import { listOwnKeys } from './narrowing.ts'
@@ -60,6 +60,19 @@ export function listWiderGlobs(globs: readonly string[], others: readonly string
     const spelled = isOneRepository(glob) ? spellings(glob) : [glob]
     return !others.some((wide) => spelled.some((each) => contains({ glob: wide }, { glob: each })))
   })
+}
+
+/**
+ * Like `listWiderGlobs`, for globs that were not made from an image, so that no other spelling counts:
+ * `ghcr.io:*` reads like a repository of Docker Hub, and matches `ghcr.io:443/any/image` too.
+ */
+export function listWiderAsWritten(globs: readonly string[], others: readonly string[]): string[] {
+  const covers = (wide: string, glob: string) => {
+    // A glob of names does not see the digest, which may come with any tag.
+    const isBlind = isAboutDigests(glob) && !isAboutDigests(wide)
+    return contains({ glob: wide }, { glob: isBlind ? glob.replace(/[@*?[{].*/s, '*') : glob })
+  }
+  return globs.filter((glob) => !others.some((wide) => covers(wide, glob)))
 }
 
 /** True if the glob has wildcards only in its tag or digest. */
