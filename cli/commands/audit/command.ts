@@ -12,6 +12,7 @@ import { escapePlain, withoutColors } from '#cli/common/output/terminal.ts'
 import { readFleetStatus } from '#cli/common/status/fleet.ts'
 import { refuseOverwrite } from '#cli/files/overwrite.ts'
 import { auditClusters } from '#functions/fleet/audit.ts'
+import type { Deployment } from '#shared/deployment/deployment.ts'
 import type { ReportApi } from '#shared/events/policy-report.ts'
 import { counted, numberText } from '#shared/numbers.ts'
 import {
@@ -40,7 +41,7 @@ import { type InputOptions, loadInputs } from './inputs.ts'
 import { collectInventories, type Inventories, renderInventory } from './inventory.ts'
 import { compareWithProject } from './lets-in.ts'
 import { createLossFinder } from './lost-protection.ts'
-import { renderMarkdown } from './markdown.ts'
+import { renderMarkdown, renderUnaudited } from './markdown.ts'
 import { renderReports, saveReports, writeReportsOption } from './reports.ts'
 import {
   auditSigners,
@@ -149,7 +150,7 @@ async function audit(io: Io, options: AuditFlags): Promise<ExitCode> {
     targets,
     notes,
     ...ports
-  } = await loadInputs(io, options)
+  } = await loadInputs(io, options, (own) => writeUnaudited(io, options, own))
   for (const note of notes) io.err(escapePlain(`countersign audit: ${note}\n`))
   const letsIn =
     policies !== undefined &&
@@ -215,6 +216,17 @@ async function audit(io: Io, options: AuditFlags): Promise<ExitCode> {
       io.err(escapePlain(`countersign audit: policy ${names} is left out: ${why}\n`))
   }
   return isSaved ? report.exitCode : 2
+}
+
+/** Policies that need their own config cannot be audited, and a reviewer has to see what they let in. */
+async function writeUnaudited(io: Io, options: AuditFlags, own: Deployment): Promise<void> {
+  const { policies, proposedConfig, output, outputFile } = options
+  if (policies === undefined || proposedConfig === undefined) return
+  const letsIn = await compareWithProject(io, { ...options, policies }, own, undefined)
+  if (output === 'text') await writeOutput(io, outputFile, (to) => [renderLetsIn(letsIn, to)])
+  else if (output === 'markdown') await writeOutput(io, outputFile, () => [renderUnaudited(letsIn)])
+  // The other formats would need a report, and half of one could pass for a clean audit.
+  else io.err(escapePlain(withoutColors(renderLetsIn(letsIn, io))))
 }
 
 /** Writes one cluster at a time, because the syntax tree of a whole fleet is large. */

@@ -12,6 +12,7 @@ import { isWithin, resolveRealPath } from '#cli/files/paths.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { createDeployment } from '#shared/deployment/create.ts'
+import type { Deployment } from '#shared/deployment/deployment.ts'
 import { getName, stringAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { MAX_SCAN_BYTES } from '#shared/limits/scan.ts'
@@ -57,8 +58,15 @@ export interface InputOptions {
   printExceptions?: boolean
 }
 
-/** Reads everything that `auditClusters` needs. Throws for bad input, before any cluster is called. */
-export async function loadInputs(io: Io, options: InputOptions) {
+/**
+ * Reads everything that `auditClusters` needs. Throws for bad input, before any cluster is called.
+ * If that is because the policies of `--policies` do not fit the project, it calls `onUnfit` first.
+ */
+export async function loadInputs(
+  io: Io,
+  options: InputOptions,
+  onUnfit?: (own: Deployment) => Promise<void>,
+) {
   const {
     deployment,
     policies: ownFolder,
@@ -72,7 +80,10 @@ export async function loadInputs(io: Io, options: InputOptions) {
   const next =
     options.policies === undefined
       ? undefined
-      : await loadProposed(io, options.policies, options, clusters)
+      : await loadProposed(io, options.policies, options, clusters).catch(async (thrown) => {
+          await onUnfit?.(deployment)
+          throw thrown
+        })
   const proposed = next?.policies
   const dump = options.filename && (await readDump(io, options.filename, clusters))
   const own = [...deployment.policies, ...(deployment.background ?? [])]

@@ -23,14 +23,14 @@ const CONFIG_AND_ROOTS = 'the config and the trusted roots'
 
 /**
  * Compares the project's files, which count as deployed, with the proposed ones. `proposed` has the
- * proposed policies under the project's config. The proposed config is only compared: nothing logs in
- * or calls a host by it.
+ * proposed policies under the project's config, if they load there. The proposed config is only
+ * compared: nothing logs in or calls a host by it.
  */
 export async function compareWithProject(
   io: Io,
   flags: Flags,
   own: Deployment,
-  proposed: Deployment,
+  proposed: Deployment | undefined,
 ): Promise<LetsIn> {
   const { proposedConfig } = flags
   if (proposedConfig !== undefined && !statIfThere(proposedConfig)?.isFile())
@@ -42,13 +42,22 @@ export async function compareWithProject(
       "these are the project's own policies: edit a copy of the folder, and give that to --policies",
     )
   const comparePolicies = (why: string) => {
+    if (proposed === undefined)
+      return refuseComparison('the proposed files, which do not load: standard error says why')
     const files = { config: own.config, policies: proposed.policies }
     const notCompared = [`${CONFIG_AND_ROOTS}: ${why}`]
     return findLetIn(createSnapshot(own, nodeHash), files, Date.now(), notCompared)
   }
   if (proposedConfig === undefined)
     return comparePolicies('give --proposed-config the config in a copy of the project')
-  const files = await loadProposal(io, proposedConfig, flags.policies)
+  const files = await loadProposal(proposedConfig, flags.policies).catch((thrown) => {
+    // A config that does not load, such as one for a later release, must not fail the rest of the what-if.
+    if (!(thrown instanceof AdmissionError)) throw thrown
+    // Policies that load under neither config get their errors once, when the command ends.
+    if (proposed !== undefined || thrown.code !== 'POLICY_INVALID')
+      printError(io, 'countersign audit: the proposed config is not compared', thrown)
+    return undefined
+  })
   if (files === undefined)
     return comparePolicies(
       'the proposed config does not load with these policies, and standard error says why',
@@ -74,26 +83,15 @@ function findPolicyFolder(configFile: string, { config }: Pick<Deployment, 'conf
   return resolveRealPath(resolveFrom(path.dirname(configFile), config.policies))
 }
 
-/** A config that does not load, such as one for a later release, must not fail the rest of the what-if. */
-async function loadProposal(
-  io: Io,
-  configFile: string,
-  folder: string,
-): Promise<ProjectFiles | undefined> {
-  try {
-    const { config, policyOptions, trust, exceptionLimit } = await readConfig(
-      configFile,
-      Date.now(),
-      {
-        staysInFolder: true,
-      },
-    )
-    // The notes about these files were printed when they were loaded under the project's config.
-    const { policies } = await loadPolicyFolder(folder, policyOptions, () => undefined)
-    return { config, policies, ...exceptionLimit, roots: trust.listRoots() }
-  } catch (thrown) {
-    if (!(thrown instanceof AdmissionError)) throw thrown
-    printError(io, 'countersign audit: the proposed config is not compared', thrown)
-    return undefined
-  }
+async function loadProposal(configFile: string, folder: string): Promise<ProjectFiles> {
+  const { config, policyOptions, trust, exceptionLimit } = await readConfig(
+    configFile,
+    Date.now(),
+    {
+      staysInFolder: true,
+    },
+  )
+  // The notes about these files were printed when they were loaded under the project's config.
+  const { policies } = await loadPolicyFolder(folder, policyOptions, () => undefined)
+  return { config, policies, ...exceptionLimit, roots: trust.listRoots() }
 }

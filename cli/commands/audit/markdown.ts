@@ -34,6 +34,16 @@ export function renderMarkdown(report: AuditReport, io: Io, isVerbose: boolean):
   return `${blocks.join('\n\n')}\n`
 }
 
+/** For policies that the project's config refuses, so that no cluster is audited. */
+export function renderUnaudited(letsIn: LetsIn): string {
+  const blocks = [
+    ...renderChanges(letsIn),
+    '## What this change would deny: not audited',
+    "The proposed policies do not load with the project's config. Standard error says why.",
+  ]
+  return `${blocks.join('\n\n')}\n`
+}
+
 function renderChanges(letsIn: LetsIn): string[] {
   const items = listLines(letsIn).map(
     ({ label, text, isUnlimited }) =>

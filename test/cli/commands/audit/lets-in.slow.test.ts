@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { loadPublicGoodSeed } from '#cli/config/trust/seed.ts'
-import { exception, rule } from '#test/cli/common/lets-in/rows.ts'
+import { exception, rule, validating, where } from '#test/cli/common/lets-in/rows.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { runningPod, writeAuditProject } from '#test/fakes/running.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
@@ -51,7 +51,35 @@ test.each<Row>([
   ['one without a proposed config does not', '-p @next/policies', {}, `${UNTOLD}the config and`],
 ])('%s', expectStart)
 
+const NEEDS_ITS_CONFIG = {
+  policies: [exception({ images: undefined, ...where() }, 'rule', 'ValidatingPolicy')],
+  config: { exceptions: { clusterWide: ['shop/legacy'] } },
+}
+
+test('policies that load only with their own config are compared, and not audited', async () => {
+  expect(await whatIf(`${BOTH} -o markdown`, NEEDS_ITS_CONFIG)).toEqual({
+    code: 2,
+    out: expect.stringMatching(/^## What this change lets in\n.*EVERY NAMESPACE.*: not audited\n/s),
+    err: expect.stringContaining('clusterWide: [shop/legacy]'),
+  })
+})
+
 describe('a what-if', FULL_ONLY, () => {
+  test.each([
+    ['text', 'out'],
+    ['json', 'err'],
+  ] as const)('that is not audited has its lines for -o %s on std%s', async (format, stream) => {
+    const ran = await whatIf(`${BOTH} -o ${format}`, NEEDS_ITS_CONFIG)
+    expect([ran.code, ran[stream]]).toEqual([2, expect.stringMatching(/^What this change lets in/)])
+  })
+
+  test('prints the error of a broken policy once', async () => {
+    const policies = [{ ...rule(validating('1 +')), metadata: { name: 'broken' } }]
+    const { code, out, err } = await whatIf(BOTH, { policies })
+    expect([code, out]).toEqual([2, expect.stringMatching(`${UNTOLD}the proposed files`)])
+    expect(err.match(/spec\.validations\[0\]/g)).toHaveLength(1)
+  })
+
   const outside = `${UNTOLD}.*does not load`
   test.each<Row>([
     [
