@@ -159,6 +159,7 @@ describeCluster("the workflows of the pipeline's guide", () => {
   test.each([
     ['a file', 'ln -s ../../kubeconfig policies/login.yaml'],
     ['the folder', 'rm -r policies && ln -s .. policies'],
+    ['the config', 'mv countersign.yaml other.yaml && ln -s other.yaml countersign.yaml'],
   ])('the what-if refuses a link in the place of %s', async (_, script) => {
     await propose(script)
     expect(await run('what-if')).toEqual({
