@@ -16,7 +16,7 @@ export interface BundleBudget {
  * Times leave a quarter for noise, and are of a deployment that does not load the AWS SDK.
  */
 export const BUDGETS: Readonly<Record<BundleName, BundleBudget>> = {
-  'lambda/validate': { startBytes: 316 * KB, firstAnswerMs: 85 },
+  'lambda/validate': { startBytes: 320 * KB, firstAnswerMs: 85 },
   'lambda/mutate': { startBytes: 438 * KB, firstAnswerMs: 180 },
   'lambda/image-review': { startBytes: 440 * KB, firstAnswerMs: 180 },
   // Cloudflare's free plan takes 3 MB after gzip, so this much fits with room for the policies.

@@ -18,8 +18,8 @@ describe('compare', () => {
     [fits, []],
     [{ ...fits, loadMs: 999, firstAnswerMs: 85 }, []],
     [{ ...fits, eagerBytes: 270_000 }, []],
-    [{ ...fits, eagerBytes: 297_000 }, ['317 KB loaded at the start, at most 316 KB']],
-    [{ ...fits, aheadBytes: 167_000 }, ['317 KB loaded at the start, at most 316 KB']],
+    [{ ...fits, eagerBytes: 301_000 }, ['321 KB loaded at the start, at most 320 KB']],
+    [{ ...fits, aheadBytes: 171_000 }, ['321 KB loaded at the start, at most 320 KB']],
     [{ ...fits, firstAnswerMs: 85.04 }, ['85.0 ms to the first answer, at most 85 ms']],
     [
       { ...fits, name: 'lambda/mutate', eagerBytes: 418_001, firstAnswerMs: 180 },
