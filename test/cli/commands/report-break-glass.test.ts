@@ -61,12 +61,16 @@ test.each([
   expect(await read(lines)).toEqual(await read(LOG))
 })
 
-const answered = (code: number) => ({ responseStatus: { code } })
+const answered = (code: number, message?: string) => ({ responseStatus: { code, message } })
 const DIGEST = `sha256:${'a'.repeat(64)}`
 
 // biome-ignore format: one row per line
 test.each<[string, unknown[], string, string[]]>([
-  ['leaves out what was denied', [label(2, 'added', answered(403)), pod(IMAGE, answered(500))], '', []],
+  ['leaves out what was denied', [label(2, 'added', answered(403)), pod(IMAGE, answered(409))], '', []],
+  ['leaves out what a webhook denied', [pod(IMAGE, answered(400, 'admission webhook "a.b.c" denied the request: no'))], '', []],
+  ['leaves out what a webhook did not answer', [pod(IMAGE, answered(500, 'Internal error occurred: failed calling webhook "a.b.c": EOF'))], '', []],
+  ['counts what was stored before its answer failed', [label(2, 'added', answered(406)), pod(IMAGE, answered(400, 'Unable to convert to Table as requested: admission webhook "a"'))], '', ['jane added', `jane ${IMAGE}`]],
+  ['counts what etcd may have stored', [pod(IMAGE, answered(500, 'etcdserver: request timed out'))], '', [`jane ${IMAGE}`]],
   ['counts what timed out', [pod(IMAGE, answered(504))], '', [`jane ${IMAGE}`]],
   ['names both users of an impersonation', [label(2, 'added', { impersonatedUser: { username: 'ops' } })], '', ['jane as ops added']],
   ['keeps users apart', [pod(IMAGE), pod(IMAGE, { user: { username: 'joe' } })], '', [`jane ${IMAGE}`, `joe ${IMAGE}`]],

@@ -9,8 +9,13 @@ import { LABEL_CHANGES, type LabelChange, type Sighting } from './types.ts'
 /** The API server cuts an annotation of an admission policy at this many bytes, and does not say so. */
 const MAX_ANNOTATION_BYTES = 10 * 1024
 
-/** The API server may still store an object after it has answered with this status. */
-const TIMED_OUT = 504
+/**
+ * Only a refusal proves that nothing was stored. Other errors can follow the write: a timeout, a
+ * fault of etcd, or a client that asks for its answer in a form that does not exist.
+ */
+const REFUSAL_CODES = [401, 403, 404, 409, 413, 422, 429]
+/** A webhook's refusal can have any code. */
+const WEBHOOK_REFUSAL = /^(admission|Internal error occurred: failed calling) webhook "/
 
 const CHANGE = `${BREAK_GLASS_RECORDERS.label}/change`
 const NAMESPACE = `${BREAK_GLASS_RECORDERS.label}/namespace`
@@ -24,7 +29,7 @@ const ANNOTATED = z.object({
   user,
   impersonatedUser: user.optional(),
   objectRef: z.object({ namespace: text.optional() }),
-  responseStatus: z.object({ code: z.int() }),
+  responseStatus: z.object({ code: z.int(), message: text.optional() }),
   annotations: z.record(text, text),
 })
 
@@ -55,8 +60,9 @@ export function parseAuditEvent(record: Record<string, unknown>): AuditEvent | u
   const event = ANNOTATED.safeParse(record).data
   if (event === undefined) return undefined
   const { objectRef, responseStatus, annotations } = event
+  const { code, message = '' } = responseStatus
   // A request keeps its annotations if another policy, a webhook or a quota denies it.
-  if (responseStatus.code >= 300 && responseStatus.code !== TIMED_OUT) return { time }
+  if (REFUSAL_CODES.includes(code) || WEBHOOK_REFUSAL.test(message)) return { time }
   const names = [event.user, event.impersonatedUser].flatMap((each) => each?.username ?? [])
   const user = names.join(' as ')
   const name = annotations[POD]
