@@ -29,8 +29,8 @@ function waitUntilRecorded(): Promise<void> {
   }, 30_000)
 }
 
-function addDebugger(name: string, image: string): Promise<string> {
-  const spec = { ephemeralContainers: [{ name: 'debug', image }] }
+function setDebuggers(name: string, ...list: string[]): Promise<string> {
+  const spec = { ephemeralContainers: list.map((image, at) => ({ name: `debug-${at}`, image })) }
   return stage.plane.api('PATCH', `${ns.pathOf('Pod')}/${name}/ephemeralcontainers`, { spec })
 }
 
@@ -86,7 +86,8 @@ export function testRecord(): void {
       await waitUntilRecorded()
       const initContainers = [{ name: 'init', image: 'registry.test/init:1' }]
       await ns.create(pod(alsoUnsigned.tag, { name: '', generateName: 'fix-' }, { initContainers }))
-      await addDebugger('signed', 'registry.test/shell:1')
+      await setDebuggers('signed', 'registry.test/shell:1')
+      await setDebuggers('signed', 'registry.test/shell:1', 'registry.test/shell:1')
       const pods = ns.pathOf('Pod')
       await stage.plane.api('PATCH', `${pods}/exempt`, { metadata: { labels: { a: 'b' } } })
       await stage.plane.api('POST', `${pods}?dryRun=All`, pod('registry.test/dry-run:1'))
@@ -130,7 +131,7 @@ export function testRecord(): void {
       image: `i${at}`,
     }))
     await ns.create(pod('', { name: 'large' }, { containers }))
-    await addDebugger('large', 'registry.test/hidden:1')
+    await setDebuggers('large', 'registry.test/hidden:1')
     await vi.waitFor(async () => {
       expect((await report([])).gaps).toEqual([expect.stringContaining(`${ns.name}/large`)])
     }, 10_000)

@@ -32,12 +32,13 @@ function matchWrites(resources: string[]) {
 
 const getLabel = (object: string) => `${object}.metadata.?labels[?'${BREAK_GLASS_LABEL}']`
 
+/** Each image has its container's name, because a second container pulls a tag anew. */
 function listImages(pod: string): string {
   return [
-    `${pod}.spec.containers.map(c, c.image)`,
-    `${pod}.spec.?initContainers.orValue([]).map(c, c.image)`,
-    `${pod}.spec.?ephemeralContainers.orValue([]).map(c, c.image)`,
-    `${pod}.spec.?volumes.orValue([]).filter(v, has(v.image)).map(v, v.image.reference)`,
+    `${pod}.spec.containers.map(c, [c.name, c.image])`,
+    `${pod}.spec.?initContainers.orValue([]).map(c, [c.name, c.image])`,
+    `${pod}.spec.?ephemeralContainers.orValue([]).map(c, [c.name, c.image])`,
+    `${pod}.spec.?volumes.orValue([]).filter(v, has(v.image)).map(v, [v.name, v.image.reference])`,
   ].join(' + ')
 }
 
@@ -84,7 +85,7 @@ export const RECORDER_SPECS = {
     {
       // A new Pod is named even if its images cannot be listed, so that the report can say so.
       pod: "oldObject == null || variables.images != variables.before ? string(object.metadata.name) : ''",
-      images: "variables.images.filter(image, !(image in variables.before)).join(' ')",
+      images: "variables.images.filter(i, !(i in variables.before)).map(i, i[1]).join(' ')",
     },
   ),
 }
