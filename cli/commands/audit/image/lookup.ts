@@ -4,12 +4,12 @@ import { isDigest } from '#shared/bytes.ts'
 import type { Live } from '#shared/engine/host-calls/types.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import { isReference, parseReference } from '#shared/image/reference.ts'
-import { fieldAt, listAt, objectAt, stringAt } from '#shared/json/fields.ts'
+import { fieldAt, objectAt, stringAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { MAX_BLOB_BYTES } from '#shared/limits/registry.ts'
 import { toRepositoryName } from '#shared/policy/analysis/other-names.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
-import { parseJsonObject } from '#shared/registry/json-object.ts'
+import { getMember, parseJsonObject } from '#shared/registry/json-object.ts'
 import { toRepository } from '#shared/registry/resolve.ts'
 import type { Descriptor } from '#shared/registry/types.ts'
 import { type Login, listRunnable, TagLookup } from '#shared/tools/fleet/audit/tags.ts'
@@ -106,7 +106,7 @@ export async function createLookup(
       const entries = listRunnable(manifest)
       if (!entries.every((each) => isDigest(each.digest)))
         throw new AdmissionError('REGISTRY_INCOMPLETE', 'it has an entry without a SHA-256 digest')
-      const layerCount = listAt(manifest.json, 'layers').length
+      const layerCount = getList(manifest.json, 'layers').length
       return { entries, config: getImageConfig(manifest.json), layerCount }
     }),
     /** Takes an image with the digest of its manifest, and the config that `read` has found there. */
@@ -114,11 +114,18 @@ export async function createLookup(
       const repository = toRepository(parseReference(image))
       const bytes = await tags.open(login).blob(repository, config, MAX_BLOB_BYTES)
       const json = parseJsonObject(bytes, `config ${config.digest}`)
-      const process = ['Entrypoint', 'Cmd', 'Env'].map((name) => listAt(json, 'config', name))
-      const layers = listAt(json, 'rootfs', 'diff_ids').map(String)
+      const settings = getMember(json, 'config')
+      const process = ['Entrypoint', 'Cmd', 'Env'].map((name) => getList(settings, name))
+      const layers = getList(getMember(json, 'rootfs'), 'diff_ids').map(String)
       return { layers, process: JSON.stringify(process) }
     }),
   }
+}
+
+/** A runtime takes the names in a manifest and a config in any case, so the search must too. */
+function getList(holder: unknown, name: string): unknown[] {
+  const value = getMember(Object(holder), name)
+  return Array.isArray(value) ? value : []
 }
 
 /**
