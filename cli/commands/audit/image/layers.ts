@@ -9,7 +9,7 @@ const EMPTY_LAYER = 'sha256:5f70bf18a086007016e948b04aed3b82103a36bea41755b6cddf
 export interface LayerMatch extends Platform {
   /** The digest of the sought image. */
   of: string
-  /** It has no other layer, and the same entrypoint, command and environment. */
+  /** It has no other layer, and the same entrypoint, command, environment and user. */
   isCopy: boolean
 }
 

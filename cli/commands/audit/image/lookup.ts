@@ -48,7 +48,7 @@ export interface Content {
 export interface ImageConfig {
   /** The digests of the unpacked layers, in their order. */
   layers: readonly string[]
-  /** The entrypoint, the command and the environment, as one text. */
+  /** The entrypoint, the command, the environment and the user, as one text. */
   process: string
 }
 
@@ -117,7 +117,9 @@ export async function createLookup(
       const settings = getMember(json, 'config')
       const process = ['Entrypoint', 'Cmd', 'Env'].map((name) => getList(settings, name))
       const layers = getList(getMember(json, 'rootfs'), 'diff_ids').map(String)
-      return { layers, process: JSON.stringify(process) }
+      // A release that only stops running as root has the same layers, and a block must spare it.
+      const user = getMember(Object(settings), 'User') ?? ''
+      return { layers, process: JSON.stringify([...process, user]) }
     }),
   }
 }

@@ -39,6 +39,8 @@ test.each<[string, object, boolean, object?]>([
     false,
   ],
   ['a config in capitals is a copy', { CONFIG: { CMD: ['run'] }, RootFS: rootfs }, true],
+  ['another user is no copy', { config: { Cmd: ['run'], User: 'app' }, rootfs }, false],
+  ['an empty user is a copy', { config: { Cmd: ['run'], User: '' }, rootfs }, true],
   ['a manifest in capitals is a copy', SOUGHT, true, { layers: [], Layers: [{}] }],
 ])('an image with the same layers and %s', async (_, other, isCopy, more = {}) => {
   const stored = new Map<string, string>()
