@@ -16,12 +16,13 @@ export class ObjectVerdicts {
   /** Whether any image policy covers the images of each repository. */
   readonly images = new Map<string, boolean>()
   readonly notes = new Set<string>()
-  /** The policies that an exception has kept from looking, and those that match none of the images. */
-  readonly #idle = new Set<string>()
+  /** The policies that an exception has kept from a request, and those that have judged one. */
+  readonly #exempt = new Set<string>()
   readonly #busy = new Set<string>()
+  /** Whether each image policy matches any image. Not every request's judgement says that. */
+  readonly #matches = new Map<string, boolean>()
   /** What the image policies have done with the images that they match. */
   readonly #ofImages = new Set<'exempt' | 'evaluated'>()
-  #hasException = false
   readonly #isForBaseline: boolean
 
   constructor(isForBaseline: boolean) {
@@ -52,15 +53,15 @@ export class ObjectVerdicts {
     const isSkip = judgement.verdict === 'skip'
     const isExempt = isSkip ? judgement.leftOutBy === 'exception' : judgement.isExempt === true
     const hasImage = coverage.some(([, isCovered]) => isCovered)
-    this.#hasException ||= isExempt
     if (hasImage) this.#ofImages.add(isExempt ? 'exempt' : 'evaluated')
-    if (isExempt || (coverage.length > 0 && !hasImage)) this.#idle.add(policy)
+    if (coverage.length > 0) this.#matches.set(policy, hasImage || !!this.#matches.get(policy))
+    if (isExempt) this.#exempt.add(policy)
     else if (!isSkip) this.#busy.add(policy)
   }
 
   /** True if an exception exempts the object from a policy. */
   get hasException(): boolean {
-    return this.#hasException
+    return this.#exempt.size > 0
   }
 
   /** True if exceptions have left the image policies no image to evaluate. */
@@ -70,7 +71,8 @@ export class ObjectVerdicts {
 
   /** True if a pass of this policy says nothing about the object. */
   isIdle(policy: string): boolean {
-    return this.#idle.has(policy) && !this.#busy.has(policy)
+    if (this.#matches.get(policy) === false) return true
+    return this.#exempt.has(policy) && !this.#busy.has(policy)
   }
 
   addImages(coverage: Iterable<ImageCoverage[number]>): void {

@@ -171,6 +171,16 @@ test.each<[string, object[], string?]>([
   expect([faults, coverage.reasons]).toEqual([[], reason ? [{ reason, count: 1 }] : []])
 })
 
+test("a Rollout is undecided beside a vendor's policy whose autogen names it", async () => {
+  const autogen = { podControllers: { controllers: ['rollouts.v1alpha1.argoproj.io'] } }
+  const policies = [NEEDS_REGISTRY, VENDOR].map(({ metadata, spec }) =>
+    withSpec(metadata.name, { ...spec, autogen }),
+  )
+  const rollout = resource('argoproj.io/v1alpha1 Rollout', { template: template() })
+  const { coverage } = await scanned(yamlOf(rollout), policies)
+  expect(coverage.reasons).toEqual([{ reason: 'undecided', count: 1 }])
+})
+
 test('an exempt image is no pass, and does not fail --strict', async () => {
   expect(
     await scanned(yamlOf(deployment()), [OWN_IMAGES, EXCEPTION], { isStrict: true }),
