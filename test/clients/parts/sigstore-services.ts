@@ -84,6 +84,8 @@ async function serveFulcio(workspace: Workspace, issuers: FulcioIssuers): Promis
     ...['--ca=ephemeralca', '--ct-log-url=', `--config-path=${config}`],
     ...['--host=127.0.0.1', `--port=${port}`, `--metrics-port=${await freePort()}`],
     ...['--grpc-host=127.0.0.1', `--grpc-port=${await freePort()}`],
+    // By default Fulcio asks no issuer on loopback, where the tests' own is.
+    '--oidc-allowed-cidrs=127.0.0.1/32',
     `--legacy-unix-domain-socket=${path.join(workspace.folder, 'fulcio.sock')}`,
   ]
   await workspace.serve('fulcio', ['serve', ...flags], answers(`${url}/api/v1/rootCert`))
