@@ -251,10 +251,9 @@ kms: { region: eu-central-1 }
       false,
       false,
     ])
-    expect([bundle.includes('shop-images'), bundle.includes('signed-images')]).toEqual([
-      true,
-      false,
-    ])
+    // The engine has a chunk whose name starts like the second policy's.
+    const names = [/shop-images/, /(?<!\.\/)signed-images/]
+    expect(names.map((name) => name.test(bundle))).toEqual([true, false])
     expect((await build('one', 'three')).data).toMatchObject({
       clusters: ['one', 'three'],
       policies: ['shop-images', 'signed-images'],
