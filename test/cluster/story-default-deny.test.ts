@@ -31,7 +31,7 @@ const STEPS: Step[] = [
   ['rules see the names as written, and the right tags get a digest', meetWrittenNames],
   ['no refresh or trial changes the verdict of a team', hostTeams, FULL],
   ['a vendor that only attests its platforms is trusted by one line', trustAttestingVendor, FULL],
-  ["a required scan stops no workload, and admits no stranger's image", edits.requireScan],
+  ["a required scan stops no workload, and admits no stranger's image", edits.requireScan, FULL],
   [
     'default deny for some namespaces leaves the signers to the others',
     edits.limitToNamespaces,
@@ -45,7 +45,7 @@ const STEPS: Step[] = [
   ],
   ['after these edits, every workload comes back without the functions', steps.loseFunctions, FULL],
   ['a workload whose images another webhook rewrites gets its exceptions', exemptRewritten, FULL],
-  ["deleting a vendor's policy denies its images from the next refresh", steps.dropVendor],
+  ["deleting a vendor's policy denies its images from the next refresh", steps.dropVendor, FULL],
   [
     "a vendor's copy passes through its origin, and a stranger's image does not",
     admitVendorCopy,

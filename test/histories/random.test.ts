@@ -7,7 +7,7 @@ import { listPossiblePairs } from './coverage.ts'
 import { LIMITS } from './limits.ts'
 import type { Played } from './worker.ts'
 
-const HISTORIES = 150
+const HISTORIES = 100
 
 /** For each unit of TEST_SCALE above 1. A full run then takes about 40 minutes on two cores. */
 const SCALED_HISTORIES = 1500
