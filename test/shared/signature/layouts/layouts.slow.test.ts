@@ -94,6 +94,9 @@ interface Material {
   says: string
 }
 
+const LACKS_LOG =
+  'found in 0 trusted transparency logs, expected 1; if this signer uses no log, set ctlog.insecureIgnoreTlog: true in its attestor'
+
 const MATERIALS: Readonly<Record<string, Material>> = {
   'a key': {
     attestor: keyAttestor,
@@ -105,7 +108,7 @@ const MATERIALS: Readonly<Record<string, Material>> = {
     attestor: () => keyAttestor({ trust: { root } }),
     signer: witnessed(ours, world),
     wrong: ours,
-    says: 'expected 1; if this signer uses no log, set ctlog.insecureIgnoreTlog: true',
+    says: LACKS_LOG,
   },
   'an identity': {
     attestor: identityAttestor,
@@ -139,7 +142,7 @@ const MATERIALS: Readonly<Record<string, Material>> = {
       certificateAttestor({ certificate: CERT, chain: CHAIN, trust: { root, ignoreSct: true } }),
     signer: witnessed(byLeaf, world),
     wrong: byLeaf,
-    says: 'found in 0 trusted transparency logs, expected 1',
+    says: LACKS_LOG,
   },
   'any certificate of an authority': {
     attestor: () => certificateAttestor({ chain: CHAIN, trust: IGNORE }),
