@@ -213,7 +213,7 @@ describeCluster("the workflows of the pipeline's guide", () => {
 
   test('a deployment fills the verified list, and a login without rights on webhooks refreshes it', async () => {
     const heading = 'Refresh the verified list'
-    await shell(`sed -i 's/^\\( *\\)- name: prod-eu$/&\\n\\1  replacements: {}/' countersign.yaml
+    await shell(`sed -i 's/^\\( *\\)- name: prod-eu$/&\\n\\1  replacements: {}/' countersign.yaml ../countersign.yaml
       git commit -am replacements
       cp policies/all.yaml ../policies`)
     await stage.project.deploy()
