@@ -55,10 +55,13 @@ test('with vendors on trial, each summary counts them and names a few, and JSON 
   }
 })
 
-test('the check of a deployment that adds many vendors counts them', async () => {
+test('the check of a deployment that adds many vendors counts them, and lists each new signer', async () => {
   const fleet = await openFleet(toFiles(0, 'Deny'), { east: [WEB] })
   await fleet.edit(toFiles(VENDORS, 'Deny'))
   const { code, said } = await fleet.deploy()
-  expectSummary(said, /22 policies were not checked with a real image.*changes 17 more policies/s)
+  const letsIn = /^ {2}lets in {2}new signer .*\n/gm
+  expect(said.match(letsIn)).toHaveLength(VENDORS)
+  const rest = said.replace(letsIn, '')
+  expectSummary(rest, /22 policies were not checked with a real image.*changes 17 more policies/s)
   expect(code).toBe(0)
 })
