@@ -92,6 +92,13 @@ test("an audit event in the functions' log, which any Pod could have printed, is
   expect(out).not.toContain('jane')
 })
 
+test("an audit log without an event is a gap beside another API server's", async () => {
+  const { gaps } = await read(LOG, '--audit-log prod=/dev/null')
+  expect(gaps).toContainEqual(
+    expect.objectContaining({ message: expect.stringContaining('/dev/null has no event') }),
+  )
+})
+
 test.each([
   ['a log of another format', [{ protoPayload: {} }], 'has no event of audit.k8s.io/v1'],
   [

@@ -4,8 +4,7 @@ import type { Gap, LabelChange } from './types.ts'
 import { formatPeriod } from './words.ts'
 
 const HOW_TO_SEE = "Pass each API server's audit log with --audit-log CLUSTER=FILE."
-const NO_EVENT =
-  'its audit log has no event of audit.k8s.io/v1: pass the JSON lines that the API server writes'
+const NO_EVENT = 'has no event of audit.k8s.io/v1: pass the JSON lines that the API server writes'
 const ONLY_IF =
   'An audit log shows break-glass only while the cluster had the break-glass policies, which status checks, and logged writes to Pods and Namespaces at the level Metadata or above.'
 
@@ -15,11 +14,11 @@ export class BreakGlassLog {
   readonly #periods = new Map<string, { from: string; to: string }>()
   /** The key is the whole change, since lines may be repeated and a client can choose its audit ID. */
   readonly #changes = new Map<string, LabelChange>()
-  readonly #given: readonly string[]
+  /** The files that had no audit event. Each API server has its own, so another one is no substitute. */
+  readonly #empty: { cluster: string; file: string }[] = []
 
-  /** `given` names the clusters whose audit logs are read. */
-  constructor(given: readonly string[]) {
-    this.#given = given
+  noteEmpty(cluster: string, file: string): void {
+    this.#empty.push({ cluster, file })
   }
 
   noteEvent(cluster: string, time: string): void {
@@ -36,9 +35,13 @@ export class BreakGlassLog {
   }
 
   listGaps(clusters: readonly string[]): Gap[] {
-    return clusters
-      .filter((cluster) => this.#given.includes(cluster) && !this.#periods.has(cluster))
-      .map((cluster) => ({ type: 'log', cluster, message: NO_EVENT }))
+    return this.#empty
+      .filter(({ cluster }) => clusters.includes(cluster))
+      .map(({ cluster, file }) => ({
+        type: 'log',
+        cluster,
+        message: `its audit log ${file} ${NO_EVENT}`,
+      }))
   }
 
   listLimits(clusters: readonly string[]): string[] {

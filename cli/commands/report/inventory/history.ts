@@ -40,7 +40,7 @@ export class HistoryFold {
   readonly #clusters = new Map<string, Runs>()
   readonly #sightings = new Sightings()
   readonly #admitted = new AdmittedPods((events) => this.#addAdmitted(events))
-  readonly #breakGlass: BreakGlassLog
+  readonly #breakGlass = new BreakGlassLog()
   readonly #withDecisions = new Set<string>()
   /** The exceptions of decisions that do not say which images they exempt. */
   readonly #exceptions = new Set<string>()
@@ -56,7 +56,6 @@ export class HistoryFold {
   /** `withAuditLog` names the clusters whose audit logs are read. */
   constructor(filters: HistoryFilters, withAuditLog: readonly string[]) {
     this.#filters = filters
-    this.#breakGlass = new BreakGlassLog(withAuditLog)
     for (const name of filters.clusters ?? []) this.#clusters.set(name, new Runs())
     for (const name of withAuditLog) this.addCluster(name)
   }
@@ -92,6 +91,10 @@ export class HistoryFold {
     if (this.#select(event) === undefined) return
     if (event.phase !== 'mutate') this.#withDecisions.add(event.cluster)
     this.#admitted.add(event)
+  }
+
+  addEmptyAuditLog(cluster: string, file: string): void {
+    this.#breakGlass.noteEmpty(cluster, file)
   }
 
   addAuditEvent(cluster: string, { time, label, pod }: AuditEvent): void {

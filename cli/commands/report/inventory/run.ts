@@ -89,8 +89,13 @@ async function readHistory(io: Io, files: readonly string[], options: InventoryO
     inventory: (line) => fold.addLine(line),
   })
   for (const { cluster, file } of auditLogs) {
-    const audit = (event: AuditEvent) => fold.addAuditEvent(cluster, event)
+    let isEmpty = true
+    const audit = (event: AuditEvent) => {
+      isEmpty = false
+      fold.addAuditEvent(cluster, event)
+    }
     await readLogs(io, [file], { event: () => undefined, decision: () => undefined, audit }, read)
+    if (isEmpty) fold.addEmptyAuditLog(cluster, file)
   }
   return fold.finish(describeUnreadable(read), now)
 }
