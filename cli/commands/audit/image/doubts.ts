@@ -60,7 +60,7 @@ function hasUnknownConfig({ image, configDigest }: Use, { manifests, tags }: Kno
 
 function describeBareConfig({ image, configDigest }: Use): Gap {
   const message = `a node reports only the config ${configDigest} for ${image}, which is not that of its tag, so its layers are not known`
-  return { message, isImported: true }
+  return { message }
 }
 
 /** Another tag of the image's own repository may have pointed to the image when it was imported. */

@@ -462,7 +462,7 @@ describe('an image with the same layers', async () => {
   test('a config that only a node has is named as not compared', FULL_ONLY, async () => {
     const objects = [BARE, pod(good.tagged, extended.config.digest)]
     const { code, out } = await run(objects, {}, '--image', sought.name)
-    expect([code, out]).toEqual([0, expect.stringContaining('not compared: a node reports only')])
+    expect([code, out]).toEqual([2, expect.stringContaining('a node reports only')])
   })
 })
 
