@@ -1,3 +1,4 @@
+import { endOfString } from '../json/parse.ts'
 import { type Cursor, isBlank, TAB_INDENTATION } from './cursor.ts'
 import { endOfMatch } from './parts.ts'
 import { createScalar, fail, type Scalar } from './syntax.ts'
@@ -69,8 +70,8 @@ const NEEDS_DECODING = /[\n\\]|''/
 export function readQuoted(cursor: Cursor): Scalar {
   const { text, at: start } = cursor
   const isSingle = text[start] === "'"
-  const end = isSingle ? findSingleQuote(text, start) : findDoubleQuote(text, start)
-  if (end < 0) fail(start, UNCLOSED_QUOTE)
+  const end = isSingle ? findSingleQuote(text, start) : endOfString(text, start)
+  if (end < 0 || end === text.length) fail(start, UNCLOSED_QUOTE)
   cursor.at = end + 1
   const body = text.slice(start + 1, end)
   if (!NEEDS_DECODING.test(body)) return createScalar(body, start, cursor.at, false)
@@ -86,15 +87,6 @@ function findSingleQuote(text: string, start: number): number {
   let at = text.indexOf("'", start + 1)
   while (at >= 0 && text[at + 1] === "'") at = text.indexOf("'", at + 2)
   return at
-}
-
-function findDoubleQuote(text: string, start: number): number {
-  for (let at = text.indexOf('"', start + 1); at >= 0; at = text.indexOf('"', at + 1)) {
-    let slashes = 0
-    while (text[at - slashes - 1] === '\\') slashes++
-    if (slashes % 2 === 0) return at
-  }
-  return -1
 }
 
 /** The characters that may follow a backslash, and in the same order what they stand for. */

@@ -87,7 +87,7 @@ async function run(
   flags: readonly string[],
 ): Promise<ExitCode> {
   const { out, dryRun = false } = options
-  const checked = checkRendered(await listInputs(paths), flags)
+  const checked = checkRendered(listInputs(paths), flags)
   if ('refusal' in checked) {
     io.err(escapePlain(`countersign migrate: ${checked.refusal}\n`))
     return 2

@@ -32,7 +32,7 @@ export interface Inputs {
 }
 
 /** Expands the paths of the command line into files. Throws `CommandError`. */
-export async function listInputs(paths: readonly string[]): Promise<Inputs> {
+export function listInputs(paths: readonly string[]): Inputs {
   refuseStdinTwice(paths)
   const files = new Map<string, InputFile>()
   const others: string[][] = []

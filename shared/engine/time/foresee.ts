@@ -1,10 +1,9 @@
 import { ENDS_SOON_MS } from '../../limits/exceptions.ts'
+import { DAY_MS } from '../../limits/units.ts'
 import { Dependencies } from '../../policy/dependencies.ts'
 import { type CompiledPolicy, isImagePolicy } from '../../policy/types.ts'
 import { comparesTime, type Replan } from './operators.ts'
 import { type Turn, watchTurns } from './turns.ts'
-
-const DAY_MS = 86_400_000
 
 /** Below this limit on an age, a date that is renewed every day would reach half of the limit. */
 const SHORT_LIMIT_MS = 3 * DAY_MS
