@@ -40,6 +40,7 @@ export async function limitValidations(
 
 async function limit(prepared: PreparedPolicy, added: Names): Promise<PreparedPolicy> {
   const { policy, withholdSecrets } = prepared
+  if (policy.validations.every(({ onDebug }) => onDebug === undefined)) return prepared
   const planning = planOptions(await loadRuntime(policy))
   const listPods = createPodLister(prepared, added)
   // A validation without parts keeps its place, since messages name validations by their position.
