@@ -459,7 +459,7 @@ describe('an image with the same layers', async () => {
     expect(await find(sought.name, [pod(extended.name, extended.name)])).toEqual([2])
   })
 
-  test('a config that only a node has is named as not compared', FULL_ONLY, async () => {
+  test('a config that only a node has leaves the search incomplete', FULL_ONLY, async () => {
     const objects = [BARE, pod(good.tagged, extended.config.digest)]
     const { code, out } = await run(objects, {}, '--image', sought.name)
     expect([code, out]).toEqual([2, expect.stringContaining('a node reports only')])
